@@ -25,18 +25,18 @@ pub struct Need {
     pub right: Right,
     /// The service that needs it; none for a grant.
     pub service: Option<ServiceName>,
-    /// Why: a phrase.
+    /// The reason, as a phrase.
     pub reason: String,
     /// The location in the manifest that causes it.
     pub place: Location,
 }
 
-/// An ACL that follows from a place in the manifest.
+/// An ACL with the manifest location that causes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeclaredAcl {
     /// The binding.
     pub acl: Acl,
-    /// Why it is declared: a phrase.
+    /// The reason, as a phrase.
     pub reason: String,
     /// The location in the manifest that causes it.
     pub place: Location,
@@ -92,7 +92,7 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
     needs
 }
 
-/// A service whose needs are collected.
+/// Collects the ACLs that one service needs.
 struct Holder<'t, 'n> {
     topology: &'t Topology,
     service: &'t Service,
@@ -101,7 +101,7 @@ struct Holder<'t, 'n> {
 }
 
 impl Holder<'_, '_> {
-    /// It needs a right for what `does` says.
+    /// Adds an ACL. `activity` describes what the service does that requires the ACL.
     fn needs(&mut self, right: Right, does: &str, place: Location) {
         let Self { service, principal, .. } = self;
         let reason = format!("{} `{}` {does}", service.noun(), service.name);
@@ -130,7 +130,7 @@ fn of_service(holder: &mut Holder<'_, '_>) {
     }
 }
 
-/// The relay of an outbox writes in transactions, and keeps its mark as the position of a group in its first topic.
+/// An outbox relay writes in transactions, and stores its progress as a committed offset in the producer's first topic.
 fn relays(holder: &mut Holder<'_, '_>, producer: &Producer) {
     let (name, place) = (holder.topology.outbox_name(holder.service), holder.service.declared);
     holder.needs(
@@ -164,7 +164,7 @@ fn reads(holder: &mut Holder<'_, '_>, reading: &Reading) {
     let remembers = service.processor().is_some_and(Processor::has_state);
     let writes = service.writes().next().is_some() || !failures.is_empty() || !own.is_empty();
     if writes && (remembers || reading.guarantee == Guarantee::ExactlyOnce) {
-        // One for each instance: the group, its host and its number.
+        // Each instance has its own transactional id, which consists of the group, the host and the instance number.
         let prefix = format!("{}-", reading.group);
         let right = Right::of(Resource::TransactionalId, &prefix, Operation::Write).with_all_names();
         holder.needs(right, "uses transactions", service.declared);
@@ -172,7 +172,7 @@ fn reads(holder: &mut Holder<'_, '_>, reading: &Reading) {
     for topic in failures {
         let (operations, does) = match topic.role {
             FailureRole::DeadLetters => (&[Operation::Write][..], "writes to its dead-letter topic"),
-            // Only people write here.
+            // Only operators write to this topic.
             FailureRole::Retry(Duration::ZERO) => (&[Operation::Read][..], "consumes replayed dead letters"),
             FailureRole::Retry(_) => (&[Operation::Read, Operation::Write][..], "uses the retry topic"),
         };
@@ -195,7 +195,7 @@ fn reads(holder: &mut Holder<'_, '_>, reading: &Reading) {
     }
 }
 
-/// An aggregate writes commands too, and reads its events: without that it could not tell that what it kept is lost.
+/// An aggregate also writes commands, and reads its own events in order to detect that its state is lost.
 fn decides(holder: &mut Holder<'_, '_>) {
     let (topology, service) = (holder.topology, holder.service);
     if let Some(commands) = service.reads().next() {

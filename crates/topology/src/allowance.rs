@@ -31,7 +31,7 @@ producers: { web: { topics: [clicks] } }
 
 pub(crate) const RULES: &[Rule] = &[UNUSED];
 
-/// Leaves out what is allowed, and adds the allowances that nothing needs, of the codes that were looked for as a whole.
+/// Removes the allowed findings, and adds a warning for each unused `allow` entry whose code `was_checked` in full.
 pub(crate) fn settle(
     topology: &Topology,
     findings: Vec<Diagnostic>,
@@ -59,7 +59,7 @@ pub(crate) fn settle(
     kept
 }
 
-/// The findings that [`settle`] leaves out, as advice with the reason of the `allow` entry.
+/// The findings that [`apply`] removes, as advice with the reason of the `allow` entry.
 pub(crate) fn suppressed(topology: &Topology, findings: &[Diagnostic]) -> Vec<Diagnostic> {
     let scopes = Scopes::of(topology);
     let mut found = Vec::new();
@@ -72,13 +72,13 @@ pub(crate) fn suppressed(topology: &Topology, findings: &[Diagnostic]) -> Vec<Di
     found
 }
 
-/// The allowances by what they allow, so that thousands of findings are settled quickly.
+/// An index of the `allow` entries by code, so that thousands of findings are matched quickly.
 struct Scopes<'t> {
     topology: &'t Topology,
     by_code: BTreeMap<&'t str, Vec<(usize, &'t Allowance)>>,
-    /// The files of schemas, each with the place of the entry that names it.
+    /// Each schema file, with the locations of the entries that name it.
     schemas: BTreeMap<FileId, Vec<Location>>,
-    /// The entries of environments, each with the name of the topic or service that it overrides.
+    /// Maps each override in an environment to the declaration of its topic or service.
     overrides: BTreeMap<Location, Location>,
 }
 
@@ -102,14 +102,15 @@ impl<'t> Scopes<'t> {
         Self { topology, by_code, schemas, overrides }
     }
 
-    /// Whether every file that names the schema file of a finding has one of these allowances, or is controlled by one that has.
+    /// Several manifest files can name the schema file of a finding. Returns whether each of them has one of the
+    /// `covering` entries, or is controlled by a file that does.
     fn all_files_agree(&self, finding: &Diagnostic, covering: &[usize]) -> bool {
         let entries = finding.labels.first().and_then(|label| self.schemas.get(&label.location.file));
         let files = || covering.iter().map(|position| self.topology.allowances[*position].scope.file);
         entries.into_iter().flatten().all(|entry| files().any(|file| self.topology.controls(file, entry.file)))
     }
 
-    /// The allowances in whose entry a finding stands. The first place of a finding is the one that it is about.
+    /// The indexes of the `allow` entries whose scope contains the primary label of a finding.
     fn covering(&self, finding: &Diagnostic) -> Vec<usize> {
         let (Some(label), Some(allowances)) = (finding.labels.first(), self.by_code.get(finding.code)) else {
             return Vec::new();

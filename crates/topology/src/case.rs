@@ -32,14 +32,14 @@ pub fn upper_camel_case(name: &str) -> String {
     escape(&camel, "Underscore")
 }
 
-/// The name of a type: as it is written where that is a Rust type's name already, so that `HTTPEvent` keeps its
-/// capitals, else in `UpperCamelCase`.
+/// A type name. A name that is already a valid Rust type name is unchanged, so `HTTPEvent` keeps its capitals. Any
+/// other name is converted to `UpperCamelCase`.
 pub fn type_name(name: &str) -> String {
     let is_camel = name.starts_with(|c: char| c.is_ascii_uppercase()) && !name.contains('_');
     if is_camel { escape(name, "") } else { upper_camel_case(name) }
 }
 
-/// Makes an identifier of a name in the right case. `blank` stands for a name of underscores only.
+/// Escapes a case-converted name so that it is a valid identifier. `blank` replaces a name that had only underscores.
 fn escape(name: &str, blank: &str) -> String {
     if name.is_empty() {
         return blank.to_owned();
@@ -53,10 +53,10 @@ fn escape(name: &str, blank: &str) -> String {
     if KEYWORDS.contains(&name) { format!("r#{name}") } else { name.to_owned() }
 }
 
-/// The words of a name: split at underscores, before a capital that follows a small letter or a digit, and before the
-/// last capital of a run that a small letter follows (`HTTPServer` is `HTTP` and `Server`).
+/// Splits a name into words: at underscores, before a capital that follows a lower-case letter or a digit, and before a
+/// capital that a lower-case letter follows (`HTTPServer` is `HTTP` and `Server`).
 ///
-/// A name is ASCII here: Avro allows letters, digits and underscores.
+/// Names are ASCII: Avro allows only letters, digits and underscores.
 fn words(name: &str) -> impl Iterator<Item = &str> {
     name.split(|c: char| !c.is_ascii_alphanumeric()).flat_map(words_of_part).filter(|word| !word.is_empty())
 }

@@ -14,14 +14,15 @@ pub fn check(loaded: &Loaded) -> Vec<Diagnostic> {
     check_on(loaded, None)
 }
 
-/// Like [`check`], and exemptions from policies whose last day is before `today` have expired.
+/// Like [`check`], but treats a policy exemption whose last day is before `today` as expired.
 pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     let mut findings = loaded.diagnostics.clone();
     let Some(topology) = &loaded.topology else { return findings };
     let is_whole = loaded.is_whole();
     findings.extend(lint_on(topology, today).into_iter().filter(|found| !topology.damage.withholds(found)));
-    // What a manifest allows may be for the part that could not be read, or for a comparison.
-    // Manifests that predate grants counting as readers and writers have both a grant and an `allow` entry.
+    // An `allow` entry is not reported as unused if it may apply to an unreadable part of the manifest, or to a
+    // comparison of revisions. Nor is it if a grant replaces it: manifests from before grants counted as readers and
+    // writers have both.
     let is_granted = |code: &str| depends_on_grants(code) && topology.grants().next().is_some();
     let was_looked_for = |code: &str| is_whole && !compatibility::CODES.contains(&code) && !is_granted(code);
     findings = allowance::settle(topology, findings, was_looked_for);

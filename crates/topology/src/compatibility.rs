@@ -44,7 +44,7 @@ pub(crate) use topics::RULES as TOPIC_RULES;
 pub use topics::{RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
 pub use upgrade::edits_with_upgrade;
 
-/// What only a comparison with an earlier revision finds, and a manifest may allow.
+/// The codes that only a comparison with an earlier revision reports, and that a manifest can allow.
 pub(crate) const CODES: [&str; 14] = [
     PRIMITIVE_CHANGED,
     ROLL_OUT,
@@ -65,7 +65,7 @@ pub(crate) const CODES: [&str; 14] = [
 /// The code for two schemas with different formats.
 pub const FORMAT_CHANGED: &str = "schema::format-changed";
 
-/// The rule for an Avro field whose value a reader misses, because it has another name.
+/// The rule for a renamed Avro field, whose value a reader does not find.
 const FIELD_RENAMED: &str = "FIELD_RENAMED";
 
 /// The source files of a comparison. In each list, file 0 is the schema and the others are its references.
@@ -88,13 +88,13 @@ pub fn findings(report: &Report, texts: Texts<'_>, audience: &Audience) -> Vec<D
     findings
 }
 
-/// One difference, and between which versions it is.
+/// One difference, with the versions that have it.
 struct Group<'a> {
-    /// Of the newest version that has it, and which of the two schemas reads there.
+    /// The direction of the check in the newest version that has the difference.
     direction: Direction,
-    /// `None`: the formats are not the same.
+    /// `None` if the formats differ.
     difference: Option<&'a Difference>,
-    /// Every version that has it, newest first, by who reads.
+    /// The versions that have the difference, newest first, for each direction.
     versions: BTreeMap<Direction, Vec<u32>>,
 }
 
@@ -107,7 +107,8 @@ fn grouped(failures: &[Failure]) -> Vec<Group<'_>> {
         let foreign = failure.differences.is_empty().then_some(None);
         for difference in failure.differences.iter().map(Some).chain(foreign) {
             let key = difference.map(|told| {
-                // The path is that of the reader, so a renamed field that has also moved has one for each direction.
+                // A path refers to the reader schema, so a renamed field that has also moved has a different path in
+                // each direction.
                 let new = if direction == Direction::Backward { told.reader } else { told.writer };
                 let place = if told.rule.name == FIELD_RENAMED { ("", new) } else { (&*told.path, None) };
                 (told.rule.name, place, &*told.what, told.suggestion(direction))
@@ -161,16 +162,16 @@ impl Group<'_> {
         versions
     }
 
-    /// On which side the difference does harm: that of the reader, with one exception.
+    /// The direction in which the difference breaks readers. With one exception, it is the direction that was checked.
     fn sufferer(&self, direction: Direction) -> Direction {
         match (direction, self.difference.map(|difference| difference.rule.name)) {
-            // The old readers are those without the symbol.
+            // The old readers lack the symbol.
             (Direction::Backward, Some("ENUM_SYMBOL_WITHOUT_DEFAULT")) => Direction::Forward,
             (direction, _) => direction,
         }
     }
 
-    /// Who cannot read whose data.
+    /// Describes which services cannot read which data.
     fn consequence(&self, severity: Severity, report: &Report, audience: &Audience) -> String {
         let named = |services: &[String]| match services {
             [] => String::new(),

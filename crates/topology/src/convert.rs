@@ -45,7 +45,7 @@ pub enum Tool {
     KafkaGitops,
     /// Jikkou.
     Jikkou,
-    /// Terraform, with the provider of Mongey or that of Confluent.
+    /// Terraform, with the Mongey or the Confluent provider.
     Terraform,
     /// Strimzi's topics and users.
     Strimzi,
@@ -72,7 +72,7 @@ pub struct Converted {
     pub unresolved: Vec<LeftOut>,
 }
 
-/// An item that could not be converted.
+/// An item that was skipped because it could not be converted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeftOut {
     /// The file that contains it.
@@ -183,7 +183,7 @@ fn read_all(
     Ok(beginning)
 }
 
-/// All values, or all findings.
+/// Collects all values, or all findings if any result is an error.
 fn all<T>(results: impl Iterator<Item = Result<T, Vec<Diagnostic>>>) -> Result<Vec<T>, Vec<Diagnostic>> {
     let mut findings = Vec::new();
     let values = results.filter_map(|result| result.map_err(|more| findings.extend(more)).ok()).collect();
@@ -194,7 +194,7 @@ fn told(Omission { place, what, of, why }: Omission, sources: &Sources) -> LeftO
     LeftOut { file: sources.get(place.file).name.clone(), line: sources.line_column(place).line, what, of, why }
 }
 
-/// The unresolved values by their places in the manifest, and as a list.
+/// The unresolved values, both by their position in the manifest and as a list.
 fn gaps(mut unresolved: Vec<(Slot, Omission)>, sources: &Sources) -> (Gaps, Vec<LeftOut>) {
     unresolved.sort_by_key(|(_, omission)| omission.place);
     let (mut gaps, mut list, mut seen) = (Gaps::default(), Vec::new(), BTreeSet::new());
@@ -232,7 +232,7 @@ fn without_mark(text: String) -> String {
     text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text)
 }
 
-/// The documents of a YAML, JSON or properties file, or what is wrong with it.
+/// Parses the documents of a YAML, JSON or properties file.
 fn parse(tool: Tool, file: FileId, name: &str, text: &str) -> Result<Vec<Node>, Vec<Diagnostic>> {
     if tool == Tool::Julie && paths::ends_with(name, ".properties") {
         return Ok(vec![julie::properties(file, text)]);

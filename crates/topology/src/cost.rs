@@ -120,7 +120,7 @@ impl Estimate {
         owners
     }
 
-    /// When the oldest of its prices was published.
+    /// The publication date of the oldest price in the estimate.
     pub fn oldest_price(&self) -> Option<&str> {
         self.lines.iter().filter_map(|line| line.price.as_ref()).map(|price| price.date.as_str()).min()
     }

@@ -18,11 +18,12 @@ pub enum Severity {
 /// One finding.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Diagnostic {
-    /// The stable code, such as `topic::too-many-replicas`; `topology explain` tells more about it.
+    /// The stable code, such as `topic::too-many-replicas`, which `topology explain` documents.
     pub code: &'static str,
     /// The severity.
     pub severity: Severity,
-    /// What is wrong: one lower-case phrase without a period that names the kind of thing and backticks the thing.
+    /// The problem, as one lower-case phrase without a period. It names the kind of declaration, and has the
+    /// declaration's name in backticks.
     pub message: String,
     /// The labelled locations: the primary one first, then its causes.
     pub labels: Vec<Label>,
@@ -78,13 +79,13 @@ impl Diagnostic {
         self
     }
 
-    /// Says why it matters.
+    /// Sets the note, which explains why the finding matters.
     pub fn note(mut self, note: impl Into<String>) -> Self {
         self.note = Some(note.into());
         self
     }
 
-    /// Says what to do.
+    /// Sets the help, which says what to do.
     pub fn help(mut self, help: impl Into<String>) -> Self {
         self.help = Some(help.into());
         self

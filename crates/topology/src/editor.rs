@@ -1,14 +1,14 @@
-//! Answers the questions of an editor about a project: completion, hover, navigation and rename.
+//! Answers an editor's queries about a project: completion, hover, navigation and rename.
 //!
-//! Positions are byte offsets; the language server converts them. A [`Project`] holds only what loading produces, and each query
-//! builds what else it needs, so that a keystroke costs no more than `lint`.
+//! Positions are byte offsets; the language server converts them. A [`Project`] holds only the result of loading, and
+//! each query builds any other data that it needs, so that a keystroke costs no more than `lint`.
 //!
 //! * `outline`: the structure of YAML that may not parse.
 //! * `cursor`: what the grammar expects at a position.
-//! * `complete`, `variables`: completion, and the names that an expression sees.
+//! * `complete`, `variables`: completion, and the names that are in scope in an expression.
 //! * `index`: every declaration of a name and every reference to it.
 //! * `navigate`, `hover`: definitions, references and descriptions.
-//! * `rename`, `was`: renaming, and the `was` key that goes with it.
+//! * `rename`, `was`: renaming, and the `was` key that a rename adds.
 
 mod outline;
 mod cursor;
@@ -43,7 +43,7 @@ pub struct Project {
     texts: BTreeMap<String, String>,
 }
 
-/// Reads from `replaced` first, and records what is read.
+/// Reads files from `replaced` first, and records the text of every file that is read.
 struct Recorder<'f> {
     files: &'f dyn ProjectFiles,
     replaced: &'f BTreeMap<String, String>,
@@ -94,7 +94,7 @@ impl Project {
         Self::load_with(&self.manifest, &texts, files)
     }
 
-    /// The text of a file after those edits that are in it.
+    /// The text of a file after the edits that apply to it.
     pub(crate) fn applied(&self, file: FileId, edits: &[Fix]) -> String {
         let mut edits: Vec<&Fix> = edits.iter().filter(|edit| edit.location.file == file).collect();
         edits.sort_by_key(|edit| edit.location);

@@ -5,10 +5,10 @@ use schema::Span;
 use crate::diagnostic::Diagnostic;
 use crate::source::{FileId, Location};
 
-/// Why bytes are no UTF-8 text.
+/// The error for bytes that are not UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Fault {
-    /// The first byte that does not fit.
+    /// The offset of the first invalid byte.
     offset: usize,
     /// The encoding that a byte-order mark announces.
     announced: Option<&'static str>,
@@ -31,7 +31,7 @@ pub(crate) fn decode(bytes: Vec<u8>) -> (String, Option<Fault>) {
 }
 
 impl Fault {
-    /// The finding about it in a file whose text is the decoded one.
+    /// The finding for this error. `file` must hold the decoded text.
     pub(crate) fn finding(self, file: FileId) -> Diagnostic {
         let replaced = self.offset..self.offset + char::REPLACEMENT_CHARACTER.len_utf8();
         let message = match self.announced {

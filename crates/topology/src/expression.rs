@@ -1,7 +1,7 @@
 //! A Rust expression written in the manifest.
 //!
-//! It is parsed here, so that a syntax error is a finding at its place in the YAML, and compiled in the generated
-//! crate, whose compiler errors come back to the same place through [`Expression::locate`].
+//! The expression is parsed here, so that a syntax error is reported at its location in the YAML. It is compiled in the
+//! generated crate, and [`Expression::locate`] maps compiler errors back to the manifest.
 
 mod depth;
 pub(crate) mod paths;
@@ -41,7 +41,7 @@ impl Expression {
         self.text.split_whitespace().collect()
     }
 
-    /// A part of it that is an expression by itself.
+    /// The subexpression in a byte range of `text`.
     pub(crate) fn part(&self, range: Range<usize>) -> Self {
         Self {
             text: self.text.get(range.clone()).unwrap_or_default().to_owned(),

@@ -10,7 +10,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::limit;
 use crate::source::{FileId, Location};
 
-/// The findings so far.
+/// The findings that have been collected so far.
 #[derive(Clone, Debug)]
 pub(crate) struct Findings {
     list: Vec<Diagnostic>,
@@ -33,12 +33,12 @@ impl Findings {
         Self { list, seen: IndexSet::new(), uncounted: 0, near, is_complete: true, truncated, suppressed, concealed }
     }
 
-    /// From here on things may be missing that the person has written.
+    /// Records that a whole file is unread, so that declarations may be missing.
     pub(crate) fn break_off(&mut self) {
         self.is_complete = false;
     }
 
-    /// Notes that the rest of a file is unread.
+    /// Records that the rest of a file is unread.
     pub(crate) fn truncate(&mut self, file: FileId) {
         self.truncated.push(file);
     }
@@ -48,7 +48,7 @@ impl Findings {
         &self.truncated
     }
 
-    /// Adds a finding, unless it is there already.
+    /// Adds a finding, unless it is a duplicate.
     pub(crate) fn push(&mut self, mut finding: Diagnostic) {
         if self.list.len() == limit::FINDINGS {
             self.uncounted += 1;
@@ -61,7 +61,7 @@ impl Findings {
         }
     }
 
-    /// The findings so far that have this code, to improve them with what became known later.
+    /// The collected findings with this code, so that later passes can refine them.
     pub(crate) fn with_code(&mut self, code: &str) -> impl Iterator<Item = &mut Diagnostic> {
         self.list.iter_mut().filter(move |finding| finding.code == code)
     }
@@ -71,12 +71,12 @@ impl Findings {
         self.concealed.push(place);
     }
 
-    /// The places of secrets.
+    /// The locations of secrets.
     pub(crate) fn concealed(&self) -> &[Location] {
         &self.concealed
     }
 
-    /// Whether nothing is wrong so far.
+    /// Whether there are no findings yet.
     pub(crate) fn is_empty(&self) -> bool {
         self.list.is_empty()
     }
@@ -105,7 +105,7 @@ impl Findings {
         self.near.nearest(word, candidates)
     }
 
-    /// All of them, in the order of the places that they are about.
+    /// Returns all findings in source order.
     pub(crate) fn finish(mut self) -> Vec<Diagnostic> {
         self.list.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
         if self.uncounted > 0 {
@@ -120,8 +120,8 @@ impl Findings {
     }
 }
 
-/// Escapes control characters, which names in quotes may hold: a manifest shall not command the terminal of who
-/// reads its findings.
+/// Escapes control characters, which quoted names can contain, so that a manifest cannot send escape sequences to the
+/// user's terminal.
 fn make_printable(finding: &mut Diagnostic) {
     let labels = finding.labels.iter_mut().map(|label| &mut label.text);
     for text in labels.chain([&mut finding.message]).chain(&mut finding.note).chain(&mut finding.help) {

@@ -1,13 +1,14 @@
-//! Applies the fixes that cannot change what a manifest was meant to say: `lint --fix`.
+//! Applies the fixes that cannot change the intended meaning of a manifest: `lint --fix`.
 //!
 //! A [`Fix`] is a likely correction, which an editor offers for review. Without review, only these are applied:
-//! * a key or an enumerated value that differs from exactly one known word by one typing error, or only in case and separators;
+//! * a key or an enumerated value that differs from exactly one known word by one typing error, or only in case and
+//!   separators;
 //! * a declared name or a lint code that differs only in case and separators;
 //! * `true` or `false` for another spelling of it, such as `yes`;
 //! * quotes around an integer, and a character that only looks like a space.
 //!
-//! A fix is skipped if its mapping already has the key, if an alias repeats the value, or if it touches a secret. Fixes in
-//! expressions and fields are never applied, because a similar name may be another field.
+//! A fix is skipped if its mapping already has the key, if an alias repeats the value, or if it touches a secret. Fixes
+//! in expressions and fields are never applied, because a similar name may be another field.
 
 mod spelling;
 #[cfg(test)]
@@ -25,7 +26,8 @@ use crate::source::Location;
 use crate::syntax::{Kind, Tree, Value, boolean, walk};
 use spelling::{Vocabulary, is_near, is_same};
 
-/// A fix can reveal others, as that of a section's key does for the keys in it. The limit ensures termination.
+/// One fix can reveal others: for example, the keys of a section are checked once its name is correct. This limit
+/// ensures termination.
 const MOST_ROUNDS: usize = 1000;
 
 /// A file with fixes.
@@ -147,7 +149,8 @@ impl<'t> Judge<'t> {
             .any(|found| found.name.text != name && is_same(found.name.text, name))
     }
 
-    /// Whether the mapping of the key at `location` has `new` already: itself, under an old name, or misspelt too.
+    /// Whether the mapping of the key at `location` already has `new`: under that name, an old name or another
+    /// misspelling.
     fn has_key(&self, location: Location, new: &str) -> bool {
         let Some(Kind::Mapping(entries)) = self.mappings.get(&location).map(|mapping| mapping.kind()) else {
             return false;

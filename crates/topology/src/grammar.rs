@@ -80,7 +80,7 @@ pub enum Type {
 /// What the keys of a [`Type::Map`] are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MapKey {
-    /// Any text.
+    /// Any string.
     Text,
     /// Each key declares a name.
     Declaration(Symbol),
@@ -149,7 +149,7 @@ impl Type {
 }
 
 impl Symbol {
-    /// The word for it in messages.
+    /// The noun for this kind of name in messages.
     pub(crate) fn noun(self) -> &'static str {
         match self {
             Self::Environment => "environment",

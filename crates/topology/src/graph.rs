@@ -78,13 +78,13 @@ pub struct Node {
     pub mark: Option<Mark>,
 }
 
-/// A highlight of a node. Every format also states it in words.
+/// A highlight of a node. Every output format also states the highlight in words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mark {
     /// The node that was selected.
     Asked,
-    /// A node that the selected node affects directly.
+    /// A node that a change of the selected node affects directly.
     Touched,
     /// Declared, but missing from the cluster.
     Absent,
@@ -141,7 +141,7 @@ pub struct Edge {
 pub enum EdgeKind {
     /// Records.
     Records,
-    /// Schemas and the state of the cluster: drawn thinner.
+    /// Schemas and cluster metadata. Drawn with a thinner line.
     Control,
 }
 
@@ -209,7 +209,7 @@ impl Graph {
 }
 
 impl Node {
-    /// The second line about it, which says what sets it apart.
+    /// The second line of the label, including the node's highlight.
     fn about(&self) -> String {
         let mark = match self.mark {
             None | Some(Mark::Asked) => return self.label[1].clone(),
@@ -220,7 +220,7 @@ impl Node {
         format!("{}, {mark}", self.label[1])
     }
 
-    /// The same for where nobody sees what kind of thing it is.
+    /// Like `about`, with the kind of the node, for formats that do not show the kind.
     fn description(&self) -> String {
         let about = self.about();
         if self.kind == NodeKind::Topic { format!("topic, {about}") } else { about }
@@ -228,7 +228,7 @@ impl Node {
 }
 
 impl Edge {
-    /// What flows, and how much.
+    /// The label of the edge, with its amount.
     fn text(&self) -> String {
         let parts = [self.label.as_str(), self.amount.as_str()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
@@ -285,8 +285,8 @@ fn kind(service: &Service) -> NodeKind {
     }
 }
 
-/// `producer_1`, `producer_2`, `consumer_1`: each kind has numbers of its own, so that a new service of one kind does
-/// not change the identifiers of the others.
+/// Assigns ids such as `producer_1` and `consumer_1`. Each kind is numbered separately, so that adding a service does
+/// not change the ids of other kinds.
 fn service_ids(topology: &Topology) -> Vec<String> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     let id = |service: &Service| {
@@ -311,7 +311,7 @@ fn records(topology: &Topology) -> Vec<Edge> {
     edges
 }
 
-/// The topics that a processor makes the records of a topic from; none if it is all that it reads.
+/// The input topics from which a processor derives an output topic; empty if it uses all its inputs.
 fn only_from(service: &Service, topic: TopicId) -> BTreeSet<TopicId> {
     let Some(processor) = service.processor() else { return BTreeSet::new() };
     let writes = |stage: &StageId| processor.stage(*stage).operation.sinks().iter().any(|sink| sink.value == topic);
@@ -320,7 +320,7 @@ fn only_from(service: &Service, topic: TopicId) -> BTreeSet<TopicId> {
     if distinct(service.reads()).all(|read| sources.contains(&read)) { BTreeSet::new() } else { sources }
 }
 
-/// Each topic once: two stages of one processor are one arrow.
+/// Removes duplicate topics, so that two stages of one processor give one edge.
 fn distinct<'t>(topics: impl Iterator<Item = &'t Spanned<TopicId>>) -> impl Iterator<Item = TopicId> {
     let mut seen = BTreeSet::new();
     topics.map(|topic| topic.value).filter(move |topic| seen.insert(*topic))

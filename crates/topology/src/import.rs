@@ -55,7 +55,7 @@ pub struct FoundTopic {
     pub config: BTreeMap<String, String>,
     /// The primitive type of keys without a schema; `bytes` if unknown.
     pub key: Option<String>,
-    /// The same for values.
+    /// The primitive type of values without a schema; `bytes` if unknown.
     pub value: Option<String>,
     /// Its description.
     pub doc: Option<String>,
@@ -125,7 +125,7 @@ pub struct Imported {
     pub unnamed: Vec<(String, String)>,
 }
 
-/// What an import knows besides [`Found`].
+/// Additional input of an import, besides [`Found`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Details {
@@ -140,7 +140,7 @@ pub fn import(name: &TopologyName, place: &Place, found: &Found) -> Imported {
     import_detailed(name, place, found, &Details::default())
 }
 
-/// The same with [`Details`].
+/// Like [`import()`], with [`Details`].
 pub fn import_detailed(name: &TopologyName, place: &Place, found: &Found, details: &Details) -> Imported {
     let mut gaps = Gaps::default();
     for topic in &details.unreadable {
@@ -220,14 +220,14 @@ fn unknown_cluster(why: &str) -> String {
     )
 }
 
-/// What a topic is for, where that is known.
+/// The `doc`, `owner` and similar keys of a topic, as far as they are known.
 fn about(topic: &FoundTopic) -> Vec<(String, Yaml)> {
     let text = |key: &str, text: &Option<String>| text.as_ref().map(|text| (key.to_owned(), Yaml::text(&**text)));
     let protected = topic.protected.then(|| ("protected".to_owned(), Yaml::Literal(true.into())));
     [text("doc", &topic.doc), text("owner", &topic.owner), protected].into_iter().flatten().collect()
 }
 
-/// What keys and values of a topic are.
+/// The `key` and `value` entries of a topic.
 fn payloads(
     topic: &str,
     found: &FoundTopic,
@@ -263,11 +263,11 @@ fn payloads(
     ]
 }
 
-/// What most topics have in common. A count is 0 if some topic leaves it to the brokers.
+/// The most common values among the topics. A count is 0 if any topic leaves it to the brokers.
 struct Defaults {
     partitions: u32,
     replication_factor: u32,
-    /// What every topic says itself, word for word.
+    /// The settings that every topic has with the same value.
     config: BTreeMap<String, String>,
 }
 
@@ -299,7 +299,7 @@ impl Defaults {
         if fields.is_empty() { Vec::new() } else { vec![("topics".to_owned(), Yaml::Map(fields))] }
     }
 
-    /// What a topic has in another way.
+    /// The values in which a topic differs from the defaults.
     fn others(&self, topic: &FoundTopic) -> Vec<(String, Yaml)> {
         let mut fields = Vec::new();
         fields.extend(number("partitions", topic.partitions, self.partitions));
@@ -329,7 +329,7 @@ fn settings<'a>(config: impl Iterator<Item = (&'a String, &'a String)>) -> Vec<(
     fields
 }
 
-/// The smallest of those that come most often.
+/// The most frequent number; the smallest one if there is a tie.
 fn most_frequent(numbers: impl Iterator<Item = u32>) -> Option<u32> {
     let mut counts: BTreeMap<u32, usize> = BTreeMap::new();
     numbers.for_each(|number| *counts.entry(number).or_default() += 1);

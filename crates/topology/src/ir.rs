@@ -112,7 +112,7 @@ pub struct Topology {
     pub name: Spanned<TopologyName>,
     /// The source of the runtime for generated services.
     pub runtime: RuntimeSource,
-    /// The included files, each with the entry of `include` that names it, in the file that controls it.
+    /// The included files, each with the `include` entry that names it in the controlling file.
     pub includes: BTreeMap<FileId, Location>,
     /// The clusters that it can run on; never empty, the first is the default.
     pub environments: Vec<Environment>,
@@ -120,9 +120,9 @@ pub struct Topology {
     pub schemas: Vec<Schema>,
     /// The files of those schemas and every file that they import.
     pub files: BTreeMap<FileId, SchemaFile>,
-    /// Every Avro type of those files. Their places refer to [`Topology::avro_files`].
+    /// Every Avro type of those files. The file indexes in their positions refer to [`Topology::avro_files`].
     pub avro: schema::avro::Schemas,
-    /// The Avro files in the order of the places in [`Topology::avro`]; see [`Topology::avro_location`].
+    /// The Avro files, in the order in which [`Topology::avro`] numbers them; see [`Topology::avro_location`].
     pub avro_files: Vec<FileId>,
     /// The schema lists of topics whose keys or values have several schemas.
     pub choices: Vec<Choice>,
@@ -146,10 +146,10 @@ pub struct Topology {
     pub(crate) layers: Arc<Layers>,
     /// The parts that the errors of the manifest have affected.
     pub(crate) damage: Arc<Damage>,
-    /// If topics are omitted: the same manifest with `bytes` for each key or value type that has an error, so that their other values
-    /// can be compared with a revision.
+    /// If any topics were omitted, the same manifest with `bytes` for each broken key or value type, so that their
+    /// other values can be compared with a revision.
     pub(crate) with_untyped_topics: Option<Arc<Topology>>,
-    /// The position of the environment whose overrides the topics and services have.
+    /// The index of the selected environment, whose overrides the topics and services have.
     pub(crate) selected: Option<usize>,
     /// This topology before the [`Namespace`] of that environment was applied, if one was.
     pub(crate) as_declared: Option<Arc<Topology>>,
@@ -162,7 +162,7 @@ macro_rules! id {
         pub struct $id(pub(crate) usize);
 
         impl $id {
-            /// The position in the arena.
+            /// The index in the arena.
             pub fn index(self) -> usize {
                 self.0
             }
@@ -207,7 +207,7 @@ pub struct Allowance {
     pub scope: Location,
 }
 
-/// Where generated services take `topology-runtime` and `topology-codec` from.
+/// The source of `topology-runtime` and `topology-codec` for generated services.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RuntimeSource {
     /// Their source is written into `generated/`. The default.

@@ -1,7 +1,7 @@
 //! The JSON Schema of the manifest, derived from the [`grammar`](crate::grammar).
 //!
-//! One schema describes the root manifest and included files. It checks keys and the form of values, and accepts whatever the
-//! resolver accepts. It does not check required keys, names or ranges; `lint` does.
+//! One schema describes the root manifest and included files. It checks keys and the form of values, and accepts
+//! everything that the resolver accepts. It does not check required keys, names or ranges; `lint` does.
 
 use serde_json::{Map, Value, json};
 

@@ -148,7 +148,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
     .flatten()
 }
 
-/// Topics that have one finding in common, as the subject of a sentence.
+/// Names the topics that share a finding, as the subject of a sentence.
 pub(crate) fn subject(topics: &[&Topic]) -> String {
     match topics {
         [one] => format!("topic `{}`", one.name),
@@ -161,7 +161,7 @@ pub(crate) fn subject(topics: &[&Topic]) -> String {
     }
 }
 
-/// The verb after [`subject`].
+/// The singular or plural verb that follows [`subject`].
 fn verb<'a>(topics: &[&Topic], one: &'a str, many: &'a str) -> &'a str {
     if topics.len() == 1 { one } else { many }
 }

@@ -68,8 +68,8 @@ name! {
 }
 
 name! {
-    /// What an environment puts before its names on the cluster: 2 to 64 characters from `[a-zA-Z0-9._-]`. The first is a letter or
-    /// a digit, and the last is a separator.
+    /// The prefix of an environment's names on the cluster: 2 to 64 characters from `[a-zA-Z0-9._-]`. The first is a
+    /// letter or a digit, and the last is a separator.
     NamePrefix, name_prefix
 }
 
@@ -102,7 +102,7 @@ name! {
     ServiceName, crate_name
 }
 name! {
-    /// The name of an environment: as a [`ServiceName`].
+    /// The name of an environment, with the same rule as a [`ServiceName`].
     EnvironmentName, crate_name
 }
 name! {

@@ -36,12 +36,12 @@ impl Platform {
     }
 }
 
-/// Something that a platform cannot do.
+/// A restriction of a platform.
 #[derive(Debug)]
 pub(crate) struct Fact {
     pub(crate) platform: Platform,
     pub(crate) lack: Lack,
-    /// The page that says so.
+    /// The page that documents it.
     pub(crate) source: &'static str,
     /// The date of the page or, if it has none, the date on which it was read.
     pub(crate) read: &'static str,
@@ -49,25 +49,25 @@ pub(crate) struct Fact {
 
 #[derive(Debug)]
 pub(crate) enum Lack {
-    /// Topics have these settings, and no others; a name that ends in `.` is every setting that begins so.
+    /// Only these topic settings are supported. A name that ends in `.` is a prefix.
     Settings(&'static [&'static str]),
-    /// A setting is at most so large.
+    /// The maximum value of a setting.
     Most(&'static str, i64),
-    /// A setting has a limit on the cluster types that are named, and a higher one on the others.
+    /// A setting has one limit on the named cluster types, and a higher limit on the others.
     MostByType { setting: &'static str, smaller: (&'static str, i64), larger: i64 },
-    /// Every topic has so many copies.
+    /// The only allowed replication factor.
     Replicas(u32),
-    /// Every topic has at least so many copies.
+    /// The minimum replication factor.
     LeastReplicas(u32),
-    /// The number of copies is odd.
+    /// The replication factor must be odd.
     OddReplicas,
-    /// Clients log in with one of these mechanisms; why, where it is none that a manifest has.
+    /// The supported SASL mechanisms, and the explanation for a manifest that uses another.
     Logins(&'static [SaslMechanism], &'static str),
     /// Kafka ACLs are ignored. The string names the alternative.
     NoRights(&'static str),
-    /// Users are not made by Kafka's own requests; what makes them instead.
+    /// Users cannot be created through Kafka's API. The string names the alternative.
     NoUsers(&'static str),
-    /// A user has one mechanism.
+    /// A user can have only one SCRAM mechanism.
     OneMechanism,
     /// Principals are IDs that the platform assigns: `User:` and one of these prefixes, or a number.
     PrincipalIds(&'static [&'static str]),

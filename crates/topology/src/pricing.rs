@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// A way to run Kafka that has a price.
+/// A Kafka provider with known prices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Provider {
     /// Amazon MSK with standard brokers.

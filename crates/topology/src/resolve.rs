@@ -73,7 +73,7 @@ use crate::name::TopologyName;
 use crate::source::Spanned;
 use crate::syntax::{Kind, Tree};
 
-/// The topology that a manifest describes, as far as it can be understood; nothing if the manifest is no mapping.
+/// Resolves as much of a manifest as possible; `None` if the manifest is not a mapping.
 pub(crate) fn resolve(
     tree: &Tree<'_>,
     included: &[Included<'_>],
@@ -169,7 +169,7 @@ fn resolve_with(
     Some(Topology { damage, ..topology })
 }
 
-/// The name of the topology; a stand-in where it is missing or breaks its rule, so that the rest can be checked.
+/// The name of the topology. A missing or invalid name is replaced by a placeholder, so that the rest can be checked.
 fn topology_name(root: &Fields<'_>, findings: &mut Findings) -> Spanned<TopologyName> {
     let field = root.require("topology", "NAME", findings);
     field.and_then(|field| field.name("topology", findings)).unwrap_or_else(|| {

@@ -11,9 +11,9 @@ pub struct Rule {
     pub code: &'static str,
     /// The severity.
     pub severity: Severity,
-    /// What it finds, as one sentence.
+    /// What the rule detects, as one sentence.
     pub summary: &'static str,
-    /// Why that matters, as sentences.
+    /// Why the finding matters, in full sentences.
     pub why: &'static str,
     /// A minimal example that triggers the finding: part of a manifest, an Avro schema, or a JSON Schema (which starts
     /// with its `$schema`). Empty if there is no such example.
@@ -39,7 +39,7 @@ pub const POLICY_VIOLATION: &str = "policy::violation";
 /// The code for a service that would lose its committed offsets.
 pub const STARTS_OVER: &str = "service::starts-over";
 
-/// The code for a change from or to a key or value type without a schema.
+/// The code for a key or value that changes from a primitive format to another format.
 pub const PRIMITIVE_CHANGED: &str = "topic::format-changed";
 
 /// The code for a stage whose existing state is incompatible.

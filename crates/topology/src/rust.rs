@@ -60,7 +60,7 @@ impl RustTypes {
         Self { paths, fields: shapes.fields, symbols: allocate::symbols(avro), unions: shapes.unions, traits }
     }
 
-    /// Where a named type is in the events crate.
+    /// The path of a named type in the events crate.
     pub fn path(&self, id: TypeId) -> &TypePath {
         &self.paths[&id]
     }
@@ -75,7 +75,7 @@ impl RustTypes {
         self.symbols.get(&id).map_or(&[], Vec::as_slice)
     }
 
-    /// The enum that a union became.
+    /// The enum that is generated for a union.
     pub fn union(&self, id: UnionId) -> &Union {
         &self.unions[id.0]
     }

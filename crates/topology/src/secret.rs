@@ -1,7 +1,8 @@
 //! Recognizes the secrets that a manifest contains although its grammar has no key for them.
 //!
-//! The resolver conceals the values that it reads as secrets. An excerpt also shows the lines around a finding, and those may have a
-//! login in a URL, a misspelt or repeated key, or whatever follows a syntax error. They are found here, without the parser.
+//! The resolver conceals the values that it reads as secrets. An excerpt also shows the lines around a finding, and
+//! those may have a password in a URL, a misspelt or repeated key, or any text after a syntax error. This module finds
+//! such secrets without the parser.
 
 use std::ops::Range;
 
@@ -11,16 +12,17 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::setting_kind::SettingKind;
 use crate::source::{Location, Sources};
 
-/// A login that is written into a URL.
+/// A user name and password in a URL.
 pub(crate) struct UrlLogin<'u> {
     pub(crate) user: &'u str,
     pub(crate) password: &'u str,
-    /// Its place in the URL, without the `@`.
+    /// Its byte range in the URL, without the `@`.
     range: Range<usize>,
 }
 
 impl<'u> UrlLogin<'u> {
-    /// The login of a URL, unless its secret part consists of `${VARIABLE}`s. Clients separate those when they read the URL.
+    /// The login of a URL, unless its secret part consists of `${VARIABLE}`s. Clients extract such a login when they
+    /// read the URL.
     pub(crate) fn find(url: &'u str) -> Option<Self> {
         let start = url.find("://")? + "://".len();
         let rest = &url[start..];
@@ -42,7 +44,7 @@ impl<'u> UrlLogin<'u> {
     }
 }
 
-/// Whether a string is a URL with a password that is written into it, as its login or as a parameter.
+/// Whether a string is a URL with a literal password, in its login or in a parameter.
 pub(crate) fn has_password(url: &str) -> bool {
     UrlLogin::find(url).is_some() || !secret_parameters(url).is_empty()
 }
@@ -66,7 +68,8 @@ pub(crate) fn contains_password(text: &str) -> bool {
     !url_passwords(text).is_empty()
 }
 
-/// Whether an argument of a program contains a URL with a password. A shell expands `$PASSWORD`, so that is none.
+/// Whether an argument of a program contains a URL with a password. `$PASSWORD` does not count, because a shell expands
+/// it.
 pub(crate) fn is_secret_argument(argument: &str) -> bool {
     url_passwords(argument).into_iter().any(|place| {
         let password = argument[place].rsplit(':').next().unwrap_or_default();
@@ -110,8 +113,8 @@ pub(crate) fn literal_text(template: &str) -> impl Iterator<Item = char> {
     template.split("${").take(1).chain(after_variables).flat_map(str::chars)
 }
 
-/// Conceals what looks like a secret in the manifest and its included files. After an error the type of a setting may be
-/// unknown, so then every string among an environment's settings and headers counts.
+/// Conceals everything that looks like a secret in the manifest and its included files. After an error the type of a
+/// setting may be unknown, so every string among an environment's settings and headers is concealed too.
 pub(crate) fn conceal_written(sources: &mut Sources, diagnostics: &[Diagnostic]) {
     let has_error = diagnostics.iter().any(|finding| finding.severity == Severity::Error);
     let doubtful: &[&str] = if has_error { &["settings:", "headers:"] } else { &[] };
@@ -153,7 +156,7 @@ fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
     let (mut found, mut start, mut has_credentials) = (Vec::new(), 0, false);
     for line in text.split_inclusive('\n') {
         if line.starts_with(char::is_alphabetic) {
-            // Elsewhere, such names are those of fields, stages and topics.
+            // In other sections, such keys are the names of fields, stages and topics.
             has_credentials = line.starts_with("env") || line.starts_with("acc");
         }
         let indent = line.len() - line.trim_start().len();
@@ -170,7 +173,7 @@ fn written(text: &str, doubtful: &[&str]) -> Vec<Range<usize>> {
     found
 }
 
-/// The places may overlap: a comma can separate two URLs, or be part of a password.
+/// The ranges may overlap: a comma can separate two URLs, or be part of a password.
 fn url_passwords(text: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     for separator in [' ', ','] {
@@ -207,7 +210,8 @@ fn secret_values(line: &str, doubtful_from: usize) -> Vec<Range<usize>> {
     found
 }
 
-/// The scalar at the start of `text`, with its quotes; empty if there is something else. A plain one stops at one of `ends`.
+/// The scalar at the start of `text`, with its quotes; empty if there is none. An unquoted scalar stops at one of
+/// `ends`.
 ///
 /// An unquoted password may start with `*`, `[` or `#`, and contain `,` or `}`, so this reads more than YAML does.
 fn scalar<'t>(text: &'t str, ends: &[char]) -> &'t str {

@@ -41,7 +41,7 @@ impl SettingKind {
         }
     }
 
-    /// The narrowest kind that a plain value is of.
+    /// The narrowest type that accepts an unquoted value.
     pub(crate) fn of(text: &str) -> Self {
         let kind = [Self::Bool, Self::Int, Self::Float].into_iter().find(|kind| kind.takes(text));
         kind.unwrap_or(if implies_duration(text) { Self::Duration } else { Self::String })

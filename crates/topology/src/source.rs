@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use schema::Span;
 
-/// How many bytes are counted at once.
+/// The interval, in bytes, at which character counts are cached.
 const STRIDE: usize = 1024;
 
 /// One file of the project: its display name and its contents.
@@ -17,9 +17,9 @@ pub struct Source {
     path: Option<String>,
     /// The file contents.
     pub text: String,
-    /// The offset of each line's first byte, found when first asked for.
+    /// The offset of each line's first byte, computed on first use.
     line_starts: OnceLock<Vec<usize>>,
-    /// How many characters come before every [`STRIDE`]th byte: lines may be megabytes long, and have thousands of
+    /// The number of characters before every [`STRIDE`]th byte. A line may be megabytes long and have thousands of
     /// findings.
     characters: OnceLock<Vec<usize>>,
 }
@@ -154,7 +154,7 @@ impl Source {
         LineColumn { line, column: self.characters_before(byte) - self.characters_before(starts[line - 1]) + 1 }
     }
 
-    /// How many characters begin before a byte.
+    /// The number of characters that start before a byte offset.
     fn characters_before(&self, byte: usize) -> usize {
         let bytes = self.text.as_bytes();
         let count = |bytes: &[u8]| bytes.iter().filter(|byte| !matches!(byte, 0x80..=0xBF)).count();
@@ -182,7 +182,7 @@ impl Location {
         self.file == other.file && self.span.start <= other.span.start && other.span.end <= self.span.end
     }
 
-    /// From the start of this place to the end of a later one in the same file.
+    /// The range from the start of this location to the end of a later one in the same file.
     pub(crate) fn to(self, end: Self) -> Self {
         Self { file: self.file, span: self.span.to(end.span) }
     }

@@ -6,8 +6,9 @@
 //! know the manifest's keys; see [`resolve`](crate::resolve).
 //!
 //! * [`build`]: builds the tree from the parser's events.
-//! * [`limit`]: size limits.
 //! * [`errors`]: converts parser errors to findings.
+//! * [`look_alike`]: characters that only look like a space.
+//! * [`mod@unresolved`]: the tag for values that an import could not read.
 
 mod build;
 pub(crate) mod look_alike;
@@ -26,7 +27,7 @@ use crate::verbatim::Verbatim;
 pub(crate) use build::{parse, parse_all};
 pub(crate) use unresolved::{UNRESOLVED_TAG, unresolved};
 
-/// A parsed text.
+/// A parsed file.
 #[derive(Debug)]
 pub(crate) struct Tree<'t> {
     file: FileId,
@@ -48,11 +49,11 @@ enum Content<'t> {
     Scalar(Scalar<'t>),
     Mapping(Vec<Entry>),
     Sequence(Vec<Link>),
-    /// A node that a finding is about already.
+    /// A node for which an error has already been reported.
     Unusable,
 }
 
-/// The way from a parent to a node: direct, or by an alias at a place.
+/// The link from a parent to a node, either direct or through an alias.
 #[derive(Clone, Copy, Debug)]
 struct Link {
     node: u32,
@@ -70,13 +71,13 @@ struct Entry {
 pub(crate) struct Scalar<'t> {
     /// The content of the scalar.
     pub(crate) text: Cow<'t, str>,
-    /// Whether it is written without quotes, so that `null`, `true` and `12` are not text.
+    /// Whether it is unquoted, so that `null`, `true` and `12` are not strings.
     pub(crate) is_plain: bool,
-    /// Where the letters of `text` are in the file, as far as they stand there.
+    /// The positions of the characters of `text` in the file, if they can be determined.
     pub(crate) verbatim: Option<Verbatim>,
 }
 
-/// A node as its reader sees it: with the alias that led to it.
+/// A node, together with the alias through which it was reached.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Value<'t> {
     tree: &'t Tree<'t>,
@@ -85,10 +86,10 @@ pub(crate) struct Value<'t> {
     meant: Option<&'static str>,
 }
 
-/// What a [`Value`] is.
+/// The content of a [`Value`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Kind<'t> {
-    /// Nothing after a key, `null` or `~`.
+    /// An absent value, `null` or `~`.
     Null,
     /// Any other scalar.
     Scalar(&'t Scalar<'t>),
@@ -96,11 +97,11 @@ pub(crate) enum Kind<'t> {
     Mapping(Entries<'t>),
     /// A list.
     Sequence(Items<'t>),
-    /// A node that a finding is about already.
+    /// A node for which an error has already been reported.
     Unusable,
 }
 
-/// The keys and values of a mapping, in order, without duplicates, merge keys (`<<`) resolved.
+/// The keys and values of a mapping, in order and without duplicates, with merge keys (`<<`) resolved.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Entries<'t> {
     tree: &'t Tree<'t>,
@@ -117,12 +118,12 @@ pub(crate) struct Items<'t> {
 }
 
 impl<'t> Tree<'t> {
-    /// The root of the document, unless there is none.
+    /// The root of the document, if there is one.
     pub(crate) fn root(&'t self) -> Option<Value<'t>> {
         self.root.map(|link| Value::new(self, link))
     }
 
-    /// The root of each document, where several were allowed.
+    /// The root of each document, for a file that may have several.
     pub(crate) fn documents(&'t self) -> impl Iterator<Item = Value<'t>> {
         self.earlier.iter().copied().chain(self.root).map(|link| Value::new(self, link))
     }
@@ -148,7 +149,7 @@ impl<'t> Value<'t> {
         self.link.alias.map(|span| Location { file: self.tree.file, span })
     }
 
-    /// What it is.
+    /// The content of the value.
     pub(crate) fn kind(self) -> Kind<'t> {
         let Self { tree, link: Link { alias, .. }, .. } = self;
         match &self.node().content {
@@ -191,7 +192,7 @@ impl<'t> Entries<'t> {
 }
 
 impl<'t> Items<'t> {
-    /// Whether there are none.
+    /// Whether the sequence is empty.
     pub(crate) fn is_empty(self) -> bool {
         self.links.is_empty()
     }

@@ -1,4 +1,4 @@
-//! What the tests of this crate share: small projects in memory, and findings as text with carets.
+//! Fixtures for the tests of this crate: small projects in memory, and findings rendered with carets.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -78,18 +78,18 @@ pub(crate) fn load_manifest(text: impl Into<Vec<u8>>) -> Loaded {
     load("topology.yaml", text, &schema_file)
 }
 
-/// Loads a manifest whose first two lines need not be written.
+/// Loads a manifest that is given without its first two lines.
 pub(crate) fn load_section(text: &str) -> Loaded {
     load_manifest(format!("topology: shop\nversion: 1\n{text}"))
 }
 
-/// The findings of a manifest as text.
+/// The rendered findings of a manifest.
 pub(crate) fn findings(text: impl Into<Vec<u8>>) -> String {
     let loaded = load_manifest(text);
     render(&loaded.sources, &loaded.diagnostics)
 }
 
-/// The findings of a manifest whose first two lines need not be written, as text.
+/// The rendered findings of a manifest that is given without its first two lines.
 pub(crate) fn section_findings(text: &str) -> String {
     findings(format!("topology: shop\nversion: 1\n{text}"))
 }
@@ -100,13 +100,13 @@ pub(crate) fn chapters<'a>(parts: impl IntoIterator<Item = (&'a str, String)>) -
     parts.concat()
 }
 
-/// As many texts as there are numbers, one after the other.
+/// Concatenates the text for each number in a range.
 pub(crate) fn repeat(numbers: std::ops::Range<usize>, text: impl Fn(usize) -> String) -> String {
     let texts: Vec<_> = numbers.map(text).collect();
     texts.concat()
 }
 
-/// Findings as text: each label under its line.
+/// Renders findings, with each label under its source line.
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic]) -> String {
     let mut out = String::new();
     for finding in diagnostics {
@@ -144,7 +144,7 @@ fn excerpt(out: &mut String, sources: &Sources, location: Location, text: &str) 
     let _ = writeln!(out, "  {indent}{} {text}", "^".repeat(width));
 }
 
-/// How often each code comes.
+/// The number of findings with each code.
 pub(crate) fn codes(loaded: &Loaded) -> BTreeMap<&'static str, usize> {
     let mut codes = BTreeMap::new();
     for finding in &loaded.diagnostics {

@@ -17,20 +17,20 @@ pub struct Verbatim {
     others: Box<[(u32, u32)]>,
 }
 
-/// The quotes around a scalar, which say what its escapes are.
+/// The quoting style of a scalar, which determines its escapes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Quotes {
-    /// None, and no escapes.
+    /// No quotes and no escapes.
     None,
-    /// `'`, which is written twice inside.
+    /// Single quotes. A literal `'` is doubled.
     Single,
-    /// `"`, with `\\` before what it escapes.
+    /// Double quotes, with backslash escapes.
     Double,
 }
 
 impl Verbatim {
-    /// Finds `text` in `written`, which begins at `base` in the file and holds no quotes around it. White space may
-    /// differ; an escape may stand only for the character that it shows.
+    /// Aligns `text` with its source `written`, which starts at offset `base` and excludes the enclosing quotes.
+    /// Whitespace may differ. An escape is supported only if it contains the character that it stands for.
     pub(crate) fn find(text: &str, written: &str, base: u32, quotes: Quotes) -> Option<Self> {
         let mut pieces = Vec::new();
         if written.starts_with(text) && !(quotes == Quotes::Double && text.contains('\\')) {
@@ -68,7 +68,7 @@ impl Verbatim {
     /// Maps a byte range of the content to the range in the file from its first character to its last.
     pub(crate) fn span(&self, range: Range<usize>) -> Span {
         let start = self.offset(range.start);
-        // The end belongs to the piece of the last letter: the next piece may begin lines below.
+        // The end is computed from the last character, because the next piece may start several lines below.
         let end = if range.is_empty() { start } else { self.offset(range.end - 1).saturating_add(1) };
         Span::new(start, end)
     }
@@ -81,7 +81,7 @@ impl Verbatim {
     }
 }
 
-/// What follows white space, and ends of lines that are escaped.
+/// Skips whitespace and escaped line breaks.
 fn after_gap(written: &str, quotes: Quotes) -> &str {
     let rest = written.trim_start();
     match rest.strip_prefix('\\') {
@@ -90,7 +90,7 @@ fn after_gap(written: &str, quotes: Quotes) -> &str {
     }
 }
 
-/// The letter that an escape shows, without what makes it one.
+/// Skips the escape character in front of `letter`, if there is one.
 fn after_escape(written: &str, letter: char, quotes: Quotes) -> &str {
     let escape = match quotes {
         Quotes::None => None,

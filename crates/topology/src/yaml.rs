@@ -8,7 +8,7 @@ use serde_json::Value;
 pub use self::reader::read;
 use crate::syntax::UNRESOLVED_TAG;
 
-/// The longest line on which a manifest has a mapping in flow style.
+/// The maximum line width for a mapping in flow style.
 const WIDTH: usize = 120;
 
 /// A YAML document for other tools, which `Display` writes in block style.
@@ -120,7 +120,8 @@ impl From<&Value> for Yaml {
 /// The layout and quoting of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Style {
-    /// Block style. Strings stay strings for every parser, including those of YAML 1.1, for which `no` and `12:30` are not.
+    /// Block style. Strings are quoted as needed for every parser, including those of YAML 1.1, which do not read `no`
+    /// and `12:30` as strings.
     Export,
     /// Flow style where it fits. A key of a manifest determines the type of its value, so numeric strings need no quotes.
     Manifest,

@@ -1,4 +1,4 @@
-//! What follows from which service, and what a right covers.
+//! Tests of the ACLs that services need, and of ACL matching.
 
 use std::fmt::Write as _;
 
@@ -108,7 +108,7 @@ fn reading_implies_describing_and_a_prefix_its_names() {
     assert!(prefixed(Operation::Read, "ord").allows(&read));
     assert!(!read.allows(&prefixed(Operation::Read, "orders")));
     assert!(!Right::of(Resource::Group, "orders", Operation::Read).allows(&read));
-    // What is denied denies just what it names.
+    // A denial implies no other operation.
     assert!(!read.denies(&right(Operation::Describe, "orders")));
     assert!(read.denies(&prefixed(Operation::Read, "ord")));
 }

@@ -1,4 +1,4 @@
-//! Claims about old names: they mean what the current names mean, and are never suggested.
+//! Tests that old names behave like the current names, and are never suggested.
 
 use super::{CODES, stable_code};
 use crate::check;

@@ -1,9 +1,9 @@
-//! Claims about allowances: what they cover, and what is said of those that cover nothing.
+//! Tests of the scope of `allow` entries, and of the warnings about unused entries.
 
 use crate::check;
 use crate::testing::{load_section, render};
 
-/// What is said of a manifest without its first two lines.
+/// The rendered findings of a manifest, given without its first two lines.
 fn said(section: &str) -> String {
     let loaded = load_section(section);
     render(&loaded.sources, &check(&loaded))

@@ -30,7 +30,8 @@ pub(super) fn topics(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         let (mut added, removed) = (now.topics_not_in(before), before.topics_not_in(now));
         for topic in &removed {
             let candidates = added.iter().enumerate().filter(|(_, new)| now.can_read(new, before, topic));
-            // The first of the best, so that stages which are renamed together pair up in their order.
+            // Of equally similar candidates, the first is chosen, so that stages which are renamed together pair up in
+            // order.
             let best = candidates.rev().max_by_key(|(_, new)| now.resemblance(new, before, topic));
             let successor = best.map(|(index, _)| index).map(|index| now.stage(&added.remove(index)));
             findings.push(finding(now.service, before.stage(topic).origin(), topic, successor));
@@ -64,7 +65,7 @@ impl<'t> Flow<'t> {
         topology.processors().map(move |(service, processor)| Self { topology, service, processor })
     }
 
-    /// The topics through which this flow sends records and the other does not.
+    /// The internal topics that carry records in this flow, but not in `other`.
     fn topics_not_in(self, other: Flow<'_>) -> Vec<FlowTopic> {
         let (mut ours, theirs) = (self.topology.flow_topics(self.service), other.topology.flow_topics(other.service));
         ours.retain(|topic| !topic.role.is_changelog() && theirs.iter().all(|theirs| theirs.name != topic.name));
@@ -116,7 +117,7 @@ impl<'t> Flow<'t> {
         (described(self.topology, topic.key), value.map(|value| described(self.topology, value)), are_records)
     }
 
-    /// How many neighbouring stages the stages of two topics have in common.
+    /// The number of neighbouring stages that the stages of two topics have in common.
     fn resemblance(self, topic: &FlowTopic, before: Flow<'_>, earlier: &FlowTopic) -> usize {
         let theirs = before.neighbours(earlier);
         self.neighbours(topic).iter().filter(|name| theirs.contains(name)).count()

@@ -27,9 +27,9 @@ pub const SUBJECT_REMOVED: &str = "schema::subject-removed";
 /// Overrides for the compatibility settings of the manifest.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Promise {
-    /// The compatibility level; that of each schema if absent.
+    /// The compatibility level. Default: the level of each schema.
     pub level: Option<Level>,
-    /// The policy; that of each schema if absent.
+    /// The policy. Default: the policy of each schema.
     pub policy: Option<Policy>,
 }
 
@@ -104,7 +104,7 @@ pub fn deployment_order(
     allowance::settle(topology, vec![located_order(new, old, policy, audience)?], |_| false).pop()
 }
 
-/// The changes that invalidate state. They include partition counts, so each environment is compared with its earlier self.
+/// The changes that invalidate state. They include partition counts, so each environment is compared separately.
 fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     let has_overrides = |topology: &Topology| topology.environments.iter().any(|known| !known.overrides.is_empty());
@@ -120,7 +120,7 @@ fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     crate::lint::merged(new, found.into_iter().map(|(environment, found)| (vec![&environment.name], found)))
 }
 
-/// Versions of different groups are not compared, wherever they meet.
+/// Whether two versions belong to different compatibility groups. Such versions are never compared.
 fn are_of_two_groups(now: Option<&Schema>, then: Option<&Schema>) -> bool {
     let (Some(now), Some(then)) = (now, then) else { return false };
     let Some(group) = &now.settings.compatibility_group else { return false };
@@ -128,7 +128,7 @@ fn are_of_two_groups(now: Option<&Schema>, then: Option<&Schema>) -> bool {
         let metadata = schema.settings.metadata.as_ref()?;
         metadata.value.properties.get(&group.value).cloned()
     };
-    // Metadata that is not declared is that of the version before.
+    // A version that declares no metadata inherits the metadata of the previous version.
     now.settings.metadata.is_some() && property(now) != property(then)
 }
 
@@ -164,7 +164,7 @@ fn located_order(new: &Compared<'_>, old: &Document, policy: Policy, audience: &
     order(&new.document, old, policy, audience).map(|finding| Diagnostic { labels, ..finding })
 }
 
-/// In which order services must roll out a change that its level allows; `None` where any order will do.
+/// The finding that gives the deployment order for a compatible change; `None` if any order works.
 fn order(new: &Document, old: &Document, policy: Policy, audience: &Audience) -> Option<Diagnostic> {
     let [backward, forward] = [Direction::Backward, Direction::Forward].map(|it| differences(new, old, it, policy));
     let reads = |found: &Option<Vec<Difference>>| {
@@ -172,7 +172,8 @@ fn order(new: &Document, old: &Document, policy: Policy, audience: &Audience) ->
     };
     let renames =
         |found: &Option<Vec<Difference>>| found.iter().flatten().filter(|it| it.rule.name == FIELD_RENAMED).count();
-    // A rename that only the old schema misses has an alias. Without one, it is a guess, and no order helps.
+    // If only the old schema misses a renamed field, the field has an alias. Without an alias, the rename is only a
+    // guess, and no deployment order helps.
     let misses_renamed = renames(&forward) > renames(&backward);
     let (readers, writers) = (Side::readers(audience), Side::writers(audience));
     let subject = &audience.subject;
@@ -222,7 +223,7 @@ fn order(new: &Document, old: &Document, policy: Policy, audience: &Audience) ->
     Some(Diagnostic::warning(ROLL_OUT, message).note(why).help(help))
 }
 
-/// The services that read a subject, or those that write it.
+/// The readers or the writers of a subject.
 struct Side<'a> {
     names: Vec<&'a str>,
     verb: &'static str,
@@ -237,7 +238,7 @@ impl<'a> Side<'a> {
         Self { names: audience.writers.iter().map(String::as_str).collect(), verb: "write" }
     }
 
-    /// Those that are not in `other`, if there are any.
+    /// The services that are not in `other`, if there are any.
     fn without(&self, other: &Self) -> Option<Self> {
         let names: Vec<&str> = self.names.iter().copied().filter(|name| !other.names.contains(name)).collect();
         (!names.is_empty()).then_some(Self { names, verb: self.verb })
@@ -253,7 +254,7 @@ impl fmt::Display for Side<'_> {
     }
 }
 
-/// Subjects that are in use no longer, where the topology still has their topic: their versions stay in the registry.
+/// Reports the subjects that are no longer declared although their topic is. Their versions stay in the registry.
 fn removed(new: &Topology, now: &Declared<'_>, before: &Declared<'_>) -> Vec<Diagnostic> {
     let is_gone = |subject: &&Subject| subject.schema.is_some() && now.get(&subject.name).is_none();
     let gone: Vec<&Subject> = before.iter().filter(is_gone).collect();

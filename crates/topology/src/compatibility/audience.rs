@@ -16,7 +16,7 @@ pub struct Audience {
 }
 
 impl Audience {
-    /// The subject as the end of a phrase.
+    /// The suffix " of SUBJECT" for a message; empty for two files.
     pub(super) fn of_subject(&self) -> String {
         if self.subject.is_empty() { String::new() } else { format!(" of {}", self.subject) }
     }

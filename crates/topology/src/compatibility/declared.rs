@@ -49,12 +49,12 @@ impl<'t> Declared<'t> {
         self.subjects.values()
     }
 
-    /// The schema of the manifest that a subject has; `None` where its file is only imported.
+    /// The manifest's schema for a subject; `None` if the subject's file is only imported.
     pub fn schema(&self, subject: &Subject) -> Option<&'t Schema> {
         subject.schema.map(|schema| &self.topology[schema])
     }
 
-    /// The topic whose key or value each subject is of: the first, where there are several.
+    /// Maps each subject to the first topic that uses it for its key or value.
     pub(super) fn topics(&self) -> BTreeMap<String, &'t TopicName> {
         let mut topics = BTreeMap::new();
         for topic in &self.topology.topics {
@@ -94,7 +94,7 @@ impl<'t> Declared<'t> {
         }
     }
 
-    /// What a subject refers to, each text after those that it refers to itself, and all its files.
+    /// The references of a subject in dependency order, and all files of the subject.
     fn referenced(&self, subject: &Subject) -> Option<(Vec<Referenced>, Vec<FileId>)> {
         let mut texts = Vec::new();
         let mut files = vec![subject.file];

@@ -1,4 +1,4 @@
-//! Pairs the environments of a manifest with those of an earlier revision, also where they are renamed.
+//! Pairs the environments of a manifest with those of an earlier revision, even if they were renamed.
 
 use std::mem::discriminant;
 
@@ -13,7 +13,8 @@ pub(super) enum Evidence {
     Nothing,
 }
 
-/// Each environment with its earlier self, on at least this evidence. No earlier one is used twice; equal ones pair up in their order.
+/// Pairs each environment with its earlier version, on at least the given evidence. No earlier environment is used
+/// twice, and equally good matches pair up in order.
 pub(super) fn pairs<'t>(
     new: &'t Topology,
     old: &'t Topology,

@@ -1,9 +1,10 @@
 //! Derives the [identity](StateIdentity) of each state store from the manifest.
 //!
-//! A store that only adds records depends on nothing upstream: an edit applies to the records that follow it. A retraction or a deletion
-//! computes an old row again, so it depends on every stage between the store that has that row and the one that loses it. All stores
-//! on that path record the dependency, because each can run in another instance, and none may process a record with the edited flow.
-//! That the same stores stay at the start of such a path is recorded with the offsets, by [`pending`](super::pending).
+//! A store that only adds records depends on nothing upstream, because an edit applies only to later records. A
+//! retraction or a deletion recomputes an old row, so it depends on every stage between the store that holds the row
+//! and the store that removes it. All stores on that path record the dependency, because each can run in a different
+//! instance, and none may process a record with the edited flow. [`pending`](super::pending) records with the offsets
+//! which stores such a path starts at.
 //!
 //! * `lineage`: the digests of those stages.
 //! * `properties`: the details of schemas that a store or an expression relies on.
@@ -32,17 +33,17 @@ use lineage::{Lineage, Need};
 /// The identities of the stores of one processor, by their stages.
 pub type StateIdentities = BTreeMap<StageId, StateIdentity>;
 
-/// The earlier names of renamed fields, by their names in expressions.
+/// Maps the name of each renamed field, as expressions write it, to its earlier name.
 type Renames = BTreeMap<String, String>;
 
-/// What the identities of a processor are derived from.
+/// The inputs from which the identities of a processor are derived.
 struct Analysis<'t> {
     topology: &'t Topology,
     service: &'t Service,
     processor: &'t Processor,
     retractions: Retractions,
     functions: FunctionIndex<'t>,
-    /// The sets of names under which an earlier version may have computed the same.
+    /// The sets of earlier field names under which an earlier version may have had the same computation.
     renames: Vec<Renames>,
 }
 
@@ -54,7 +55,7 @@ impl Topology {
 
     /// The identities that a processor has in an environment, as far as the manifest determines its settings.
     pub fn state_identities(&self, service: &Service, environment: Option<&Environment>) -> StateIdentities {
-        // Generated code records them, and it has no prefix.
+        // Generated code records the identities, and it does not know the environment's prefix.
         let topology = self.as_declared();
         let service = topology.services.iter().find(|own| own.name == service.name).unwrap_or(service);
         topology.resolved_identities(service, environment, |_| None)
@@ -90,7 +91,7 @@ pub(super) fn incompatible_edits<'t>(new: &'t Topology, old: &Topology) -> Vec<(
     let mut found = Vec::new();
     for (service, processor) in new.processors() {
         let Some((earlier, before)) = predecessor(old, processor) else { continue };
-        // Only their settings distinguish the environments.
+        // Identities differ between environments only through settings.
         let (count, mut reasons) = (if service.flow_reads_settings() { usize::MAX } else { 1 }, BTreeMap::new());
         for environment in new.environments.iter().take(count) {
             let then = old.environment(Some(environment.name.as_str())).unwrap_or(environment);
@@ -127,7 +128,8 @@ pub(super) fn row_holders(topology: &Topology, service: &Service) -> BTreeMap<St
     analysis.stages().filter(stores_rows).map(holders).collect()
 }
 
-/// Why a processor that starts with empty state would not delete the rows that an earlier one has written; `None` if it would.
+/// The reason why a processor that starts with empty state would not delete the rows that an earlier processor wrote;
+/// `None` if it would delete them.
 pub(super) fn undeleted_rows(
     (new, service): (&Topology, &Service),
     (old, earlier): (&Topology, &Service),
@@ -145,7 +147,7 @@ pub(super) fn undeleted_rows(
     })
 }
 
-/// An earlier revision in which the functions of each aggregation have the order that they have now.
+/// A copy of the earlier revision in which the functions of each aggregation are in their current order.
 pub(super) fn aligned(old: &Topology, new: &Topology) -> Topology {
     let mut aligned = old.clone();
     for (service, earlier) in aligned.services.iter_mut().zip(&old.services) {
@@ -264,7 +266,7 @@ impl<'t> Analysis<'t> {
         functions.enumerate().map(field).collect()
     }
 
-    /// What the results of a stage depend on: each with its name, and with the upstream stores that record it too.
+    /// The dependencies of a stage's results, each with its name and with the upstream stores that also record it.
     fn dependencies(&self, id: StageId, stage: &'t Stage) -> Vec<(String, Dependency, BTreeSet<StageId>)> {
         let (origin, mut found) = (stage.origin(), Vec::new());
         let mut add = |name: String, kind, root: &dyn Fn(&mut Lineage<'_, 't>) -> Option<String>| {
@@ -301,7 +303,7 @@ impl<'t> Analysis<'t> {
         found
     }
 
-    /// The dependency of a table on the topics that its rows come from, of which one has to stay.
+    /// The dependency of a table on its source topics, at least one of which must remain.
     fn source_topics(&self, id: StageId, stage: &Stage) -> Dependency {
         let upstream = self.processor.leading_to(id).into_iter().map(|id| self.processor.stage(id));
         let topics = upstream.filter_map(|stage| Some(&self.topology[stage.operation.source()?.value]));
@@ -332,7 +334,7 @@ impl<'t> Analysis<'t> {
     }
 }
 
-/// The name of a topic, and its earlier one, which changelogs and offsets can still have.
+/// The current and the earlier name of a topic. Changelogs and offset metadata can still have the earlier name.
 pub(super) fn topic_names(topic: &Topic) -> impl Iterator<Item = &TopicName> {
     [&topic.name].into_iter().chain(topic.was.as_ref().map(|was| &was.value))
 }
@@ -348,7 +350,7 @@ fn combine(known: &mut Dependency, other: &Dependency) {
     }
 }
 
-/// Each alias of a field alone, and the last aliases of all fields together.
+/// The possible renames: each field alias on its own, and the last aliases of all fields together.
 fn renames(topology: &Topology, processor: &Processor) -> Vec<Renames> {
     let rows: Vec<_> = processor.flow.iter().map(|stage| stage.value).collect();
     let mut all: Vec<(String, String)> = Vec::new();
@@ -376,7 +378,7 @@ fn declared(setting: &Setting) -> SettingValue {
     SettingValue { name: setting.field(), value: None, default, is_secret: setting.kind == SettingKind::Secret }
 }
 
-/// A value as generated code writes it.
+/// A setting value in the form that generated code records.
 fn canonical(setting: &Setting, text: &str) -> Option<String> {
     Some(match setting.kind {
         SettingKind::String | SettingKind::Secret => text.to_owned(),

@@ -7,7 +7,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Allowance, Topology};
 use crate::rule::STATE_CHANGED;
 
-/// Those of the findings, as warnings.
+/// Returns those errors among `findings`, as warnings.
 pub(super) fn hidden_errors(new: &Topology, old: &Topology, findings: &[Diagnostic]) -> Vec<Diagnostic> {
     let is_inherited = |own: &Allowance| {
         own.code.value == STATE_CHANGED

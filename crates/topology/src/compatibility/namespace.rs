@@ -1,5 +1,8 @@
-//! Finds what an environment no longer uses on its cluster since an earlier revision, although the manifest still declares it: the names
-//! before a change of `prefix` or `prefixed`, and the topics and services that `environments` now excludes.
+//! Finds resources that an environment has stopped using since an earlier revision, although the manifest still
+//! declares them.
+//!
+//! These are the names from before a change of `prefix` or `prefixed`, and the topics and services that `environments`
+//! now excludes.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +11,7 @@ use crate::ir::{Environment, Service, Topic, Topology};
 use crate::name::TopicName;
 use crate::rule::Rule;
 
-/// The code for another prefix of an environment, or of one of its topics.
+/// The code for a changed prefix of an environment or of a topic.
 pub const PREFIX_CHANGED: &str = "environment::prefix-changed";
 
 /// The code for a topic or a service that has left an environment.

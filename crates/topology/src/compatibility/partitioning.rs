@@ -1,7 +1,7 @@
-//! Finds changes after which keys with a schema go to other partitions than their state is in.
+//! Finds changes that send keys with a schema to other partitions than the ones that hold their state.
 //!
-//! A key's partition is a hash of its bytes, which begin with the schema id. `apply` pins that id for a sub-topology that reads
-//! only internal topics. This module reports the cases that a pin does not cover.
+//! A key's partition is a hash of its bytes, which begin with the schema id. `apply` pins that id for a sub-topology
+//! that reads only internal topics. This module reports the cases that a pin does not cover.
 
 use std::collections::BTreeSet;
 
@@ -20,9 +20,9 @@ struct Keyed<'t> {
     /// The stage of the first store.
     stage: &'t Stage,
     changelogs: BTreeSet<TopicName>,
-    /// The declared topics from which it reads such keys. Their producers decide the partitions.
+    /// The declared topics from which the sub-topology reads those keys. Their producers choose the partitions.
     declared: Vec<&'t Topic>,
-    /// The internal topics from which it reads such keys.
+    /// The internal topics from which the sub-topology reads those keys.
     internal: BTreeSet<TopicName>,
 }
 
@@ -65,7 +65,7 @@ fn keyed(topology: &Topology) -> Vec<Keyed<'_>> {
 
 impl Keyed<'_> {
     fn moved(&self, earlier: &Self) -> Option<Diagnostic> {
-        // Other keys altogether are `flow::state-changed`.
+        // `flow::state-changed` reports a different key type.
         if described(self.topology, self.stage.key) != described(earlier.topology, earlier.stage.key) {
             return None;
         }
@@ -126,7 +126,7 @@ impl Keyed<'_> {
         let registration = |id: SchemaId| {
             let schema = &self.topology[id];
             let references = schema.document.source().references.iter().map(|reference| reference.text.to_string());
-            // Registries parse Avro and JSON, so their layout does not count.
+            // Registries parse Avro and JSON schemas, so formatting is irrelevant.
             let parsed =
                 |text: String| serde_json::from_str::<serde_json::Value>(&text).map_or(text, |json| json.to_string());
             let texts = references.chain([self.topology.registered_text(id).to_string()]).map(parsed).collect();

@@ -1,6 +1,7 @@
-//! Finds the edits that would strand results which a stage has held back, or rows which a store has written to a compacted topic.
+//! Finds the edits that would strand pending results: results that a stage has buffered, or rows that a store has
+//! written to a compacted topic and must delete later.
 //!
-//! Each such stage must keep its name, and keep writing that topic for as long as the processor does.
+//! Such a stage must keep its name, and must keep writing to that topic for as long as the processor does.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ use crate::rule::STATE_CHANGED;
 use crate::source::Spanned;
 
 impl Topology {
-    /// Where a processor holds back results, as the metadata of its offsets records it.
+    /// The stages of a processor that have pending results, as its offset metadata records them.
     pub fn pending_results(&self, service: &Service, processor: &Processor) -> PendingResults {
         let internal = self.flow_topics(service);
         let names = |topic: &Spanned<TopicId>| topic_names(&self[topic.value]);
@@ -75,9 +76,10 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     new.processors().filter_map(finding).chain(taken_over).collect()
 }
 
-/// The finding for a removed processor whose sink another one writes now.
+/// The finding for a removed processor whose sink topic another processor now writes.
 ///
-/// A new group that starts at the earliest offsets computes the pending results again, but deletes only the rows that it has written.
+/// A new group that starts at the earliest offsets recomputes the pending results, but deletes only the rows that it
+/// wrote itself.
 fn taken_over(
     (new, old): (&Topology, &Topology),
     (earlier, before): (&Service, &Processor),
@@ -138,7 +140,7 @@ fn results_reaching(processor: &Processor, id: StageId) -> BTreeSet<StageId> {
     readers.flat_map(|stage| &stage.inputs).map(|input| input.value).collect()
 }
 
-/// The stored description of a stage that holds back results. An inner join is one too, so that its `kind` can change.
+/// The stored description of a stage that buffers results. An inner join is included, so that its `kind` can change.
 fn holder(stage: &Stage) -> Option<String> {
     let kind = match &stage.operation {
         Operation::Join(Join { within: Some(_), .. }) => "a stream-stream join",

@@ -10,14 +10,14 @@ use crate::ir::{Reading, Service, Start, Topology};
 use crate::name::{GroupId, TopicName};
 use crate::rule::STARTS_OVER;
 
-/// A service that reads, with the names of its topics.
+/// A consuming service, with the names of its topics.
 struct Reader<'t> {
     service: &'t Service,
     reading: &'t Reading,
     topics: BTreeSet<&'t TopicName>,
 }
 
-/// Every service whose group is new, where a group that no service has any more has read the same topics.
+/// Reports each service with a new consumer group, if a group that is no longer used has read the same topics.
 pub(super) fn left_behind(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (now, before) = (readers(new), readers(old));
     let groups = |readers: &[Reader<'_>]| readers.iter().map(|reader| reader.reading.group.clone()).collect();
@@ -35,7 +35,7 @@ fn readers(topology: &Topology) -> Vec<Reader<'_>> {
     topology.services.iter().filter_map(reader).collect()
 }
 
-/// The one of the same name, or else the one that has the most topics in common.
+/// The earlier service with the same name, or else the one with the most topics in common.
 fn likeliest<'a, 't>(reader: &Reader<'_>, left: &[&'a Reader<'t>]) -> Option<&'a Reader<'t>> {
     let common = |other: &Reader<'_>| reader.topics.intersection(&other.topics).count();
     let candidates = left.iter().copied().filter(|other| common(other) > 0);

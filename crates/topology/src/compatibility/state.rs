@@ -33,17 +33,17 @@ pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
 /// The code for an aggregate whose command topic has a new partition count.
 pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
 
-/// What follows from a change that a stage cannot continue with.
+/// The note for a change that makes existing state unusable.
 const STOPS: &str = "The service refuses to start with incompatible state.";
 
-/// A stage that keeps something.
+/// A stateful stage.
 struct Keeper<'t> {
     topology: &'t Topology,
     service: &'t Service,
     processor: &'t Processor,
     id: StageId,
     stage: &'t Stage,
-    /// Those of its changelog, unless that goes on with what it has.
+    /// The partition count of its changelog; `None` if the changelog keeps its existing count.
     partitions: Option<NonZeroU32>,
 }
 
@@ -52,7 +52,7 @@ pub fn allows_state_change(topology: &Topology, stage: &Stage) -> bool {
     is_allowed_at(topology, stage.declared)
 }
 
-/// The same for a whole processor, which has lost a stage that holds back results.
+/// Like [`allows_state_change`], for a processor from which a stage with pending results was removed.
 pub fn allows_stranded_results(topology: &Topology, service: &Service) -> bool {
     is_allowed_at(topology, service.declared)
 }
@@ -95,7 +95,7 @@ fn needs_rebuild(Service { name: service, .. }: &Service, stage: &Stage, reason:
         ))
 }
 
-/// By their changelogs.
+/// The stateful stages, by the names of their changelogs.
 fn keepers(topology: &Topology) -> BTreeMap<TopicName, Keeper<'_>> {
     let of_service = topology.processors().flat_map(|(service, processor)| {
         topology.flow_topics(service).into_iter().filter_map(move |topic| {
@@ -149,8 +149,8 @@ impl Keeper<'_> {
         )
     }
 
-    /// A stored schema has a change that the stage cannot follow. A stage that has switched to another schema is only
-    /// [`changed`](Self::changed).
+    /// Reports an incompatible change of a stored schema. [`changed`](Self::changed) reports a switch to another
+    /// schema.
     fn incompatible(&self, earlier: &Self) -> Option<Diagnostic> {
         let has_same_schemas = self.schema_names() == earlier.schema_names();
         let (reason, remedy) = match self.schemas()?.reads(&earlier.schemas()?).err()? {
@@ -176,7 +176,7 @@ impl Keeper<'_> {
         Some(self.unreadable(reason, remedy))
     }
 
-    /// A schema has changed whose rows travel through internal topics without a schema id.
+    /// Reports a changed schema whose rows pass through internal topics without a schema id.
     fn unconvertible(&self, earlier: &Self) -> Option<Diagnostic> {
         if !self.topology.frames_rows(self.processor) && self.referring_rows() != earlier.referring_rows() {
             let note = "Without a schema on a declared topic of the processor, a foreign-key join identifies each row by a hash of its \
@@ -236,7 +236,7 @@ impl Keeper<'_> {
         Some(finding.label(self.stage.declared, "this stage stores the schema"))
     }
 
-    /// The remedy for state that the stage cannot continue with.
+    /// The help text for state that must be rebuilt.
     fn rebuild(&self) -> String {
         let service = &self.service.name;
         if self.service.is_aggregate() {
@@ -254,7 +254,7 @@ impl Keeper<'_> {
         Some(RowSchemas::declared(self.topology, &self.topology.stored_rows(self.processor, self.id)?))
     }
 
-    /// What is different, and what follows from that.
+    /// The first difference from the earlier stage, and its consequence.
     fn difference(&self, earlier: &Self) -> Option<(&'static str, &'static str)> {
         if discriminant(&self.stage.operation) != discriminant(&earlier.stage.operation)
             || self.windows() != earlier.windows()
@@ -313,7 +313,7 @@ impl Keeper<'_> {
             .map(|window| (window.shape, window.offset, window.time_zone.as_ref().map(TimeZone::name)))
     }
 
-    /// The values that it keeps whole.
+    /// Describes the types of the values that the stage stores whole.
     fn values(&self) -> Vec<String> {
         let payloads = stored_values(self.processor, self.stage);
         payloads.into_iter().map(|payload| described(self.topology, payload)).collect()
@@ -326,7 +326,7 @@ impl Keeper<'_> {
         schemas.filter(|schema| schema.avro_root().is_none()).map(|schema| schema.document.normalized()).collect()
     }
 
-    /// The names in the manifest of the schemas that it stores.
+    /// The manifest names of the schemas that the stage stores.
     fn schema_names(&self) -> Vec<String> {
         let stored = self.topology.stored_rows(self.processor, self.id).into_iter();
         let payloads =
@@ -340,7 +340,7 @@ impl Keeper<'_> {
         payloads.flat_map(name).collect()
     }
 
-    /// What determines the accumulator of each function of an aggregate, beside that function.
+    /// For each aggregate function, the other properties that determine its accumulator.
     fn accumulators(&self) -> Vec<String> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let (avro, into) = (&self.topology.avro, aggregate.into.value);
@@ -360,7 +360,7 @@ impl Keeper<'_> {
         accumulators.collect()
     }
 
-    /// The functions of an aggregate with their stages and arguments, however these are laid out.
+    /// The functions of an aggregation with their stages and arguments, ignoring whitespace.
     fn functions(&self) -> Vec<(Function, Option<&StageName>, Option<String>)> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let member =
@@ -375,7 +375,8 @@ impl Keeper<'_> {
     }
 }
 
-/// The same for payloads of two topologies whose bytes read in the same way. Protobuf and JSON say what their fields are.
+/// Describes a payload type, such that types with the same encoding in two topologies have the same description.
+/// Protobuf and JSON records identify their own fields.
 pub(super) fn described(topology: &Topology, payload: Payload) -> String {
     let schemas = topology.schemas_of(payload);
     if schemas.is_empty() {
@@ -400,7 +401,7 @@ pub(super) fn stored_values(processor: &Processor, stage: &Stage) -> Vec<Payload
     }
 }
 
-/// The paths of the properties of a JSON key, each object's in their order.
+/// The property paths of a JSON key, in declaration order.
 pub(super) fn key_properties(topology: &Topology, key: Payload) -> Vec<String> {
     let mut paths = Vec::new();
     for id in topology.schemas_of(key) {
@@ -412,7 +413,7 @@ pub(super) fn key_properties(topology: &Topology, key: Payload) -> Vec<String> {
     paths
 }
 
-/// Appends the paths of the properties that a JSON Schema declares, each object's in their order.
+/// Appends the paths of the properties that a JSON Schema declares, in declaration order.
 fn properties(schema: &Value, path: &str, paths: &mut Vec<String>) {
     let mut members: Vec<(String, &Value)> = match schema {
         Value::Object(members) => members.iter().map(|(name, member)| (name.clone(), member)).collect(),
@@ -422,7 +423,7 @@ fn properties(schema: &Value, path: &str, paths: &mut Vec<String>) {
     if path.ends_with("/properties") {
         paths.extend(members.iter().map(|(name, _)| format!("{path}/{name}")));
     }
-    // The order of keywords and definitions means nothing.
+    // The order of keywords and definitions is irrelevant.
     members.sort_by(|one, other| one.0.cmp(&other.0));
     for (name, member) in members {
         properties(member, &format!("{path}/{name}"), paths);

@@ -22,7 +22,7 @@ pub struct RowSchemas {
     layout: Layout,
     rows: Vec<Row>,
     accumulator: Option<Accumulator>,
-    /// Whether a later stage retracts the rows. Only the manifest says so.
+    /// Whether a downstream stage retracts the rows. Changelogs do not record this.
     is_retracted: bool,
 }
 
@@ -30,17 +30,17 @@ pub struct RowSchemas {
 #[derive(Debug)]
 struct Row {
     definitions: RowType,
-    /// For each of them; `None` for a primitive type, and for a schema that cannot be parsed.
+    /// The parsed schemas; `None` for a primitive type, and for a schema that cannot be parsed.
     documents: Vec<Option<Arc<Document>>>,
 }
 
 /// Why stored rows cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unreadable {
-    /// They belong to another kind of stage.
+    /// The rows belong to another kind of stage.
     #[error("the state is that of another kind of stage")]
     Layout,
-    /// They have a type, with this name, that the store no longer has.
+    /// The rows have the named type, which the store no longer has.
     #[error("the state has values of the type `{0}`, which the stage no longer has")]
     Type(String),
     /// The schema with this name has an incompatible change.
@@ -51,7 +51,8 @@ pub enum Unreadable {
         /// The first incompatible difference.
         what: String,
     },
-    /// A compatible change alters rows that a later stage has seen, so their retractions would not undo them.
+    /// A compatible change alters rows that a downstream stage has already received, so their retractions would not
+    /// match.
     #[error("a later stage retracts these rows, and their conversion would change them: {0}")]
     Altered(String),
     /// A field was renamed and has since lost its alias, so stored values would get its default.
@@ -62,7 +63,7 @@ pub enum Unreadable {
         /// The name in the stored values.
         alias: String,
     },
-    /// A field was renamed, and another has its earlier name.
+    /// A field was renamed, and another field has its earlier name.
     #[error(transparent)]
     ReusedName(LostField),
     /// An aggregation cannot continue with its accumulators.
@@ -77,7 +78,7 @@ impl From<LostField> for Unreadable {
 }
 
 impl RowSchemas {
-    /// Those of a stage.
+    /// The schemas that the manifest declares for a stage.
     pub fn declared(topology: &Topology, stored: &StoredRows) -> Self {
         let values = stored.accumulator.iter().flat_map(|stored| &stored.values);
         let values =
@@ -87,7 +88,7 @@ impl RowSchemas {
         Self { layout: stored.layout, rows, accumulator, is_retracted: stored.is_retracted }
     }
 
-    /// Those that a changelog has recorded.
+    /// The schemas that a changelog has recorded.
     pub fn recorded(recorded: &StateSchema) -> Self {
         let rows = recorded.rows.iter().cloned().map(Row::parse).collect();
         Self { layout: recorded.layout, rows, accumulator: recorded.accumulator.clone(), is_retracted: false }

@@ -59,9 +59,9 @@ const DEFAULT_RETENTION_MS: u64 = 7 * 86_400_000;
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Reduction {
     location: Location,
-    /// What changes: a noun.
+    /// The property that changes, as a noun.
     what: &'static str,
-    /// How it changes: a predicate.
+    /// The change, as the predicate of a sentence.
     how: String,
     help: String,
 }
@@ -84,7 +84,8 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     if new.damage.is_empty() { found } else { settle(new, found, |_| false) }
 }
 
-/// Each environment with the one of the same name, or else with a removed one that had the same cluster.
+/// Pairs each environment with the earlier environment of the same name, or else with a removed one that had the same
+/// cluster.
 fn compared_environments<'t>(new: &'t Topology, old: &'t Topology) -> Vec<(&'t Environment, &'t Environment)> {
     if !new.damage.has_broken_environment && !old.damage.has_broken_environment {
         return pairs(new, old, Evidence::Cluster);
@@ -215,7 +216,8 @@ fn renames(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (mut found, mut unpaired) = (Vec::new(), Vec::new());
     for added in candidates(new, is_new) {
         let scores = removed.iter().enumerate().filter_map(|(index, old)| Some((index, added.resemblance(old)?)));
-        // The first of the best, so that topics which are renamed together pair up in their order.
+        // Of equally similar candidates, the first is chosen, so that topics which are renamed together pair up in
+        // order.
         if let Some((index, _)) = scores.rev().max_by_key(|(_, score)| *score) {
             found.push(renamed(added.topic, &removed.remove(index).topic.name));
         } else {

@@ -1,7 +1,7 @@
-//! Finds the edits that are safe only after the state has an identity, for a revision whose release recorded none.
+//! Finds the edits that are safe only once state has an identity, for a revision whose release recorded none.
 //!
-//! The first start adopts such state as that of the new flow. It cannot know the earlier order of aggregate functions, or what a removed
-//! stage has held back.
+//! The first start adopts such state for the new flow. It cannot know the earlier order of aggregate functions, or
+//! which results a removed stage had buffered.
 
 use super::identity::{predecessor, same_stage};
 use crate::allowance;

@@ -14,7 +14,7 @@ use crate::source::Location;
 #[derive(Clone, Debug)]
 pub(super) struct Rule {
     pub(super) place: Location,
-    /// What declares it, for messages.
+    /// The declaration that contains it, for messages.
     pub(super) of: String,
     pub(super) principal: Part,
     pub(super) permission: Part,
@@ -33,7 +33,7 @@ pub(super) struct Grantee {
     pub(super) principal: Part,
 }
 
-/// The resources that derived ACLs are about.
+/// The resource pattern of derived ACLs.
 #[derive(Clone, Debug)]
 pub(super) struct Target {
     resource: Resource,
@@ -79,7 +79,7 @@ impl Grantee {
 }
 
 impl Rule {
-    /// The binding, or why there is none.
+    /// The ACL binding, or the reason why the rule cannot be converted.
     pub(super) fn binding(&self) -> Result<Acl, String> {
         let principal = verbatim(&self.principal, "principal")?;
         if !Acl::is_principal(&principal) {
@@ -99,7 +99,7 @@ impl Rule {
         Ok(Acl { principal, right, host: verbatim(&self.host, "host")?, is_denial })
     }
 
-    /// All that is known of it, for messages.
+    /// Describes the known parts of the rule, for messages.
     pub(super) fn phrase(&self) -> String {
         let Self { principal, permission, host, resource, name, pattern, operation, .. } = self;
         let known = |part: &Part| part.clone().unwrap_or_else(|_| "?".to_owned());
@@ -111,7 +111,7 @@ impl Rule {
     }
 }
 
-/// Turns the rules that have been read into bindings.
+/// Converts the collected rules to ACL bindings.
 pub(super) fn settle(draft: &mut Draft) -> Vec<Acl> {
     let mut bindings = BTreeSet::new();
     for rule in std::mem::take(&mut draft.acls) {
@@ -123,7 +123,7 @@ pub(super) fn settle(draft: &mut Draft) -> Vec<Acl> {
     bindings.into_iter().collect()
 }
 
-/// Whether a part is this word of Kafka's.
+/// Whether a part is the given Kafka keyword.
 pub(super) fn is(part: &Part, word: &str) -> bool {
     part.as_ref().is_ok_and(|text| letters(text).eq(letters(word)))
 }

@@ -25,7 +25,7 @@ pub(super) fn is_ours(document: &Node) -> bool {
     document.get("asyncapi").is_some()
 }
 
-/// Reads each document, which is one application or, as `topology export asyncapi` writes them, a whole system.
+/// Reads each document. A document describes one application, or a whole system if `topology export asyncapi` wrote it.
 pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     let mut places = Vec::new();
     for root in documents {
@@ -70,7 +70,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         for key in ["info", "id", "tags", "externalDocs"] {
             document.leave(key, DESCRIBES, draft);
         }
-        // What is used of it has been found through references.
+        // The parts of `components` that are used have already been reached through references.
         drop((document.take("components"), document.take("defaultContentType")));
         document.end(NO_PLACE, draft);
     }
@@ -79,7 +79,8 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     }
 }
 
-/// A document describes topics and provisions none, so it need not size them. The manifest's defaults apply, with a note.
+/// An AsyncAPI document does not provision topics, so it may omit partition and replica counts. The manifest's defaults
+/// then apply, with a note.
 fn choose_counts(topic: &str, place: Location, draft: &mut Draft) {
     let Some(found) = draft.found.topics.get_mut(topic) else { return };
     let counts = [("partitions", &mut found.partitions, 1), ("replicas", &mut found.replication_factor, 3)];
@@ -94,7 +95,7 @@ fn choose_counts(topic: &str, place: Location, draft: &mut Draft) {
     }
 }
 
-/// Whether any server names the registry that records are written with.
+/// Whether any server names a schema registry.
 fn has_registry(root: &Node) -> bool {
     let Some(Node { kind: Kind::Map(servers), .. }) = root.get("servers") else { return false };
     let binding = |server: &Node| server.get("bindings")?.get("kafka")?.get("schemaRegistryUrl").cloned();
@@ -108,7 +109,7 @@ struct Application<'r> {
 }
 
 impl Application<'_> {
-    /// What a `$ref` within the document leads to.
+    /// Resolves a `$ref` within the document.
     fn follow(&self, node: Node) -> Node {
         let mut node = node;
         for _ in 0..8 {
@@ -118,7 +119,7 @@ impl Application<'_> {
         node
     }
 
-    /// A channel, with its own `$ref` and that of its bindings followed.
+    /// Resolves the `$ref` of a channel and that of its bindings.
     fn with_bindings(&self, channel: Node) -> Node {
         self.follow_along(channel, &BINDINGS)
     }
@@ -139,7 +140,7 @@ impl Application<'_> {
         parts.map(|part| part.replace("~1", "/").replace("~0", "~")).try_fold(self.root, |node, part| node.get(&part))
     }
 
-    /// Takes a channel as a topic, and gives its name if a manifest can have it.
+    /// Converts a channel to a topic. Returns the topic's name if a manifest can declare it.
     fn channel(&self, name: String, place: Location, mut channel: Section, draft: &mut Draft) -> Option<String> {
         let mut bindings = channel.inner("bindings", draft);
         let mut kafka = bindings.inner("kafka", draft);
@@ -183,7 +184,7 @@ impl Application<'_> {
         Some(name)
     }
 
-    /// Takes an operation of version 3.
+    /// Converts an AsyncAPI 3 operation.
     fn operation(&self, key: &str, mut operation: Section, topics: &[(String, Option<String>)], draft: &mut Draft) {
         let action = operation.text("action", draft).unwrap_or_default();
         let channel = operation.take("channel");
@@ -191,7 +192,7 @@ impl Application<'_> {
             channel.as_ref().and_then(|channel| channel.get("$ref")).and_then(Node::as_text).unwrap_or_default();
         let channel = channel.strip_prefix("#/channels/").unwrap_or(channel).replace("~1", "/").replace("~0", "~");
         let topic = topics.iter().find(|(known, _)| *known == channel).and_then(|(_, topic)| topic.as_deref());
-        // Our own documents are of whole systems, and name the service first.
+        // Exported documents describe a whole system, and their operation ids start with the service name.
         let begins = key.split_once('.').filter(|(_, rest)| rest.starts_with(&format!("{action}.")));
         let service = begins.map_or_else(|| self.service.clone(), |(service, _)| service.to_owned());
         drop(operation.take("messages"));
@@ -235,7 +236,7 @@ fn line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// The value that a schema allows, if it is one.
+/// The only value that a schema allows, if there is exactly one.
 fn constant(node: &Node) -> Option<String> {
     let one = node.get("const").or_else(|| match node.get("enum") {
         Some(Node { kind: Kind::List(items), .. }) if items.len() == 1 => items.first(),

@@ -16,7 +16,7 @@ use crate::lint;
 use crate::name::{GroupId, ServiceName, TopicName};
 use crate::source::Location;
 
-/// Something that is not carried over.
+/// An item that is not converted.
 #[derive(Clone, Debug)]
 pub(super) struct Omission {
     pub(super) place: Location,
@@ -32,7 +32,8 @@ pub(super) enum Slot {
     Field(String, &'static str),
     /// A Kafka setting of a topic.
     Setting(String, String),
-    /// No tag of its own: lint rejects a topic name with a placeholder, and `defaults` marks counts that are left to the brokers.
+    /// No separate tag: lint rejects a topic name with a placeholder, and `defaults` marks the counts that are left to
+    /// the brokers.
     Implicit,
     /// An entry of `access.acls`.
     Acl,
@@ -42,7 +43,7 @@ pub(super) enum Slot {
     Other,
 }
 
-/// What has been read so far.
+/// The declarations that have been read so far.
 #[derive(Debug, Default)]
 pub(super) struct Draft {
     pub(super) found: Found,
@@ -50,7 +51,7 @@ pub(super) struct Draft {
     pub(super) omissions: Vec<Omission>,
     pub(super) unresolved: Vec<(Slot, Omission)>,
     pub(super) schemas: Vec<DeclaredSubject>,
-    /// The topics by their names as metrics have them, where `.` is `_`.
+    /// The topic names, by their form in metrics, where `.` becomes `_`.
     topics: BTreeMap<String, String>,
     /// The clusters that resources are assigned to, by the key that assigns them.
     clusters: BTreeMap<&'static str, BTreeSet<String>>,
@@ -59,7 +60,7 @@ pub(super) struct Draft {
 /// A topic as a file declares it.
 #[derive(Debug)]
 pub(super) struct Declared {
-    /// What the file calls it, for messages.
+    /// The declaration in the file, for messages.
     pub(super) of: String,
     pub(super) place: Location,
     pub(super) name: String,
@@ -77,38 +78,39 @@ pub(super) struct DeclaredSubject {
     pub(super) text: Text,
     /// The schema references: each name with its subject.
     pub(super) references: Vec<(String, String)>,
-    /// By the keys of a manifest's schema.
+    /// The settings, by the keys of a schema in the manifest.
     pub(super) settings: Vec<(String, String)>,
 }
 
 #[derive(Debug)]
 pub(super) enum Text {
     Written(String),
-    /// A path from the folder of the file that names it.
+    /// A path relative to the directory of the declaring file.
     File(String),
     /// Not known, for this reason.
     Unknown(String),
 }
 
 impl Draft {
-    /// Notes what is skipped without any effect on the cluster: `what` it is, of which thing, and why.
+    /// Records a skipped item whose omission has no effect on the cluster. `of` is the declaration that contains it.
     pub(super) fn leave(&mut self, place: Location, what: &str, of: &str, why: &str) {
         let [what, of, why] = [what, of, why].map(str::to_owned);
         self.omissions.push(Omission { place, what, of, why });
     }
 
-    /// Notes a value that cannot be read and has no place of its own in the manifest.
+    /// Records an unreadable value that has no position in the manifest.
     pub(super) fn unresolved(&mut self, place: Location, what: &str, of: &str, why: &str) {
         self.mark(Slot::Other, place, (what, of), why);
     }
 
-    /// Notes a value that cannot be read, and where the manifest marks it.
+    /// Records an unreadable value, and the position where the manifest marks it.
     pub(super) fn mark(&mut self, slot: Slot, place: Location, (what, of): (&str, &str), why: &str) {
         let [what, of, why] = [what, of, why].map(str::to_owned);
         self.unresolved.push((slot, Omission { place, what, of, why }));
     }
 
-    /// Notes the cluster that `key` assigns a resource to. Merging two clusters would give each the ACLs of the other.
+    /// Records the cluster that `key` assigns a resource to. Merging two clusters would give each the ACLs of the
+    /// other.
     pub(super) fn cluster(&mut self, place: Location, key: &'static str, name: &str) {
         let known = self.clusters.entry(key).or_default();
         let other = known.first().cloned();
@@ -119,7 +121,7 @@ impl Draft {
         self.clusters.entry(key).or_default().insert(name.to_owned());
     }
 
-    /// Takes a topic that a file provisions. A second declaration must equal the first.
+    /// Adds a topic that a file provisions. A second declaration must equal the first.
     pub(super) fn topic(&mut self, topic: &Declared) -> Option<&mut FoundTopic> {
         for (key, count) in [("partitions", &topic.partitions), ("replication_factor", &topic.replication_factor)] {
             let is_default = count.as_ref().is_none_or(|count| count.as_text().and_then(whole) == Some(-1));
@@ -133,7 +135,7 @@ impl Draft {
         })
     }
 
-    /// Takes a topic that a file describes in part. Descriptions complement each other, but must not contradict.
+    /// Adds a topic that a file describes in part. Descriptions are merged, but must not contradict each other.
     pub(super) fn described_topic(&mut self, topic: &Declared) -> Option<&mut FoundTopic> {
         self.add(topic, |known, new| {
             let merge = |known: &mut u32, new: u32| {
@@ -174,13 +176,13 @@ impl Draft {
         self.found.topics.get_mut(&topic.name)
     }
 
-    /// Takes a service, with what another file says of it too.
+    /// Adds a service, or merges it with its declaration in another file.
     pub(super) fn service(&mut self, place: Location, mut service: FoundService) {
         let of = format!("service `{}`", service.name);
         if let Err(error) = service.name.parse::<ServiceName>() {
             return self.leave(place, &of, "", &format!("its name {error}"));
         }
-        // These are crates of every project.
+        // Every project has crates with these names.
         if ["events", "runtime", "codec"].contains(&service.name.as_str()) {
             service.name += "-service";
         }
@@ -194,7 +196,7 @@ impl Draft {
         }
     }
 
-    /// Whether the manifest gets a topic of this name; if not, the reason is noted.
+    /// Whether the manifest can declare a topic with this name. If not, the reason is recorded.
     fn admits(&mut self, Declared { of, place, name, .. }: &Declared) -> bool {
         if lint::is_internal(name) {
             self.leave(*place, of, "", "it is an internal topic of Kafka or of a schema registry");
@@ -233,7 +235,7 @@ impl Draft {
         })
     }
 
-    /// The settings that can be read. Those that Kafka does not know are kept, and lint reports them.
+    /// The readable settings. Unknown settings are included, and lint reports them.
     fn config(&mut self, topic: &Declared) -> BTreeMap<String, String> {
         let mut config = BTreeMap::new();
         for (place, key, node) in topic.config.iter().filter(|(.., node)| !matches!(node.kind, Kind::Null)) {

@@ -13,7 +13,7 @@ use super::{quotas, subjects};
 use crate::ir::{Credentials, ScramMechanism, Trait};
 
 const UNKNOWN: &str = "Jikkou has no such key";
-/// How often it hashes a password.
+/// The SCRAM iteration count that Jikkou uses by default.
 const ITERATIONS: &str = "8192";
 const AUTHORIZATION: &str = "KafkaPrincipalAuthorization";
 const NO_PLACE: &str = "the manifest has no equivalent";
@@ -22,14 +22,14 @@ pub(super) fn is_ours(document: &Node) -> bool {
     document.get("apiVersion").and_then(Node::as_text).is_some_and(|api| api.contains("jikkou.io/"))
 }
 
-/// What other resources refer to by name.
+/// The resources that other resources refer to by name.
 #[derive(Default)]
 struct Shared {
     settings: BTreeMap<String, Settings>,
     roles: BTreeMap<String, Vec<Node>>,
 }
 
-/// Reads all resources, of which some are parts of others.
+/// Reads all resources, including those that other resources refer to.
 pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     let mut shared = Shared::default();
     let mut resources = Vec::new();
@@ -85,7 +85,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     draft.acls.retain(|rule| !rule.binding().is_ok_and(|acl| revoked.contains(&acl)));
 }
 
-/// What the annotations of a resource, or of its list, tell Jikkou to do with it.
+/// The action that the annotations of a resource, or of its list, select in Jikkou.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Fate {
     Applied,
@@ -107,14 +107,14 @@ impl Fate {
 struct Resource {
     kind: String,
     name: String,
-    /// What identifies it on the cluster: the entity of a quota, and otherwise the name.
+    /// The identity on the cluster: the entity for a quota, and the name for any other resource.
     identity: Vec<Option<String>>,
     fate: Fate,
     section: Section,
 }
 
 impl Resource {
-    /// The name, and what is wanted of it.
+    /// The name and the `spec` of the resource.
     fn spec(self, draft: &mut Draft) -> (String, Section) {
         let Self { name, mut section, .. } = self;
         let spec = section.inner("spec", draft);
@@ -230,8 +230,8 @@ fn acl(mut rule: Section, principal: &str, draft: &mut Draft) -> Vec<Rule> {
     operations.into_iter().map(|operation| Rule { operation, ..one.clone() }).collect()
 }
 
-/// Jikkou expands a regular expression to a literal ACL for each topic of the cluster that matches it. Only the topics of
-/// these files are known here, which may allow less than Jikkou does, but must not deny less.
+/// Jikkou expands a regular expression to a literal ACL for each matching topic on the cluster. Only the topics of
+/// these files are known here, so the result may allow less than Jikkou does. It must not deny less.
 fn matching(rule: &Rule, draft: &mut Draft) -> Vec<Rule> {
     if rule.resource.is_ok() && !acls::is(&rule.resource, "topic") {
         draft.leave(rule.place, &rule.phrase(), &rule.of, "Jikkou applies `MATCH` only to topics");
@@ -250,7 +250,7 @@ fn matching(rule: &Rule, draft: &mut Draft) -> Vec<Rule> {
     rules
 }
 
-/// A user, whose passwords stay where they are: a manifest names the variable that has one.
+/// Converts a user. Passwords are not copied: a manifest refers to a password by its environment variable.
 fn user(resource: Resource, draft: &mut Draft) {
     let (name, mut spec) = resource.spec(draft);
     let mut credentials = Credentials::new();

@@ -1,4 +1,4 @@
-//! Descriptors of JulieOps: projects with their topics and clients, and the plans and roles that they refer to.
+//! Converts JulieOps descriptors: projects with their topics and clients, and the plans and roles that they refer to.
 //!
 //! * `properties`: JulieOps' configuration.
 //! * `names`: how topic names are built; `template`: the Jinja in their formats.
@@ -32,7 +32,7 @@ pub(super) fn is_ours(document: &Node) -> bool {
         || Properties::is_one(document)
 }
 
-/// What descriptors refer to in other files.
+/// The definitions in other files that descriptors refer to.
 #[derive(Debug, Default)]
 struct Shared {
     properties: Properties,
@@ -100,7 +100,7 @@ impl Shared {
         }
         let (projects, special) = (file.items("projects"), file.items("special_topics"));
         self.platform(file.inner("platform", draft), draft);
-        // All other keys are parts of the names of topics, in their order.
+        // All other keys become segments of topic names, in order.
         for (key, value) in file.into_entries() {
             match value.part() {
                 Ok(value) => names.add(&key.text, &value),
@@ -175,7 +175,7 @@ impl Shared {
         }
     }
 
-    /// Takes a topic, with the ACLs of its own clients and of those of its project.
+    /// Converts a topic, with the ACLs of its own clients and of its project's clients.
     fn topic(&self, node: Node, name: Part, of_project: &[Client], draft: &mut Draft) {
         let written = node.get("name").and_then(Node::as_text).unwrap_or_default().to_owned();
         let mut topic = Section::of(format!("topic `{}`", name.as_ref().unwrap_or(&written)), node, draft);
@@ -204,7 +204,7 @@ impl Shared {
         }
     }
 
-    /// The settings of a topic, over those of its plan.
+    /// The settings of a topic, which override those of its plan.
     fn config(&self, topic: &mut Section) -> Settings {
         let mut config = topic.settings("config");
         let missing = |plan: &str| format!("plan `{plan}` is not in these files");

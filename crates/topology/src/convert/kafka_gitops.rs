@@ -20,7 +20,7 @@ pub(super) fn is_ours(document: &Node) -> bool {
     has(&KEYS) && !has(&["topology", "context", "apiVersion", "asyncapi"])
 }
 
-/// The further files that `settings.files` names, relative to the file that names them.
+/// The additional files that `settings.files` lists, relative to the listing file.
 pub(super) fn included(documents: &[Node]) -> Vec<(Location, String)> {
     let of = |document: &Node, key| {
         let path = document.at(&["settings", "files", key])?;
@@ -42,7 +42,7 @@ struct Options {
     is_cloud: bool,
 }
 
-/// Reads all files, of which one may have the settings of another.
+/// Reads all files. The settings in one file can apply to the others.
 pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     let setting = |path: &[&str]| documents.iter().find_map(|document| document.get("settings")?.at(path).cloned());
     let replication = setting(&["topics", "defaults", "replication"]);
@@ -195,7 +195,7 @@ fn roles(user: &mut Section, grantee: &Grantee, draft: &mut Draft) {
     }
 }
 
-/// ACLs that are written out, each under a name. Without `principal` they are those of their service or user.
+/// Converts explicitly listed, named ACLs. An ACL without `principal` belongs to its service or user.
 fn custom(node: Node, (grantee, options): (&Grantee, Options), draft: &mut Draft) {
     for (key, node) in Section::of(grantee.of.clone(), node, draft).into_entries() {
         let mut rule = Section::of(grantee.of.clone(), node, draft);

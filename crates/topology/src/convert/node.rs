@@ -9,7 +9,7 @@ use super::draft::Draft;
 use crate::source::Location;
 use crate::syntax;
 
-/// A value and its place.
+/// A value with its location.
 #[derive(Clone, Debug)]
 pub(super) struct Node {
     pub(super) place: Location,
@@ -30,13 +30,13 @@ pub(super) enum Kind {
     Unknown(String),
 }
 
-/// A string that a file gives, or why it cannot be read.
+/// A string from a file, or the reason why it cannot be read.
 pub(super) type Part = Result<String, String>;
 
-/// The settings of a topic: the place, name and value of each.
+/// The settings of a topic: the location, name and value of each.
 pub(super) type Settings = Vec<(Location, String, Node)>;
 
-/// The entry of [`Settings`] that stands for settings whose names are not known.
+/// The entry of [`Settings`] that represents settings whose names are unknown.
 pub(super) fn unknown_settings(place: Location, why: String) -> (Location, String, Node) {
     (place, crate::import::OTHER_SETTINGS.to_owned(), Node { place, kind: Kind::Unknown(why) })
 }
@@ -48,7 +48,7 @@ pub(super) struct Key {
 }
 
 impl Node {
-    /// What is a value of YAML, with aliases followed.
+    /// Converts a YAML value, and resolves its aliases.
     pub(super) fn of(value: syntax::Value<'_>) -> Self {
         let place = value.alias().unwrap_or(value.location());
         let kind = match value.kind() {
@@ -77,7 +77,7 @@ impl Node {
         }
     }
 
-    /// The string, or why it is none.
+    /// The value as a string, or the reason why it is not one.
     pub(super) fn part(&self) -> Part {
         self.as_text().map(str::to_owned).ok_or_else(|| self.mismatch("a string"))
     }
@@ -109,7 +109,7 @@ impl Node {
         }
     }
 
-    /// Why it is not what was expected.
+    /// Describes a type mismatch.
     pub(super) fn mismatch(&self, expected: &str) -> String {
         let found = match &self.kind {
             Kind::Null => "null",
@@ -125,14 +125,14 @@ impl Node {
 /// A mapping that is read key by key.
 #[derive(Debug)]
 pub(super) struct Section {
-    /// What it is about, for messages: ``topic `orders` ``.
+    /// The declaration that the mapping describes, for messages: ``topic `orders` ``.
     pub(super) of: String,
     pub(super) place: Location,
     entries: Vec<(Key, Node)>,
 }
 
 impl Section {
-    /// The keys of a node; a node that is no mapping is unresolved.
+    /// Starts reading a node. A node that is not a mapping is marked as unresolved.
     pub(super) fn of(of: impl Into<String>, node: Node, draft: &mut Draft) -> Self {
         let (of, place) = (of.into(), node.place);
         let entries = match node.kind {
@@ -146,12 +146,12 @@ impl Section {
         Self { of, place, entries }
     }
 
-    /// Whether a key is there and not taken yet.
+    /// Whether a key is present and not yet consumed.
     pub(super) fn has(&self, key: &str) -> bool {
         self.entries.iter().any(|(known, _)| known.text == key)
     }
 
-    /// The value of a key. Nothing and `null` are the same.
+    /// Consumes a key and returns its value. `null` counts as absent.
     pub(super) fn take(&mut self, key: &str) -> Option<Node> {
         let position = self.entries.iter().position(|(known, _)| known.text == key)?;
         Some(self.entries.remove(position).1).filter(|node| !matches!(node.kind, Kind::Null))
@@ -215,13 +215,13 @@ impl Section {
         }
     }
 
-    /// A mapping inside of this one, about the same thing.
+    /// A nested mapping that describes the same declaration.
     pub(super) fn inner(&mut self, key: &str, draft: &mut Draft) -> Self {
         let node = self.take(key).unwrap_or(Node { place: self.place, kind: Kind::Null });
         Self::of(self.of.clone(), node, draft)
     }
 
-    /// Says why a key that is known is not carried over, if it is there.
+    /// Reports a known key as skipped, if it is present.
     pub(super) fn leave(&mut self, key: &str, why: &str, draft: &mut Draft) {
         let place = self.entries.iter().find(|(known, _)| known.text == key).map(|(known, _)| known.place);
         if let Some(place) = place
@@ -231,12 +231,12 @@ impl Section {
         }
     }
 
-    /// Ends an ACL. A key that nobody has taken may be a misspelled restriction, so it is an error.
+    /// Finishes an ACL. An unconsumed key may be a misspelled restriction, so it is an error.
     pub(super) fn end_strictly(self) -> Result<(), String> {
         self.entries.first().map_or(Ok(()), |(key, _)| Err(format!("it has the unknown key `{}`", key.text)))
     }
 
-    /// Ends with the keys that nobody has taken.
+    /// Finishes the mapping, and reports the unconsumed keys as skipped.
     pub(super) fn end(self, why: &str, draft: &mut Draft) {
         for (key, _) in self.entries {
             draft.leave(key.place, &format!("`{}`", key.text), &self.of, why);
@@ -250,7 +250,7 @@ impl Section {
 }
 
 impl From<&Node> for Value {
-    /// The value as JSON has it.
+    /// Converts the node to JSON.
     fn from(node: &Node) -> Self {
         match &node.kind {
             Kind::Null => Self::Null,

@@ -1,6 +1,6 @@
 //! Manipulates the paths of imported files as strings, because this crate does not access the file system.
 
-/// A path without `.`, doubled separators, and `..` that can be resolved. The current directory is empty.
+/// Removes `.`, doubled separators and resolvable `..` from a path. The current directory is the empty string.
 pub(super) fn normal(path: &str) -> String {
     let mut parts: Vec<&str> = Vec::new();
     for part in path.split('/').filter(|part| !matches!(*part, "" | ".")) {
@@ -13,7 +13,7 @@ pub(super) fn normal(path: &str) -> String {
     format!("{}{}", if path.starts_with('/') { "/" } else { "" }, parts.join("/"))
 }
 
-/// A path that is relative to a directory, unless it is absolute.
+/// Resolves a path against a directory, unless the path is absolute.
 pub(super) fn join(directory: &str, path: &str) -> String {
     if directory.is_empty() || path.starts_with('/') { normal(path) } else { normal(&format!("{directory}/{path}")) }
 }
@@ -23,7 +23,7 @@ pub(super) fn directory(file: &str) -> String {
     join(file, "..")
 }
 
-/// A path that is relative to the directory of a file.
+/// Resolves a path against the directory of a file.
 pub(super) fn beside(file: &str, path: &str) -> String {
     join(&directory(file), path)
 }

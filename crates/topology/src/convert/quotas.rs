@@ -4,7 +4,7 @@ use super::draft::Draft;
 use super::node::Section;
 use crate::ir::{Clients, Limits, Quota, Trait, Usage};
 
-/// What clients use, as some tools write it; others write it as Kafka does.
+/// The quota names of some tools. Other tools use Kafka's names.
 const USAGES: [(&str, Usage); 4] = [
     ("producerByteRate", Usage::ProducerByteRate),
     ("consumerByteRate", Usage::ConsumerByteRate),
@@ -12,7 +12,7 @@ const USAGES: [(&str, Usage); 4] = [
     ("controllerMutationRate", Usage::ControllerMutationRate),
 ];
 
-/// Takes the limits of a section for these clients. A trait without a name is every one that has no quota of its own.
+/// Converts the limits of a section to a quota for these clients. An entity without a name is Kafka's default entity.
 pub(super) fn take(clients: &[(Trait, Option<String>)], section: &mut Section, draft: &mut Draft) {
     let mut limits = Limits::new();
     for (word, usage) in USAGES {

@@ -1,4 +1,5 @@
-//! Resources of Strimzi: `KafkaTopic` and `KafkaUser`, as written by hand or as `kubectl get -o yaml` prints them.
+//! Converts Strimzi's `KafkaTopic` and `KafkaUser` resources, as written by hand or as `kubectl get -o yaml` prints
+//! them.
 
 use super::acls::{self, Rule};
 use super::draft::{Declared, Draft};
@@ -9,7 +10,7 @@ use crate::ir::{ScramMechanism, Trait};
 
 const OF_KUBERNETES: &str = "it applies only to Kubernetes";
 const UNKNOWN: &str = "Strimzi has no such key";
-/// How often it hashes a password.
+/// The SCRAM iteration count that Strimzi uses.
 const ITERATIONS: u32 = 4096;
 
 /// Whether any resource of a document is Strimzi's.
@@ -22,7 +23,7 @@ pub(super) fn is_ours(document: &Node) -> bool {
     api.contains("strimzi.io/") || items.is_some_and(|items| items.iter().any(is_ours))
 }
 
-/// Reads all resources, also those in lists.
+/// Reads all resources, including those in lists.
 pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     for document in documents {
         let word = |key: &str| document.get(key).and_then(Node::as_text).unwrap_or_default().to_owned();
@@ -53,7 +54,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     }
 }
 
-/// What all resources of Kubernetes have in common.
+/// The fields that all Kubernetes resources have.
 struct Resource {
     name: String,
     spec: Section,
@@ -64,7 +65,8 @@ impl Resource {
         if let Some(label) = document.at(&["metadata", "labels", "strimzi.io/cluster"]) {
             draft.cluster(label.place, "strimzi.io/cluster", label.as_text().unwrap_or_default());
         }
-        // Each operator of a cluster watches one namespace, and those for topics and users may watch different ones.
+        // Each operator of a cluster watches one namespace, and the topic and user operators may watch different
+        // namespaces.
         if let Some(namespace) = document.at(&["metadata", "namespace"]) {
             let is_user = document.get("kind").and_then(Node::as_text) == Some("KafkaUser");
             let key = if is_user { "KafkaUser.metadata.namespace" } else { "KafkaTopic.metadata.namespace" };
@@ -102,7 +104,7 @@ fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     let user = spec.text("userName", draft).unwrap_or(name);
     let login = spec.take("authentication");
     let way = login.as_ref().and_then(|login| login.get("type")).and_then(Node::as_text);
-    // Strimzi grants to the subject of the certificates that it makes.
+    // For a TLS user, the principal is the subject of the certificate that Strimzi issues.
     let name = if matches!(way, Some("tls" | "tls-external")) { format!("CN={user}") } else { user.clone() };
     let principal = match (way, &login) {
         (Some("tls" | "tls-external" | "scram-sha-512"), _) | (_, None) => Ok(format!("User:{name}")),
@@ -136,7 +138,7 @@ fn acl(mut rule: Section, principal: &Part, draft: &mut Draft) {
     let resource = target.required("type");
     let (mut name, mut pattern) = (target.required("name"), target.or("patternType", "literal"));
     if acls::is(&resource, "cluster") {
-        // Strimzi ignores both for the cluster.
+        // Strimzi ignores the name and the pattern type for the cluster resource.
         (name, pattern) = (Ok(access::Resource::CLUSTER_NAME.to_owned()), Ok("literal".to_owned()));
     }
     // Older versions have one operation for each rule; `operations` takes precedence.

@@ -11,7 +11,7 @@ use crate::encoding;
 use crate::import::FoundSubject;
 use crate::source::{Location, Sources};
 
-/// What schemas of a manifest can say of their subjects.
+/// The subject settings that a manifest supports, with their values.
 const WORDS: [(&str, &[&str]); 2] = [
     (
         "compatibility",
@@ -26,7 +26,7 @@ pub(super) fn format(word: Option<Part>) -> Result<Format, String> {
     Format::from_registry(&word.to_uppercase()).ok_or_else(|| format!("`{word}` is not a schema format"))
 }
 
-/// Reads the schemas, and returns the place of each subject.
+/// Reads the schemas, and returns the location of each subject.
 pub(super) fn settle(draft: &mut Draft, sources: &Sources, read: ReadFile<'_>) -> BTreeMap<String, Location> {
     let mut places = BTreeMap::new();
     for DeclaredSubject { place, name, format, text, references, settings } in std::mem::take(&mut draft.schemas) {
@@ -72,7 +72,7 @@ pub(super) fn text(path: &str, read: ReadFile<'_>) -> Part {
     }
 }
 
-/// Where the manifest would name the schema of a subject.
+/// The position at which the manifest would name the schema of a subject.
 fn slot(subject: &str, draft: &Draft) -> Slot {
     match subject.rsplit_once('-').filter(|(topic, _)| draft.found.topics.contains_key(*topic)) {
         Some((topic, "key")) => Slot::Field(topic.to_owned(), "key"),

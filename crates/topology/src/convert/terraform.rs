@@ -1,7 +1,8 @@
-//! Terraform configurations, plans and states with resources of the providers `Mongey/kafka` and `confluentinc/confluent`.
+//! Converts Terraform configurations, plans and states that use the providers `Mongey/kafka` and
+//! `confluentinc/confluent`.
 //!
-//! A configuration is evaluated as far as its files determine it. What needs a provider, a data source or an unsupported
-//! function is unresolved; the output of `terraform show -json` has those values too.
+//! A configuration is evaluated as far as its files determine it. A value that needs a provider, a data source or an
+//! unsupported function is unresolved; the output of `terraform show -json` has those values too.
 //!
 //! * `module`: the blocks of a directory, with override files merged.
 //! * `instance`: a module with its inputs, and the resources that it expands to.
@@ -37,7 +38,7 @@ pub(super) fn is_ours(document: &Node) -> bool {
     document.get("terraform_version").is_some()
 }
 
-/// What a file holds.
+/// The contents of a file.
 enum Input {
     Configuration(Body),
     Variables(Body),
@@ -49,7 +50,8 @@ enum Input {
 struct Variables {
     /// Terraform reads `terraform.tfvars`, then `*.auto.tfvars` by name, then the files that it is given, in order.
     precedence: (u8, String),
-    /// The root module that loads it by itself; a file that must be named applies to every root module.
+    /// The root module that loads the file automatically. A file that must be passed explicitly applies to every root
+    /// module.
     directory: Option<String>,
     values: BTreeMap<String, Value>,
 }

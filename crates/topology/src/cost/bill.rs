@@ -32,7 +32,7 @@ pub struct Amount {
 pub struct Line {
     /// Its cost category.
     pub part: Part,
-    /// What is paid for.
+    /// The billed service.
     pub what: &'static str,
     /// Factors whose product is the quantity.
     pub factors: Vec<Factor>,
@@ -40,7 +40,7 @@ pub struct Line {
     pub item: &'static str,
     /// Its price, if published.
     pub price: Option<Price>,
-    /// How topics share the line.
+    /// How the cost is divided among topics.
     pub share: Share,
 }
 
@@ -72,7 +72,7 @@ pub enum Share {
     Services,
 }
 
-/// The lines of one bill, with the prices that they ask for.
+/// Collects the lines of one bill, and looks up their prices.
 #[derive(Debug)]
 pub(super) struct Bill<'p> {
     pub(super) prices: &'p Prices,
@@ -85,7 +85,7 @@ impl<'p> Bill<'p> {
         Self { prices, region, lines: Vec::new() }
     }
 
-    /// Adds a line, unless its quantity is nothing.
+    /// Adds a line, unless its quantity is zero.
     pub(super) fn add(&mut self, part: Part, what: &'static str, item: &'static str, share: Share, of: &[Quantity]) {
         let factors: Vec<Factor> = of.iter().map(|(value, what)| Factor { value: *value, what }).collect();
         let price = self.prices.find(self.region, item).cloned();
@@ -96,7 +96,7 @@ impl<'p> Bill<'p> {
     }
 }
 
-/// A number and what it counts, as lines are written.
+/// A number with its unit.
 pub(super) type Quantity = (f64, &'static str);
 
 impl Amount {
@@ -143,7 +143,7 @@ impl Line {
 }
 
 impl Share {
-    /// How much of a line a topic takes, compared with others.
+    /// The weight of a topic in the division of a line.
     pub(super) fn of(self, topic: &TopicLoad) -> f64 {
         match self {
             Self::Written => topic.written,

@@ -5,11 +5,11 @@
 
 use super::load::Load;
 
-/// In how many zones the brokers are; there are as many in each.
+/// The number of availability zones. Each zone has the same number of brokers.
 pub(super) const ZONES: f64 = 3.0;
-/// How much of a disk may be in use, as the factor of what to provide: a broker whose disk is full stops.
+/// The ratio of provisioned to used disk space. A broker stops when its disk is full.
 pub(super) const FREE_DISK: f64 = 2.0;
-/// How many brokers a cluster has at most without asking AWS.
+/// The default AWS quota for the brokers of a cluster.
 const QUOTA: u32 = 60;
 
 /// The brokers that a load needs.
@@ -49,15 +49,15 @@ pub enum Limit {
     Disk,
 }
 
-/// A size of brokers, with the item that has its price.
+/// A broker instance type, with its price item.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Machine {
     pub(super) name: &'static str,
     pub(super) item: &'static str,
-    /// What its disks and its network take, in MiB a second; for Express brokers, what may be written.
+    /// The disk and network throughput in MiB/s; for Express brokers, the write throughput.
     pub(super) disk: f64,
     pub(super) network: f64,
-    /// How many partitions AWS recommends at most.
+    /// The maximum number of partitions that AWS recommends.
     pub(super) partitions: f64,
 }
 
@@ -90,16 +90,16 @@ pub(super) const SELF_MANAGED: &[Machine] = &[
     machine("m5.xlarge", "aws.ec2.m5.xlarge", [144.0, 160.0, 1000.0]),
 ];
 
-/// What a broker with disks of its own needs them for, beside what is written: `MiB` on disk for each that is written. One
-/// and a half while a zone is down, as much for replicas, half for readers that lag, and three for moving partitions.
+/// The disk throughput that a broker needs for each MiB/s that is produced: 1.5 for writes while a zone is down, 1.5
+/// for replication, 0.5 for lagging consumers, and 3 for partition reassignment.
 const DISK_FACTOR: f64 = 6.5;
-/// The same for the network, where each group that reads adds one and a half.
+/// The corresponding factor for the network. Each consumer group adds 1.5.
 const NETWORK_FACTOR: f64 = 5.7;
 const NETWORK_FACTOR_OF_READERS: f64 = 1.5;
-/// How much of what a broker can do is planned with.
+/// The target utilization of a broker.
 const USE: f64 = 0.5;
 const USE_OF_EXPRESS: f64 = 0.75;
-/// How much more can be read from an Express broker than written to it.
+/// The ratio of an Express broker's read throughput to its write throughput.
 const EXPRESS_READ: f64 = 2.5;
 /// The largest disk of a broker in GiB.
 const LARGEST_DISK: f64 = 16384.0;
@@ -110,7 +110,7 @@ pub(super) fn standard(load: &Load, machine: &Machine) -> Vec<Bottleneck> {
     let fan_out = if written > 0.0 { load.read_at_peak() / written } else { 0.0 };
     let network = machine.network / (fan_out * NETWORK_FACTOR_OF_READERS + NETWORK_FACTOR);
     let by_disk = machine.disk / DISK_FACTOR;
-    // What is read takes the network only, so where that is the narrower of the two, readers decide.
+    // Reads use only the network, so they are the bottleneck if the network limit is below the disk limit.
     let (limit, demand, capacity) = if network < by_disk && fan_out > 0.0 {
         (Limit::Read, load.read_at_peak(), network * fan_out * USE)
     } else {
@@ -124,7 +124,7 @@ pub(super) fn standard(load: &Load, machine: &Machine) -> Vec<Bottleneck> {
     ]
 }
 
-/// What an Express broker is asked for and has. It keeps nothing on disks of its own.
+/// The demand and the capacity for each limit of an Express broker, which has no local storage.
 pub(super) fn express(load: &Load, machine: &Machine) -> Vec<Bottleneck> {
     let [written, read] = [load.written_at_peak(), load.read_at_peak()];
     vec![
@@ -135,7 +135,7 @@ pub(super) fn express(load: &Load, machine: &Machine) -> Vec<Bottleneck> {
 }
 
 impl Brokers {
-    /// As many as the tightest limit asks for.
+    /// The brokers that the tightest limit requires.
     pub(super) fn of(machine: &Machine, limits: &[Bottleneck]) -> Self {
         let tightest = limits.iter().copied().max_by(|one, other| one.brokers().total_cmp(&other.brokers()));
         let zones = Bottleneck { limit: Limit::Zones, demand: ZONES, capacity: 1.0 };
@@ -144,14 +144,14 @@ impl Brokers {
         Self { count: whole(count), machine: machine.name, bottleneck }
     }
 
-    /// Whether AWS runs so many without being asked.
+    /// Whether the number of brokers is within the default AWS quota.
     pub(super) fn is_within_quota(&self) -> bool {
         self.count <= QUOTA
     }
 }
 
 impl Bottleneck {
-    /// How many brokers it takes, with a fraction.
+    /// The number of brokers that the demand requires, before rounding.
     fn brokers(&self) -> f64 {
         self.demand / self.capacity
     }

@@ -89,15 +89,15 @@ impl Assumption {
 }
 
 const MIB: f64 = 1_048_576.0;
-/// How many times as much comes when most does, where nobody says it.
+/// The default ratio of peak to average throughput.
 const PEAK: f64 = 2.0;
 const HOURS_OF_WEEK: f64 = 168.0;
 const HOURS_OF_YEAR: f64 = 8760.0;
 
-/// What Kafka adds to a record, and to a batch of them, in bytes: the lengths and differences of format 2, and its header.
+/// The overhead of a record and of a batch in record format 2, in bytes: lengths and deltas, and the batch header.
 const RECORD: f64 = 10.0;
 const BATCH: f64 = 61.0;
-/// For how long producers of the runtime wait for a batch to fill, in seconds (`linger.ms`), and what they fill at most.
+/// The `linger.ms` of the runtime's producers in seconds, and their maximum batch size.
 const LINGER: f64 = 0.005;
 const LARGEST_BATCH: f64 = 10_000.0;
 
@@ -113,7 +113,8 @@ impl Load {
             topics.extend(own);
         }
         let answers = |service: &Service| service.processor().is_some_and(Processor::has_state);
-        // Their owners pay for external topics. Their traffic was needed to derive that of internal topics.
+        // External topics are paid for by their owners. Their traffic was needed only to derive that of internal
+        // topics.
         let mut is_free = topology.topics.iter().map(|topic| topic.external.is_some() || !topic.exists);
         topics.retain(|_| !is_free.next().unwrap_or(false));
         Self {
@@ -227,12 +228,12 @@ impl TopicLoad {
     }
 }
 
-/// What comes together in so many hours, in GiB.
+/// The GiB that accumulate at a rate over some hours.
 pub(super) fn gib(mib_a_second: f64, hours: f64) -> f64 {
     mib_a_second * 3600.0 * hours / 1024.0
 }
 
-/// How many groups read each topic. Each instance reads all of a global table.
+/// The number of consumer groups that read each topic. For a global table, each instance counts as a group.
 fn readers(topology: &Topology) -> BTreeMap<TopicId, u32> {
     let mut readers: BTreeMap<TopicId, u32> = BTreeMap::new();
     for service in &topology.services {
@@ -268,13 +269,13 @@ fn declared(topic: &Topic, groups: u32) -> TopicLoad {
     }
 }
 
-/// What a record comes to on the way and on disk, in bytes: with its share of the batch that it is in.
+/// The size of a record on the network and on disk, in bytes, including its share of the batch header.
 fn wire_bytes(traffic: &Traffic, partitions: u32) -> f64 {
     let batch = (traffic.rate * LINGER / f64::from(partitions)).clamp(1.0, LARGEST_BATCH);
     (f64::from(traffic.size.unwrap_or(Traffic::SIZE)) + RECORD) / traffic.compression + BATCH / batch
 }
 
-/// How much of a topic is kept, and what is assumed for that; `record` is the size of one.
+/// The retention of a topic, and the assumption that it rests on. `record` is the size of one record.
 fn kept(topic: &Topic, record: f64) -> (Kept, Option<Assumption>) {
     let config = |name: &str| topic.config.get(name).and_then(|value| value.value.parse::<i64>().ok());
     let policy = topic.config.get("cleanup.policy").map_or("delete", |policy| policy.value.as_str());
@@ -296,7 +297,7 @@ fn kept(topic: &Topic, record: f64) -> (Kept, Option<Assumption>) {
     }
 }
 
-/// For how many hours a topic keeps records, and whether that is for ever.
+/// The retention of a topic in hours, and whether it is unlimited.
 fn hours(topic: &Topic) -> (f64, bool) {
     let Some(retention) = topic.config.get("retention.ms").and_then(|value| value.value.parse::<i64>().ok()) else {
         return (HOURS_OF_WEEK, false);
@@ -344,10 +345,10 @@ fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec
             peak: if written > 0.0 { at_peak / written } else { 1.0 },
             groups: u32::from(!topic.role.is_changelog()),
             kept: if topic.role.is_changelog() {
-                // Compaction leaves the segment alone that is being written, which takes a week or a GiB.
+                // Compaction skips the active segment, which rolls after a week or at 1 GiB.
                 Kept::Hours(HOURS_OF_WEEK, Some(f64::from(topic.partitions.get())))
             } else {
-                // What has been read on its way is deleted; it may take an hour.
+                // Consumed repartition records are purged, which can take an hour.
                 Kept::Hours(retention_hours(&topic.config).map_or(1.0, |hours| hours.min(1.0)), None)
             },
             ..base(topic.name.to_string(), topic.partitions.get(), topic.replication_factor.get())

@@ -10,22 +10,22 @@ use super::{HOURS, services};
 
 pub use crate::pricing::Provider;
 
-/// What a provider runs for a load.
+/// The cluster that a provider runs for a load.
 #[derive(Clone, Debug)]
 pub(super) struct Shape {
-    /// In a few words, such as `6 × m7g.large`.
+    /// A short description, such as `6 × m7g.large`.
     pub(super) runs_on: String,
     pub(super) brokers: Option<Brokers>,
     pub(super) remarks: Vec<&'static str>,
 }
 
 impl Provider {
-    /// The region that is estimated where nobody names one.
+    /// The region of an estimate that does not specify one.
     pub(super) fn default_region(self) -> &'static str {
         if self == Self::Google { "us-central1" } else { "us-east-1" }
     }
 
-    /// Whether there are prices of it in a region; those of some are the same everywhere.
+    /// Whether the provider has prices in a region. Some providers have the same prices everywhere.
     pub(super) fn is_in(self, region: &str, prices: &Prices) -> bool {
         match self {
             Self::Google => prices.has(region, "google."),
@@ -34,7 +34,7 @@ impl Provider {
         }
     }
 
-    /// Writes its bill.
+    /// Adds the provider's charges to a bill.
     pub(super) fn charge(self, load: &Load, bill: &mut Bill<'_>) -> Shape {
         let shape = match self {
             Self::AwsMsk => msk(load, bill),
@@ -51,7 +51,7 @@ impl Provider {
     }
 }
 
-/// The cheapest brokers that carry a load; of those that AWS runs without being asked, if there are any.
+/// The cheapest brokers that can carry a load, preferring those within the default AWS quota.
 fn brokers(
     load: &Load,
     machines: &[Machine],
@@ -83,7 +83,7 @@ fn brokers(
     brokers
 }
 
-/// Brokers that AWS runs.
+/// Describes brokers that AWS manages.
 fn managed(brokers: Brokers, mut remarks: Vec<&'static str>) -> Shape {
     if !brokers.is_within_quota() {
         remarks.push("more than 60 brokers, which needs a quota increase from AWS");
@@ -95,7 +95,7 @@ fn shape(brokers: Brokers, remarks: Vec<&'static str>) -> Shape {
     Shape { runs_on: format!("{} × {}", brokers.count, brokers.machine), brokers: Some(brokers), remarks }
 }
 
-/// What goes from one zone to another on its way to and from brokers; each is in one of three zones, and so are clients.
+/// Charges the cross-zone traffic between clients and brokers, which are both spread over three zones.
 fn between_zones(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
     let other_zones = ((ZONES - 1.0) / ZONES, "cross-zone share");
     let written = (gib(load.written(), HOURS.0), "GiB written");
@@ -165,7 +165,7 @@ fn self_managed(load: &Load, bill: &mut Bill<'_>) -> Shape {
 /// A cluster type of Confluent Cloud: the capacity of one eCKU, and the items that it is billed by.
 struct ClusterType {
     name: &'static str,
-    /// In MB a second.
+    /// In MB/s.
     ingress: f64,
     egress: f64,
     partitions: f64,
@@ -232,7 +232,7 @@ impl ClusterType {
     }
 }
 
-/// The plans by the GiB of disk that all their brokers have.
+/// The plans, with the total disk size of their brokers in GiB.
 const AIVEN: [(&str, &str, f64); 3] = [
     ("Startup", "aiven.startup", 83.0),
     ("Business", "aiven.business", 17_164.0),
@@ -247,13 +247,13 @@ fn aiven(load: &Load, bill: &mut Bill<'_>) -> Shape {
     Shape { runs_on: (*plan).to_owned(), brokers: None, remarks }
 }
 
-/// What a virtual CPU takes, by Google: so many MiB a second that are written, and so many that are read.
+/// The write and read throughput of one vCPU in MiB/s, according to Google.
 const GOOGLE_WRITTEN: f64 = 20.0;
 const GOOGLE_READ: f64 = 80.0;
 
 fn google(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let cpus = |written: f64, read: f64| written / GOOGLE_WRITTEN + read / GOOGLE_READ;
-    // Half of it on average, and all of it when most is written.
+    // The CPU utilization may be 50 % on average, and 100 % at the peak.
     let average = cpus(load.written(), load.read()) / 0.5;
     let cpus = average.max(cpus(load.written_at_peak(), load.read_at_peak())).ceil().max(3.0);
     let units = (1.0, "DCU each, with 4 GiB of memory");

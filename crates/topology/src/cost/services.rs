@@ -5,10 +5,10 @@ use super::bill::{Bill, Part, Share};
 use super::load::Load;
 use super::provider::Provider;
 
-/// How many processes share a machine of 2 CPUs and 4 GiB.
+/// The number of processes that share a machine with 2 CPUs and 4 GiB.
 const ON_A_MACHINE: f64 = 4.0;
 
-/// What leaves for the internet, by the GB that each price is for.
+/// The price tiers for internet egress, each with its volume in GB.
 const INTERNET: [(&str, f64); 4] = [
     ("aws.internet.first-10-tb", 10_240.0),
     ("aws.internet.next-40-tb", 40_960.0),

@@ -1,4 +1,4 @@
-//! Claims about estimates: published examples come out, and nothing that is written into a manifest breaks the arithmetic.
+//! Tests that estimates match published examples, and that no manifest value breaks the arithmetic.
 
 use super::load::{Assumption, Kept};
 use super::*;
@@ -10,7 +10,7 @@ fn load_of(section: &str) -> Load {
     Load::of(&loaded.topology.unwrap())
 }
 
-/// One topic of so many MiB a second. Records of 100 KiB, so that what Kafka adds to each does not matter.
+/// The load of one topic with the given MiB/s. Records have 100 KiB, so that their overhead is negligible.
 fn example(mib: u32, topic: &str, traffic: &str) -> Load {
     let rate = mib * 1024 * 60 / 100;
     load_of(&format!(
@@ -18,7 +18,7 @@ fn example(mib: u32, topic: &str, traffic: &str) -> Load {
     ))
 }
 
-/// The load of the worked examples: twice as much at the peak, two groups that read, three replicas.
+/// The load of the worked examples: a peak of twice the average, two consumer groups and three replicas.
 fn worked(mib: u32, partitions: u32, retention: &str) -> Load {
     example(mib, &format!("partitions: {partitions}, retention: {retention}"), "peak: 2, readers: 2")
 }
@@ -84,8 +84,8 @@ fn the_worked_examples_need_as_many_brokers_as_aws_says_and_for_the_same_reason(
     assert_eq!(brokers(Provider::AwsMskExpress, &worked(100, 1000, "72h")), (18, "m7g.large", Limit::Written));
 }
 
-/// Google publishes two totals, and not what they consist of. With 0.17 for disks, 0.10 for storage and 0.01 between zones, the
-/// estimate is at most 8 % and 21 % from them.
+/// Google publishes two totals without a breakdown. With prices of 0.17 for disks, 0.10 for storage and 0.01 for
+/// cross-zone traffic, the estimates differ from them by at most 8 % and 21 %.
 #[test]
 fn googles_published_totals_come_out_within_the_stated_band() {
     let assumed = "version: 1\nprices:\n  us-central1:\n    google.kafka.disk: &a { price: 0.17, date: 2024, source: assumed }\n    google.kafka.storage: { <<: *a, price: 0.10 }\n    google.kafka.zones: { <<: *a, price: 0.01 }\n";

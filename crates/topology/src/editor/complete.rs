@@ -14,7 +14,7 @@ use crate::load::ProjectFiles;
 use crate::rule::can_be_allowed;
 use crate::source::FileId;
 
-/// What can be written at a position.
+/// The suggestions at a position.
 #[derive(Debug)]
 pub struct Completions {
     /// The bytes that an item replaces.
@@ -30,13 +30,13 @@ pub struct Completion {
     pub label: String,
     /// The text to insert: the name, with a colon if it is a new key.
     pub text: String,
-    /// What it is.
+    /// The kind of suggestion.
     pub kind: CompletionKind,
     /// Its description or type, in Markdown; may be empty.
     pub doc: String,
 }
 
-/// What a suggestion is.
+/// The kind of a suggestion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CompletionKind {
     /// A key of the manifest, or a topic configuration.

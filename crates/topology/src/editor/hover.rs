@@ -11,11 +11,11 @@ use crate::grammar::{MapKey, Symbol, Type};
 use crate::ir::{Payload, Service, TopicId, Topology};
 use crate::source::{FileId, Sources};
 
-/// How many readers or writers are listed.
+/// The maximum number of readers or writers that are listed.
 const MOST_NAMES: usize = 20;
 
 impl Project {
-    /// The description of what is at an offset.
+    /// The description of the name or key at an offset.
     pub fn hover(&self, file: FileId, offset: usize) -> Option<String> {
         let trees = self.trees();
         let name = Index::of(&trees).at(file, offset).and_then(|found| self.describe(found.name));

@@ -120,7 +120,7 @@ impl Project {
         old: Name<'t>,
         new: Name<'_>,
     ) -> Result<Vec<Fix>, RenameError> {
-        // How often each place is used as this name. Aliases may use it as something else too.
+        // Counts the uses of each location as this name. An alias may also use the same location for something else.
         let mut places = BTreeMap::new();
         for occurrence in index.of_name(old) {
             places.entry(occurrence.location).or_insert((occurrence, 0)).1 += 1;
@@ -149,7 +149,7 @@ impl Project {
         places.into_iter().map(edit).collect()
     }
 
-    /// Refuses if the edited project has a new error, or not the expected `was`.
+    /// Fails if the edited project has a new error, or lacks the expected `was`.
     fn check_result(&self, edited: &Self, new: Name<'_>, origin: Option<&str>) -> Result<(), RenameError> {
         let errors = |project: &Self| -> Vec<Diagnostic> {
             check(&project.loaded).into_iter().filter(|finding| finding.severity == Severity::Error).collect()

@@ -36,7 +36,7 @@ pub(super) fn edit<'t>(
     Some((Some(Fix { location: Location { file: key.file, span: Span::from(range) }, replacement }), was))
 }
 
-/// Why [`edit`] has no result.
+/// The message for a declaration for which [`edit`] returns `None`.
 pub(super) fn shared(name: Name<'_>) -> String {
     let (noun, name) = (name.symbol.noun(), name.text);
     format!("{noun} `{name}` is declared with an anchor or an alias, so `was` would be shared; rename it by hand")

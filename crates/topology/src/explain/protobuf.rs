@@ -3,7 +3,7 @@
 use super::Rule;
 use crate::diagnostic::Severity;
 
-/// A rule of texts that the examples of a manifest cannot hold.
+/// A rule without an example, because its findings are in files that a manifest example cannot include.
 const fn rule(code: &'static str, severity: Severity, summary: &'static str, why: &'static str) -> Rule {
     Rule { code, severity, summary, why, example: "", fix: "" }
 }

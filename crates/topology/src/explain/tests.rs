@@ -1,4 +1,4 @@
-//! Claims about the rules' pages: every code has one, and its examples show what it says.
+//! Tests that every code has a rule, and that the examples of the rules are correct.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -94,7 +94,7 @@ fn every_code_in_the_sources_is_explained() {
     assert_eq!(explained.difference(&written).collect::<Vec<_>>(), Vec::<&String>::new(), "never reported");
 }
 
-/// The codes in the sources, other than those that only stand in the tables.
+/// Collects the codes that the sources report, ignoring the tables of rules and aliases.
 #[expect(clippy::disallowed_methods, reason = "the sources of this crate are what is tested")]
 fn collect(folder: &Path, written: &mut BTreeSet<String>) {
     for entry in std::fs::read_dir(folder).unwrap() {

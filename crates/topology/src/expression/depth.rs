@@ -7,17 +7,18 @@ use proc_macro2::{TokenStream, TokenTree};
 
 use super::Expression;
 
-/// The most bytes of an expression.
+/// The maximum length of an expression in bytes.
 const MAX_BYTES: usize = 10_000;
-/// How deep brackets may nest.
+/// The nesting limit for brackets.
 const MAX_BRACKETS: usize = 64;
-/// How many operators and keywords may be inside of each other.
+/// The nesting limit for operators and keywords.
 const MAX_OPERATORS: usize = 200;
-/// How many operators a `<` counts for: as a list of types it takes the parser far deeper than any operator.
+/// The weight of a `<`, in operators. As the start of a type list, it makes the parser recurse far deeper than any
+/// operator.
 const ANGLE_WEIGHT: usize = 8;
 
 impl Expression {
-    /// What it has too much of to be parsed, if anything.
+    /// Describes the limit that the expression exceeds, if any.
     pub(crate) fn excess(&self) -> Option<String> {
         let text = &self.text;
         if text.len() > MAX_BYTES {
@@ -31,7 +32,7 @@ impl Expression {
     }
 }
 
-/// How deep brackets nest, counting those in texts too: a limit needs no more.
+/// The nesting depth of brackets. Brackets in string literals count too, which is precise enough for a limit.
 fn bracket_depth(text: &str) -> usize {
     let mut depth = 0_usize;
     let mut deepest = 0;
@@ -46,8 +47,8 @@ fn bracket_depth(text: &str) -> usize {
     deepest
 }
 
-/// How many operators and keywords stand on the way to the innermost one. Those behind a comma or a semicolon are
-/// beside it, except where `<` opens a list that has no brackets in the tokens.
+/// The nesting depth of operators and keywords. A comma or a semicolon resets the count, except after a `<`, whose list
+/// is not a group in the token stream.
 fn nesting(tokens: TokenStream) -> usize {
     const NESTING: [&str; 16] = [
         "as", "async", "await", "box", "break", "const", "else", "for", "if", "let", "loop", "match", "move", "return",

@@ -1,9 +1,10 @@
-//! Which variables and fields an expression reads, as paths such as `event.customer.id`, and how its type depends on theirs.
+//! Finds the variables and fields that an expression reads, as paths such as `event.customer.id`, and how its type
+//! depends on their types.
 
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr, Member};
 
-/// The methods that return their receiver, or what it contains.
+/// The methods that return their receiver or its content.
 const TRANSPARENT: [&str; 11] = [
     "as_deref",
     "as_ref",
@@ -25,7 +26,7 @@ pub(crate) struct Path {
     pub(crate) role: Role,
 }
 
-/// What an expression does with a path. Each role says less about the type of the result than the one before it.
+/// How an expression uses a path. The variants are ordered from the most to the least influence on the result type.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Role {
     /// The result contains its value.

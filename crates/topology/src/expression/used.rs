@@ -1,8 +1,8 @@
-//! Which names an expression uses.
+//! Finds the names that an expression uses.
 //!
-//! Generated code binds the fields that an expression uses and no others, so that it reads like code that a person
-//! wrote. Names that the expression itself introduces (closure parameters, `let`) may be counted too: they shadow
-//! the binding, which does no harm.
+//! Generated code binds only the fields that an expression uses, so that it reads like hand-written code. Names that
+//! the expression itself introduces (closure parameters, `let`) may be included too. They shadow the binding, which is
+//! harmless.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,8 @@ impl Used {
         self.bound.contains(name)
     }
 
-    /// Macros see tokens, not expressions; so every name counts that does not follow a dot.
+    /// The arguments of a macro are tokens, not expressions, so every identifier that does not follow a dot counts as
+    /// used.
     fn tokens(&mut self, tokens: TokenStream) {
         let mut follows_dot = false;
         for token in tokens {

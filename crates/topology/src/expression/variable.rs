@@ -19,7 +19,7 @@ pub(crate) fn state_variable(syntax: &Expr, functions: Option<&BTreeSet<String>>
     let mut free = FreeNames::default();
     free.visit_expr(syntax);
     let is_function = free.called.contains(STATE) || functions.is_some_and(|names| names.contains(STATE));
-    // The arguments of a macro are only tokens, so they decide last.
+    // Macro arguments are only tokens, so they are considered only if the rest of the expression uses neither name.
     let uses_alias = free.values.contains(alias::STATE_VARIABLE)
         || (!free.values.contains(STATE) && Used::of(syntax).contains(alias::STATE_VARIABLE));
     if is_function || uses_alias { alias::STATE_VARIABLE } else { STATE }

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::grammar::{MANIFEST, Type};
 
-/// One typing error in a shorter word often gives another word.
+/// The minimum length of a word whose typing errors are fixed. In a shorter word, one error often gives another valid
+/// word.
 const SHORTEST: usize = 5;
 
 /// The keys and the enumerated values of the whole grammar.

@@ -63,7 +63,7 @@ const PREFIXED: Key = key(
     "Whether the topic has the environment's `prefix`. Default: `true`, or `false` for an external topic.",
 );
 
-/// The key of a topic or a service.
+/// The `environments` key of a topic or a service.
 pub(super) const ONLY_IN: Key = key(
     "environments",
     Type::List(&Type::Reference(Symbol::Environment)),

@@ -17,7 +17,7 @@ const CONDITIONS: Type = Type::Mapping(&VALUE_RULE);
 /// One allowed value, a list of them, or conditions.
 const VALUES: Type = Type::Either(&[TEXTS, CONDITIONS]);
 
-/// The same for enumerated values.
+/// Like `VALUES`, for enumerated values.
 macro_rules! words {
     ($word:expr) => {
         Type::Either(&[$word, Type::List(&$word), CONDITIONS])

@@ -12,16 +12,16 @@ use crate::ir::{
 use crate::kafka::acl::{Operation, Pattern, Resource};
 use crate::platform::Platform;
 
-/// Words that `key` and `value` of a topic give another meaning.
+/// The primitive formats that `key` and `value` of a topic accept. No schema can have one of these names.
 pub(crate) const PAYLOAD_WORDS: [&str; 5] = ["string", "bytes", "int", "long", "none"];
 
-/// A set of words of which one is chosen.
+/// An enumerated value, which the manifest writes as one of a fixed set of words.
 pub(crate) trait Word: Clone + 'static {
-    /// What one of them is, with its article.
+    /// The noun for a value in messages, with its article.
     const NOUN: &'static str;
-    /// The words.
+    /// Each word with its value.
     const WORDS: &'static [(&'static str, Self)];
-    /// Words of a later version.
+    /// The words that are reserved for a later version.
     const LATER: &'static [&'static str] = &[];
 }
 
@@ -30,7 +30,7 @@ pub(crate) fn text_of<W: Word + PartialEq>(value: &W) -> &'static str {
     W::WORDS.iter().find(|(_, known)| known == value).expect("every value has a word").0
 }
 
-/// Who runs a cluster.
+/// The `provider` of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Provider {
     Embedded,
@@ -53,7 +53,7 @@ pub(crate) enum Cleanup {
     Compact,
 }
 
-/// The version of the manifest's grammar.
+/// The version of the manifest format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Grammar;
 

@@ -51,7 +51,7 @@ fn arrow(graph: &Graph, edge: &Edge) -> String {
     format!("{from} -> {to} [label={}{style}{tail}{head}];", Quoted(&edge.text()))
 }
 
-/// Graphviz connects nodes only: an arrow to a group ends at its first node, and is cut off at its box.
+/// Graphviz connects only nodes, so an edge to a group ends at the group's first node and is clipped at its box.
 fn end(graph: &Graph, id: &str, cut: &str) -> [String; 2] {
     match graph.groups.iter().find(|group| group.id == id) {
         Some(group) => [group.nodes[0].id.clone(), format!(" {cut}=cluster_{id}")],

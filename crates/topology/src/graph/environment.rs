@@ -17,7 +17,7 @@ fn embedded(cluster: &EmbeddedCluster) -> (String, Vec<Node>) {
     ("embedded Kafka cluster, one process".to_owned(), nodes)
 }
 
-/// A node for each broker; a picture of very many shows nothing more.
+/// One node for each broker, up to a limit beyond which more nodes add no information.
 fn brokers(count: u32, about: impl Fn(u32) -> String) -> Vec<Node> {
     const DRAWN: u32 = 16;
     let broker = |number| node(format!("broker_{number}"), NodeKind::Broker, format!("broker {number}"), about(number));
@@ -59,7 +59,7 @@ pub(super) fn registry(environment: &Environment) -> Option<Group> {
     Some(boxed("contracts", "contracts", vec![node]))
 }
 
-/// Who coordinates the brokers, and where the registry keeps its log.
+/// The edges to the controllers, and from the registry to the cluster that stores its log.
 pub(super) fn control(environment: &Environment) -> Vec<Edge> {
     let mut edges = Vec::new();
     if let Cluster::Kafka(_) = &environment.cluster {

@@ -33,7 +33,7 @@ fn own_id(index: usize) -> String {
     format!("own_{}", index + 1)
 }
 
-/// What stages read and write, but for the topics of the processor's own.
+/// The edges between stages, and to their declared topics.
 fn between(topology: &Topology, processor: &Processor) -> Vec<Edge> {
     let repartitions = processor.repartitions();
     let mut edges = Vec::new();
@@ -52,7 +52,7 @@ fn between(topology: &Topology, processor: &Processor) -> Vec<Edge> {
     edges
 }
 
-/// Where stages hand records on through a topic, and where they keep what they know.
+/// The edges to repartition and changelog topics.
 fn through(processor: &Processor, own: &[FlowTopic]) -> Vec<Edge> {
     let repartitions = processor.repartitions();
     let mut edges = Vec::new();

@@ -9,33 +9,33 @@ mod height;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// What an edge takes of a layer that it passes through.
+/// The height that an edge occupies in a layer that it passes through.
 const PASSAGE: i64 = 6;
 
-/// Something that needs a place.
+/// A node to lay out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Item {
     pub(super) height: i64,
-    /// The first layer that it may be in.
+    /// The lowest layer that the item may be in.
     pub(super) first_layer: usize,
 }
 
-/// An item, or a place where edges pass through a layer.
+/// An item, or a dummy node through which edges cross a layer.
 #[derive(Clone, Debug)]
 pub(super) struct Slot {
     pub(super) layer: usize,
-    /// Its middle.
+    /// The vertical position of its centre.
     pub(super) y: i64,
     pub(super) height: i64,
     is_passage: bool,
-    /// What it is connected with in the layer before, and in the one behind.
+    /// The connected slots in the previous and in the next layer.
     pub(super) neighbours: [Vec<usize>; 2],
 }
 
-/// Where everything is.
+/// The computed layout.
 #[derive(Debug, Default)]
 pub(super) struct Layout {
-    /// The items in their order, and then passages.
+    /// The items in input order, followed by the dummy nodes.
     pub(super) slots: Vec<Slot>,
     /// For each edge the slots that it connects, from its first item to its last.
     pub(super) routes: Vec<Vec<usize>>,
@@ -51,7 +51,7 @@ enum Side {
 /// The slots of each layer, from top to bottom.
 type Rows = Vec<Vec<usize>>;
 
-/// Finds places for items that edges connect. An edge is a list of items: what it starts at, what it passes, what it ends at.
+/// Lays out the items. An edge is a list of items: its source, any items that it must pass through, and its target.
 pub(super) fn layout(items: &[Item], edges: &[Vec<usize>]) -> Layout {
     let ends: Vec<(usize, usize)> = edges.iter().map(|edge| (edge[0], edge[edge.len() - 1])).collect();
     let ranks = ranks(items.len(), &ends);
@@ -87,7 +87,7 @@ pub(super) fn layout(items: &[Item], edges: &[Vec<usize>]) -> Layout {
 #[derive(Debug)]
 struct Chain {
     items: Vec<usize>,
-    /// Whether the edge goes the other way, because it closes a cycle.
+    /// Whether the edge is reversed, because it closes a cycle.
     is_backward: bool,
 }
 
@@ -105,7 +105,7 @@ impl Chain {
     }
 }
 
-/// When each item's turn is: after all that lead to it, but for those that close a cycle.
+/// The topological rank of each item, ignoring the edges that close a cycle.
 fn ranks(count: usize, edges: &[(usize, usize)]) -> Vec<usize> {
     let mut waits_for = vec![0; count];
     let mut followers = vec![Vec::new(); count];
@@ -118,7 +118,7 @@ fn ranks(count: usize, edges: &[(usize, usize)]) -> Vec<usize> {
     let mut ready: VecDeque<usize> = (0..count).filter(|item| waits_for[*item] == 0).collect();
     for rank in 0..count {
         let next = ready.pop_front().or_else(|| {
-            // The best place to cut a cycle is where most of what leads to an item has had its turn.
+            // A cycle is best broken at the item with the fewest unranked predecessors.
             let left = (0..count).filter(|item| ranks[*item].is_none());
             left.min_by_key(|item| (waits_for[*item] == all[*item], waits_for[*item]))
         });
@@ -134,7 +134,8 @@ fn ranks(count: usize, edges: &[(usize, usize)]) -> Vec<usize> {
     ranks.into_iter().map(Option::unwrap_or_default).collect()
 }
 
-/// The layer of each item: behind all that lead to it. Where more leads on than to it, it is as near to that as it can be.
+/// The layer of each item, which comes after the layers of its predecessors. An item with more outgoing than incoming
+/// edges is placed as close to its successors as possible.
 fn layers(items: &[Item], chains: &[Chain]) -> Vec<usize> {
     let steps: BTreeSet<(usize, usize)> = chains.iter().flat_map(Chain::steps).collect();
     let (mut before, mut behind) = (vec![0; items.len()], vec![Vec::new(); items.len()]);
@@ -161,8 +162,8 @@ fn layers(items: &[Item], chains: &[Chain]) -> Vec<usize> {
 }
 
 impl Layout {
-    /// Makes a route for each edge. Those that begin or end at the same item share their way as far as they can: records of
-    /// one topic flow in one stream that splits.
+    /// Routes each edge. Edges with a common source or target share dummy nodes as far as possible, so that the records
+    /// of a topic are drawn as one stream that splits.
     fn connect(&mut self, chains: &[Chain]) {
         let mut degrees = BTreeMap::new();
         for (from, to) in chains.iter().flat_map(Chain::steps) {
@@ -196,7 +197,7 @@ impl Layout {
         }
     }
 
-    /// The slots that edges connect with each other, the most first, in an order that has neighbours near each other.
+    /// The connected components, largest first, each ordered so that neighbours are close together.
     fn parts(&self) -> Vec<Vec<usize>> {
         let mut seen = vec![false; self.slots.len()];
         let mut parts = Vec::new();
@@ -238,7 +239,8 @@ mod tests {
 
     #[test]
     fn records_flow_to_the_right() {
-        // A producer, a topic, a processor, a topic, a consumer; the processor writes back to the first topic, too.
+        // A chain of producer, topic, processor, topic and consumer, in which the processor also writes to the first
+        // topic.
         let layout = layout(&items(&[40; 5]), &[[0, 1], [1, 2], [2, 3], [3, 4], [2, 1]].map(Vec::from));
         assert_eq!(layout.slots.iter().map(|slot| slot.layer).collect::<Vec<_>>(), [0, 1, 2, 3, 4]);
         assert!(layout.slots.iter().all(|slot| slot.y == 20), "they are in line");

@@ -5,9 +5,9 @@
 
 use unicode_width::UnicodeWidthChar;
 
-/// Lines are no wider, but for a single letter.
+/// The maximum width of a line, unless it has only one character.
 const WIDEST: i64 = 230;
-/// So many lines are enough for the longest name of a topic; what is longer than that is cut off.
+/// The maximum number of lines, which fits the longest topic name. Longer text is truncated.
 const MOST: usize = 9;
 
 /// One line of a label, and its width.
@@ -52,7 +52,7 @@ pub(super) fn width(text: &str, size: i64) -> i64 {
     (text.chars().map(hundredths).sum::<i64>() * size).div_euclid(100) + 1
 }
 
-/// The width of a letter in hundredths of the font's size.
+/// The width of a character, in hundredths of the font size.
 fn hundredths(letter: char) -> i64 {
     match letter {
         'i' | 'j' | 'l' | 'I' | ' ' | '.' | ',' | ':' | ';' | '\'' | '|' | '/' | '!' => 29,

@@ -23,7 +23,7 @@ pub(super) fn write(graph: &Graph) -> String {
     out
 }
 
-/// Gives some of the nodes a style.
+/// Applies a style class to the nodes that match a predicate.
 fn classify(out: &mut String, graph: &Graph, class: &str, style: &str, is_of_it: impl Fn(&Node) -> bool) {
     let nodes = graph.groups.iter().flat_map(|group| &group.nodes);
     let ids: Vec<&str> = nodes.filter(|node| is_of_it(node)).map(|node| node.id.as_str()).collect();

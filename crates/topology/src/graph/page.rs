@@ -16,7 +16,7 @@ pub const STYLE: &str = concat!(include_str!("svg/drawing.css"), include_str!("p
 /// The style sheet of the standalone page.
 const ALONE: &str = include_str!("page/alone.css");
 
-/// Nothing is loaded, and only what is in the file runs.
+/// The content security policy: the page loads nothing, and runs only inline code.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
 
 const CONTROLS: &str = "<span class=\"diagram-zoom\" role=\"group\" aria-label=\"Zoom\">\

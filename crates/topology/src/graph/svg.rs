@@ -24,7 +24,7 @@ const GAP: i64 = 18;
 const LAYER_GAP: std::ops::RangeInclusive<i64> = 44..=170;
 /// Unconnected blocks wrap at the width of the connected ones, but not before this width.
 const MIN_ROW_WIDTH: i64 = 900;
-/// Fonts whose widths `letters` estimates well.
+/// Fonts whose widths `text_width` estimates well.
 const FONTS: &str = "-apple-system, BlinkMacSystemFont, 'Segoe UI', Roboto, Helvetica, Arial, sans-serif";
 
 /// Where a diagram is shown.

@@ -52,7 +52,7 @@ fn control(environment: &Environment) -> Vec<Edge> {
     zookeeper.into_iter().chain(registry).chain([edge("monitoring", "offsets and configuration")]).collect()
 }
 
-/// What each kind of service reads and writes.
+/// The edges for the topics that each kind of service reads and writes.
 fn records(topology: &Topology) -> Vec<Edge> {
     let kinds =
         [("producers", NodeKind::Producer), ("processors", NodeKind::Processor), ("consumers", NodeKind::Consumer)];

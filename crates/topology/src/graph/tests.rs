@@ -1,10 +1,10 @@
-//! Claims about the pictures of a system.
+//! Tests of the diagrams.
 
 use super::{Entry, Graph, Mark, data_flow, flow, graph, impact, lineage, system};
 use crate::ir::Topology;
 use crate::testing::{SHOP, chapters, load_manifest, load_section};
 
-/// The names of what is in a picture; what is marked has a sign before it.
+/// The node names of a diagram. Highlighted nodes have a prefix.
 fn names(graph: &Graph) -> String {
     let nodes = graph.groups.iter().flat_map(|group| &group.nodes);
     let name = |node: &super::Node| {
@@ -125,7 +125,7 @@ fn draws_what_runs() {
 #[test]
 fn lineage_follows_records_and_not_services() {
     let topology = load_manifest(SHOP).topology.unwrap();
-    // The processor `report` has a flow for each of the two.
+    // The processor `report` has a separate flow for each of the two topics.
     assert_eq!(names(&topic_lineage(&topology, "note-words")), "orders ?note-words checkout report board");
     assert_eq!(
         names(&topic_lineage(&topology, "revenue-per-minute")),

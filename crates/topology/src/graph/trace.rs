@@ -80,7 +80,7 @@ pub fn impact(topology: &Topology, entry: Entry) -> Graph {
 }
 
 impl Graph {
-    /// Leaves only some edges with their nodes, and one node that is marked.
+    /// Keeps only the given edges and their nodes, and highlights the selected node.
     fn keep(&mut self, asked: &str, edges: &BTreeSet<usize>) {
         self.edges = edges.iter().map(|index| self.edges[*index].clone()).collect();
         let ends = self.edges.iter().flat_map(|edge| [edge.from.as_str(), edge.to.as_str()]);
@@ -94,7 +94,7 @@ impl Graph {
     }
 }
 
-/// Which way arrows are followed.
+/// The direction in which edges are followed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Way {
     Back,
@@ -102,7 +102,7 @@ enum Way {
 }
 
 impl Way {
-    /// The end of an arrow that one comes from on this way, and the other one.
+    /// The two ends of an edge, in the order in which this direction visits them.
     fn ends(self, edge: &Edge) -> [&str; 2] {
         match self {
             Self::Back => [&edge.to, &edge.from],
@@ -111,7 +111,7 @@ impl Way {
     }
 }
 
-/// Some arrows, and all that records have come along before them or go along after them.
+/// The edges that match `is_first`, and all edges upstream or downstream of them.
 fn follow(edges: &[Edge], is_first: impl Fn(&Edge) -> bool, way: Way) -> BTreeSet<usize> {
     let mut next: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (index, edge) in edges.iter().enumerate() {
@@ -133,7 +133,7 @@ fn follow(edges: &[Edge], is_first: impl Fn(&Edge) -> bool, way: Way) -> BTreeSe
     found
 }
 
-/// Whether what comes along an arrow goes on along one that starts where it ends.
+/// Whether the records of one edge continue along the following edge.
 fn goes_on(before: &Edge, after: &Edge) -> bool {
     before.kind == EdgeKind::Control || after.only_from.is_empty() || after.only_from.contains(&before.from)
 }
@@ -142,7 +142,7 @@ fn schema_id(id: SchemaId) -> String {
     format!("schema_{}", id.index() + 1)
 }
 
-/// Adds a schema and those that refer to it, each with arrows to what has it; says which topics that are.
+/// Adds a schema and the schemas that reference it, each with edges to its users. Returns the topics among those users.
 fn add_schema(graph: &mut Graph, topology: &Topology, changed: SchemaId) -> Vec<TopicId> {
     let source = topology[changed].source;
     let refers = |schema: &Schema| schema.document_files.iter().skip(1).any(|file| *file == source);
@@ -165,14 +165,14 @@ fn add_schema(graph: &mut Graph, topology: &Topology, changed: SchemaId) -> Vec<
     topics
 }
 
-/// The topics whose keys or values are of a schema, and which of them.
+/// The topics that use a schema, each with the side that uses it.
 fn carriers(topology: &Topology, schema: SchemaId) -> impl Iterator<Item = (TopicId, &'static str)> {
     let parts =
         topology.topics().flat_map(|(id, topic)| [(id, "keys", topic.key.value), (id, "values", topic.value.value)]);
     parts.filter(move |(.., payload)| is_of(topology, *payload, schema)).map(|(id, part, _)| (id, part))
 }
 
-/// Whether a processor makes records of a schema that none of its topics has.
+/// Whether a processor uses a schema only inside its flow, and in none of its topics.
 fn has_inside(topology: &Topology, service: &Service, schema: SchemaId) -> bool {
     let stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
     let mut topics = service.reads().chain(service.writes());

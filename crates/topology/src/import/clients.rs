@@ -21,14 +21,14 @@ pub struct FoundAccess {
 }
 
 impl FoundAccess {
-    /// Its ACLs and the `others`, each once.
+    /// These ACLs and `others`, without duplicates.
     fn bindings(&self, others: &[Acl]) -> BTreeSet<Acl> {
         let rights = self.rights.iter().flat_map(|(principal, rights)| rights.iter().map(move |one| (principal, one)));
         rights.map(|(principal, right)| Acl::granted(principal, right.clone())).chain(others.iter().cloned()).collect()
     }
 }
 
-/// The keys of `access`; none where nobody is to be named. `unresolved` are the ACLs that could not be read.
+/// The keys of `access`; empty if there is nothing to declare. `unresolved` has the ACLs that could not be read.
 pub(super) fn section(
     (found, others): (&FoundAccess, &[Acl]),
     topics: &BTreeSet<&str>,
@@ -74,7 +74,7 @@ fn user(variable: String, credentials: &Credentials) -> Yaml {
     Yaml::Map(fields)
 }
 
-/// The variable of a user's password, another one for each.
+/// A unique name for the variable that holds a user's password.
 fn variable(user: &str, taken: &mut BTreeSet<String>) -> String {
     let letter = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_uppercase() } else { '_' };
     let mut name: String = user.chars().map(letter).chain("_PASSWORD".chars()).collect();
@@ -87,7 +87,7 @@ fn variable(user: &str, taken: &mut BTreeSet<String>) -> String {
     format!("${{{name}}}")
 }
 
-/// None where a manifest cannot say it.
+/// `None` if a manifest cannot express the quota.
 fn quota(found: &Quota) -> Option<Yaml> {
     let mut fields = Vec::new();
     for (kind, name) in &found.clients.0 {

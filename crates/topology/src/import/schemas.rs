@@ -10,19 +10,19 @@ use schema::{Document, Format, Referenced, Source, Strictness, layout};
 use super::FoundSubject;
 use crate::yaml::Yaml;
 
-/// Words that stand for formats of their own.
+/// The names of the primitive formats, which a schema cannot have.
 const TAKEN: [&str; 5] = ["none", "bytes", "string", "int", "long"];
 
-/// What of the subjects is in the manifest by now.
+/// The subjects that have been added to the manifest so far.
 pub(super) struct Schemas<'a> {
     subjects: &'a BTreeMap<String, FoundSubject>,
     /// The name of the schema of each subject.
     names: BTreeMap<&'a str, String>,
-    /// The subjects that have an entry, by their texts.
+    /// The subjects that have an entry, by their schema text.
     written: BTreeMap<&'a str, Vec<&'a str>>,
     /// The names of the entries.
     taken: BTreeSet<String>,
-    /// Subjects that are only there because others refer to them.
+    /// The subjects that are included only because other subjects reference them.
     referred: BTreeSet<&'a str>,
     pub(super) entries: Vec<(String, Yaml)>,
     pub(super) files: BTreeMap<String, String>,
@@ -42,7 +42,7 @@ impl<'a> Schemas<'a> {
         }
     }
 
-    /// The subjects of a topic that are named after their records too, where it has any.
+    /// The subjects of a topic that follow the topic-record name strategy.
     pub(super) fn by_record(&self, topic: &str) -> Vec<&'a str> {
         let prefix = format!("{topic}-");
         let of_topic = self.subjects.range(prefix.clone()..).take_while(|(name, _)| name.starts_with(&prefix));
@@ -56,13 +56,13 @@ impl<'a> Schemas<'a> {
         self.subjects.contains_key(subject)
     }
 
-    /// The subjects that no topic has by its name, and nothing refers to.
+    /// The subjects that match no topic name and are not referenced.
     pub(super) fn unused(&self) -> impl Iterator<Item = &'a str> {
         let subjects = self.subjects.keys().map(String::as_str);
         subjects.filter(|name| !self.names.contains_key(name) && !self.referred.contains(name))
     }
 
-    /// The name of a subject's schema, which keys or values are of; or why it has none.
+    /// The manifest name of the schema in a key or value subject, or the reason why it cannot be declared.
     pub(super) fn of_records(&mut self, name: &str) -> Result<String, String> {
         let Some((name, subject)) = self.subjects.get_key_value(name) else {
             return Err("it has no versions".to_owned());
@@ -129,7 +129,7 @@ impl<'a> Schemas<'a> {
         Ok(name)
     }
 
-    /// Puts a file where imports of its name find it.
+    /// Writes a referenced schema to the path at which its import resolves.
     fn imported(&mut self, name: &'a str) -> Result<(), String> {
         let is_path = !name.contains([':', '\\']) && name.split('/').all(|part| !matches!(part, "" | "." | ".."));
         let found = self.subjects.get(name).filter(|_| is_path);
@@ -138,7 +138,7 @@ impl<'a> Schemas<'a> {
         found.references.iter().try_for_each(|(_, other)| self.imported(other))
     }
 
-    /// A name after the record, or after the subject where that is taken.
+    /// A unique schema name, derived from the record name, or from the subject if that name is taken.
     fn free_name(&self, record: Option<&str>, subject: &str) -> String {
         let is_taken = |name: &str| TAKEN.contains(&name) || self.taken.contains(name);
         let simple = record.and_then(|record| record.rsplit('.').next()).map(str::to_kebab_case);
@@ -156,7 +156,7 @@ impl<'a> Schemas<'a> {
         Document::parse(&source, Strictness::Lenient).document
     }
 
-    /// What a subject refers to, each after what it refers to itself.
+    /// Collects the references of a subject in dependency order.
     fn gather(&self, subject: &FoundSubject, found: &mut Vec<Referenced>, depth: usize) -> Option<()> {
         for (name, other) in &subject.references {
             let other = self.subjects.get(other).filter(|_| depth < 64)?;
@@ -170,7 +170,7 @@ impl<'a> Schemas<'a> {
     }
 }
 
-/// Whether an Avro schema is a record, as keys and values have to be.
+/// Whether an Avro schema is a record, as key and value schemas must be.
 fn is_record(text: &str) -> bool {
     let Ok(json) = json::read(text) else { return false };
     let JsonKind::Object(members) = &json.kind else { return false };

@@ -4,7 +4,7 @@ use super::{Found, FoundService};
 use crate::yaml::Yaml;
 
 impl FoundService {
-    /// Adds what is said of the same service in another place.
+    /// Merges another declaration of the same service.
     pub(crate) fn merge(&mut self, other: Self) {
         for (known, more) in [(&mut self.reads, other.reads), (&mut self.writes, other.writes)] {
             let new: Vec<String> = more.into_iter().filter(|topic| !known.contains(topic)).collect();
@@ -33,7 +33,7 @@ pub(super) fn entries(services: &[FoundService]) -> [Vec<(String, Yaml)>; 2] {
     [producers, consumers].map(|services| services.into_iter().map(FoundService::entry).collect())
 }
 
-/// The codes of what is found about topics whose services are elsewhere, each with the reason.
+/// The codes to allow because the services of some topics are not in the manifest, each with the reason.
 pub(super) fn allowances(found: &Found) -> Vec<(&'static str, &'static str)> {
     let has = |topic: &str, topics: fn(&FoundService) -> &Vec<String>| {
         found.services.iter().any(|service| topics(service).iter().any(|known| known == topic))

@@ -5,10 +5,10 @@ use crate::yaml::Yaml;
 const UNITS: [(i64, &str); 5] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1000, "s"), (1, "ms")];
 const SIZES: [(i64, &str); 3] = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
 
-/// Longer ones stand for ever, and read better as Kafka has them.
+/// A longer duration effectively means forever, and is more readable in Kafka's notation.
 const LONGEST: i64 = 3_660 * 86_400_000;
 
-/// The key and the value of a setting, and whether it has a place of its own beside `config`.
+/// The manifest key and value of a setting, and whether the key is outside `config`.
 pub(super) fn written(key: &str, value: &str) -> (String, Yaml, bool) {
     let text = match (key, value) {
         ("retention.ms", "-1") => return ("retention".to_owned(), Yaml::text("forever"), true),
@@ -27,7 +27,7 @@ pub(super) fn written(key: &str, value: &str) -> (String, Yaml, bool) {
     (key.to_owned(), Yaml::Text(text), false)
 }
 
-/// A duration, which needs a unit.
+/// Formats a duration with a unit.
 fn duration(milliseconds: &str) -> String {
     match milliseconds.parse::<i64>() {
         Ok(mut left) if left > 0 => {
@@ -44,7 +44,7 @@ fn duration(milliseconds: &str) -> String {
     }
 }
 
-/// A number in the largest unit that it is a whole number of; as it is where there is none.
+/// Formats a size in the largest unit that divides it, or else unchanged.
 pub(super) fn size(bytes: &str) -> String {
     let number = bytes.parse::<i64>().ok().filter(|number| *number > 0);
     let fits = number.and_then(|number| SIZES.iter().find(|(size, _)| number % size == 0).map(|unit| (number, unit)));

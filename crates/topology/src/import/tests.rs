@@ -1,4 +1,4 @@
-//! A system as it is found, and the project that is written for it.
+//! Tests of the project that is generated for an existing cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

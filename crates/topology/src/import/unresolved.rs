@@ -1,13 +1,13 @@
 //! Values that an import could not read, which the manifest marks with the YAML tag `!unresolved`.
 //!
 //! `apply` resets what a manifest omits, so omitting such a value would change the cluster. The tag is a lint error
-//! wherever it stands, and no command accepts the manifest until every tag is replaced or removed.
+//! anywhere, and no command accepts the manifest until every tag is replaced or removed.
 
 use std::collections::BTreeMap;
 
 use crate::yaml::Yaml;
 
-/// The key that stands for the settings of a topic whose names are not known.
+/// The placeholder key for topic settings whose names are unknown.
 pub(crate) const OTHER_SETTINGS: &str = "other-settings";
 
 /// The unresolved values of an import, by their position in the manifest. Each string is the content of a tag.

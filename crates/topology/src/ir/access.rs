@@ -38,7 +38,7 @@ pub struct Grant {
 pub enum Granted<T> {
     /// One resource.
     One(T),
-    /// All resources with this name prefix, including future ones.
+    /// A prefixed pattern: all resources with this name prefix, including future ones.
     Beginning(String),
 }
 

@@ -100,9 +100,9 @@ pub struct Window {
     pub declared: Location,
     /// The window type and size.
     pub shape: WindowShape,
-    /// How much later than a multiple of their advance interval tumbling and hopping windows start. Default: 0.
+    /// The offset of tumbling and hopping windows from a multiple of their advance interval. Default: 0.
     pub offset: Duration,
-    /// The time zone in whose local time they start. Default: UTC.
+    /// The time zone to whose local time the windows are aligned. Default: UTC.
     pub time_zone: Option<TimeZone>,
     /// The grace period: how long after its end a window accepts out-of-order records. Default: 0.
     pub grace: Duration,
@@ -112,7 +112,7 @@ pub struct Window {
     pub late: Spanned<Lateness>,
 }
 
-/// How a record is handled whose windows have all closed.
+/// The handling of a late record, whose windows have all closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lateness {
     /// It is dropped.
@@ -168,7 +168,8 @@ impl Function {
         matches!(self, Self::Count | Self::Sum | Self::Average | Self::Collect | Self::MinBy | Self::MaxBy)
     }
 
-    /// Whether it supports retraction by storing all its values, which it does only where that changes its result.
+    /// Whether the function supports retraction by storing all its values. It stores them only where a retraction can
+    /// change its result.
     pub fn retracts_with_all_values(self) -> bool {
         matches!(self, Self::Min | Self::Max | Self::CountDistinct)
     }
@@ -207,7 +208,7 @@ impl Outcome {
         Some(if self.limit().is_some() { Function::Collect } else { *function })
     }
 
-    /// Its `filter` and its order, however they are laid out; empty if it has neither.
+    /// Its `filter` and its ranking, ignoring whitespace; empty if it has neither.
     pub fn selection(&self) -> String {
         let Self::Function { filter, ranking, .. } = self else { return String::new() };
         let filter = filter.iter().map(|filter| format!(" filter {}", filter.words()));

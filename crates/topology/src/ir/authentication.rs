@@ -111,7 +111,7 @@ pub enum AuthVariableKind {
 }
 
 impl AuthVariable {
-    /// Whether it is a secret only because the manifest has a password in a part of its value.
+    /// Whether the variable is a secret only because part of its value in the manifest is a password.
     pub fn is_partly_secret(&self) -> bool {
         self.kind == AuthVariableKind::Secret
             && ["_ENDPOINT", "_COMMAND", "_HEADERS"].iter().any(|suffix| self.name.ends_with(suffix))

@@ -1,7 +1,7 @@
 //! The boundaries between the files of a manifest, and what the root manifest delegates across them.
 //!
-//! A file controls its own declarations and those of the files below it in the tree of includes. `lint` reports whatever else it
-//! affects.
+//! A file controls its own declarations and those of the files below it in the tree of includes. `lint` reports any
+//! effect of a file on other declarations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
@@ -24,7 +24,7 @@ pub(crate) struct Delegation {
     pub(crate) actions: Vec<Action>,
     /// What it covers; `None` for everything, including resources that no file declares.
     pub(crate) scope: Option<DelegatedScope>,
-    /// The positions of the environments in which it applies; `None` for all.
+    /// The indexes of the environments in which it applies; `None` for all.
     pub(crate) environments: Option<BTreeSet<usize>>,
 }
 

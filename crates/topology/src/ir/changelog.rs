@@ -1,8 +1,9 @@
-//! The changelog mode of every stage: whether its output is append-only or updating.
+//! Infers the changelog mode of every stage: whether its output is append-only or updating.
 //!
-//! An append-only record states a new fact. An update replaces an earlier version of a row, so a stage that counts or filters
-//! updates needs the retraction of that version. As in Flink, the mode is inferred from the sources downstream. Lint and code
-//! generation both read it. This module says what a stage can emit; `retractions` decides where retractions are needed.
+//! An append-only record states a new fact. An update replaces an earlier version of a row, so a stage that counts or
+//! filters updates needs the retraction of that version. As in Flink, the mode is propagated downstream from the
+//! sources. Lint and code generation both read it. This module describes what a stage can emit; `retractions` decides
+//! where retractions are needed.
 
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ pub enum ChangelogMode {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Updates {
-    /// The table or aggregate whose rows change. Of a join, that of its `from` side.
+    /// The table or aggregate whose rows change. For a join, the origin of its `from` side.
     pub origin: StageId,
     /// What identifies a row.
     pub row_key: RowKey,
@@ -60,7 +61,7 @@ pub enum RowKey {
 pub enum Deletion {
     /// No row is removed.
     Never,
-    /// It does not appear, because other rows can have the same key.
+    /// The removal is not visible, because other rows can have the same key.
     Hidden,
     /// As a tombstone.
     Tombstone,
@@ -75,7 +76,7 @@ impl ChangelogMode {
         }
     }
 
-    /// The same, if every update can be retracted.
+    /// The properties of the output, if it is updating and every update can be retracted.
     pub fn retractable(self) -> Option<Updates> {
         self.updates().filter(|updates| updates.retractions_lost_in.is_none())
     }
@@ -146,7 +147,7 @@ impl Processor {
         updates.is_table || (fits && aggregate.results.iter().any(retracts))
     }
 
-    /// `modes` has those of the stages before this one.
+    /// `modes` must have the modes of all upstream stages.
     fn updates(&self, id: StageId, modes: &[ChangelogMode]) -> Option<Updates> {
         let stage = self.stage(id);
         let input = || modes[stage.inputs.first()?.value.0].updates();
@@ -187,7 +188,8 @@ impl Processor {
         }
     }
 
-    /// The new key of an aggregate's row often identifies it, as a key that contains the window does, so deletions are kept.
+    /// The new key of an aggregate's row is often still unique, for example if it contains the window, so deletions are
+    /// forwarded.
     fn rekeyed(&self, input: Updates) -> Updates {
         let deletion = match (&self.stage(input.origin).operation, input.deletion) {
             (Operation::Aggregate(_), Deletion::Never) if self.merges_sessions(input) => Deletion::Tombstone,

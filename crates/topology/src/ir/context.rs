@@ -10,7 +10,7 @@ use super::{ChangelogMode, Emit, Join, Operation, Processor, StageId, WindowShap
 pub struct RecordContext {
     /// Whether the variable `event_time` exists.
     pub has_time: bool,
-    /// Whether the variable `window` exists. It is that of the upstream aggregation.
+    /// Whether the variable `window` exists. It holds the window of the upstream aggregation.
     pub has_window: bool,
 }
 

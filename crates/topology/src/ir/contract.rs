@@ -113,7 +113,7 @@ pub enum Mode {
     ReadWrite,
     /// Nothing can change.
     ReadOnly,
-    /// Versions are added with ids from elsewhere.
+    /// Versions are added with their existing ids from another registry.
     Import,
 }
 
@@ -261,8 +261,7 @@ impl Topology {
     pub fn registered_text(&self, schema: SchemaId) -> Arc<str> {
         let schema = &self[schema];
         match (&schema.kind, self.files.get(&schema.source)) {
-            // A list of references in the manifest says that the types shall stay in subjects of their own.
-            // A registry reads no IDL.
+            // Explicit `references` in the manifest keep the types in separate subjects. A registry cannot parse IDL.
             (SchemaKind::Avro { root }, file)
                 if file.is_none_or(|file| {
                     file.references.is_empty() || Notation::of_path(&file.path) != Notation::Json
@@ -275,7 +274,7 @@ impl Topology {
         }
     }
 
-    /// Maps a place in an Avro type to its source location.
+    /// Maps a position in an Avro type to its source location.
     pub fn avro_location(&self, place: schema::avro::Place) -> Option<Location> {
         self.avro_files.get(place.file).map(|file| Location { file: *file, span: place.span })
     }
@@ -289,7 +288,7 @@ struct Subjects<'t> {
     texts: BTreeMap<SchemaId, Arc<str>>,
 }
 
-/// A subject to add; those that it refers to come first.
+/// A subject that is waiting for its references to be added.
 struct Pending {
     name: String,
     file: FileId,
@@ -370,7 +369,7 @@ impl Schema {
         }
     }
 
-    /// Maps a place in the document to its source location, if that part is unchanged from its file.
+    /// Maps a position in the document to its source location, if that part is unchanged from its file.
     pub fn location(&self, place: schema::Place) -> Option<Location> {
         self.document_files.get(place.file).map(|file| Location { file: *file, span: place.span })
     }

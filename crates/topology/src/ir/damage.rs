@@ -84,7 +84,8 @@ impl Damage {
                 .any(|label| self.covers(label.location) || self.truncated.contains(&label.location.file))
     }
 
-    /// Whether a finding of `lint` is withheld. An error is about values that are written, except for some policy violations.
+    /// Whether a finding of `lint` is withheld. Errors concern values that the manifest has, so they are reported,
+    /// except for some policy violations.
     pub(crate) fn withholds(&self, finding: &Diagnostic) -> bool {
         if finding.severity < Severity::Error {
             return self.affects(finding);
@@ -92,8 +93,9 @@ impl Damage {
         finding.code == crate::rule::POLICY_VIOLATION && self.may_cause(finding)
     }
 
-    /// Whether a broken key may be the cause of a policy violation: it decides whether the policy applies, or it was meant to set the
-    /// value. A violation of a value that is not set is at the name of the declaration, or for a service setting at its default.
+    /// Whether a broken key may have caused a policy violation, because the key selects the policy or was meant to set
+    /// the value. The violation for an unset value points at the name of the declaration, or at the default of a
+    /// service setting.
     fn may_cause(&self, violation: &Diagnostic) -> bool {
         let says = |text: &str| violation.message.contains(text);
         let is_unknown = |declared: Location| {

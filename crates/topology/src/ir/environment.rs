@@ -140,7 +140,8 @@ pub enum Registry {
     Local,
     /// An externally managed registry.
     External {
-        /// Its base URL, which may contain `${VARIABLE}`s. A login that was written into it is in `credentials`.
+        /// Its base URL, which may contain `${VARIABLE}`s. A user name and password in the URL are moved to
+        /// `credentials`.
         url: Spanned<String>,
         /// Basic authentication.
         credentials: Option<(Template, Template)>,

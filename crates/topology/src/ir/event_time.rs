@@ -1,7 +1,7 @@
-//! How event time moves through a flow: which stages follow a watermark, and which internal topics carry one.
+//! Derives how event time moves through a flow: which stages follow a watermark, and which internal topics carry one.
 //!
-//! Only what a result depends on is ordered. An internal topic carries watermarks if it is upstream of a stage whose result depends
-//! on event time or on the order of its records; a word count pays nothing.
+//! Records are ordered only where a result depends on it. An internal topic carries watermarks if it is upstream of a
+//! stage whose result depends on event time or on record order, so a word count has no overhead.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,18 +14,18 @@ use super::{
 /// A topic that a sub-topology reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InputTopic {
-    /// A declared one.
+    /// A declared topic.
     Declared(TopicId),
-    /// An internal one.
+    /// An internal topic.
     Internal(FlowRole),
 }
 
-/// What a watermark depends on within its sub-topology.
+/// The inputs and stages that a watermark depends on within its sub-topology.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Dependencies {
-    /// The inputs whose records reach it. Tables that are only looked up are not among them.
+    /// The inputs whose records reach the stage, excluding tables that are only looked up.
     pub inputs: Vec<InputTopic>,
-    /// The stages on the way that delay records.
+    /// The upstream stages that delay records.
     pub after: Vec<StageId>,
 }
 
@@ -34,9 +34,10 @@ pub struct Dependencies {
 pub struct Watermark {
     /// The stage.
     pub stage: StageId,
-    /// What the watermark depends on.
+    /// The dependencies of the watermark.
     pub dependencies: Dependencies,
-    /// The longest time for which upstream stages delay a record, or accept one out of order beyond this stage's grace period.
+    /// The longest time by which upstream stages delay a record, or accept an out-of-order record beyond this stage's
+    /// grace period.
     pub delay: Duration,
 }
 
@@ -56,15 +57,18 @@ pub struct Shuffle {
 pub struct EventTime {
     /// The stages that follow a watermark.
     pub watermarks: Vec<Watermark>,
-    /// The internal topics that carry one.
+    /// The internal topics that carry watermarks.
     pub shuffles: Vec<Shuffle>,
     /// The stream-table joins.
     pub lookups: Vec<StageId>,
-    /// The inputs that update a table which records look up, in the order in which their records of one event time are processed.
+    /// The inputs that update a looked-up table, in the order in which their records with equal event times are
+    /// processed.
     pub tables: Vec<InputTopic>,
-    /// The lookups that miss a row of their record's own time, because another lookup needs the opposite order.
+    /// The lookups that miss a row with the same event time as their record, because another lookup needs the opposite
+    /// order.
     pub mutual_lookups: Vec<StageId>,
-    /// The inputs that are merged with only some of the other inputs of their sub-topology, each with those.
+    /// The inputs that are merged by event time with only some other inputs of their sub-topology, each with those
+    /// inputs.
     pub waits: Vec<(InputTopic, Vec<InputTopic>)>,
     /// The lookups whose records and rows cannot be merged by event time, because one side is computed from the other's input.
     pub unordered_lookups: Vec<StageId>,
@@ -125,7 +129,7 @@ struct Graph<'a> {
     modes: Vec<ChangelogMode>,
     repartitions: BTreeMap<StageId, Vec<StageId>>,
     parts: Vec<Part>,
-    /// For each stage, what reaches it.
+    /// The dependencies of each stage's input.
     dependencies: Vec<Dependencies>,
     /// For each stage, the inputs whose order decides its result.
     merged: Vec<Vec<InputTopic>>,
@@ -150,7 +154,7 @@ impl<'a> Graph<'a> {
         self.merged[stage.0].clone()
     }
 
-    /// In an order that does not depend on the manifest's.
+    /// The stages, in an order that is independent of the manifest's order.
     fn stages(&self) -> impl Iterator<Item = StageId> {
         self.parts.iter().flat_map(|part| &part.stages).copied()
     }
@@ -162,7 +166,7 @@ impl<'a> Graph<'a> {
             && !self.modes[stage.0].is_queryable()
     }
 
-    /// Pairs of inputs of a lookup, of which the first has the rows that records of the second must find.
+    /// Pairs of inputs of a lookup, in which the first input has the rows that the records of the second must find.
     fn precedences(&self, lookup: StageId) -> Vec<(InputTopic, InputTopic)> {
         let (stream, table) = (self.through(lookup, 0), self.through(lookup, 1));
         // The watermark emits a final window before any record of that time.
@@ -198,7 +202,7 @@ impl<'a> Graph<'a> {
             Operation::Aggregate(Aggregate { results: Results::Fields(fields), .. }) => {
                 fields.iter().any(|(_, outcome)| is_ordered(outcome))
             }
-            // The last result of an aggregate is its final one in any order.
+            // The last result of an aggregate is the same for any order of its records.
             Operation::Table { topic: None, .. } => {
                 let from = self.processor.mapped_from(stage).map(|(_, from)| &from.operation);
                 !matches!(from, Some(Operation::Aggregate(_)))
@@ -207,7 +211,7 @@ impl<'a> Graph<'a> {
         }
     }
 
-    /// What reaches a stage through one of its inputs.
+    /// The dependencies of one input of a stage.
     fn through(&self, stage: StageId, position: usize) -> Dependencies {
         let Some(from) = self.processor.stage(stage).inputs.get(position).map(|input| input.value) else {
             return Dependencies::default();
@@ -218,7 +222,7 @@ impl<'a> Graph<'a> {
         self.output_of(from)
     }
 
-    /// What the output of a stage depends on.
+    /// The dependencies of a stage's output.
     fn output_of(&self, stage: StageId) -> Dependencies {
         let mut dependencies = self.dependencies(stage);
         dependencies.after.extend(self.processor.stage(stage).operation.holds_back().map(|_| stage));
@@ -268,7 +272,7 @@ impl<'a> Graph<'a> {
         if self.parts.iter().any(|part| part.stages.contains(&stage) && part.has_state(self.processor)) {
             return vec![dependencies];
         }
-        // Without state, each source topic has tasks of its own.
+        // In a stateless sub-topology, each source topic has its own tasks.
         dependencies.inputs.into_iter().map(|input| Dependencies { inputs: vec![input], after: Vec::new() }).collect()
     }
 
@@ -307,7 +311,8 @@ impl<'a> Graph<'a> {
         groups
     }
 
-    /// Each input waits for those that it meets, except for feedback: a shuffle that cannot advance unless they do.
+    /// Each input waits for the inputs that it is merged with. The exception is feedback: a shuffle that cannot advance
+    /// until the waiting input does.
     fn waits(&self, shuffles: &[Shuffle]) -> Vec<(InputTopic, Vec<InputTopic>)> {
         if shuffles.is_empty() {
             return Vec::new();
@@ -353,7 +358,7 @@ impl From<&Input> for InputTopic {
     }
 }
 
-/// The first of each value, in order.
+/// Removes duplicates, keeping the first occurrence.
 fn unique<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Vec<T> {
     values.into_iter().fold(Vec::new(), |mut unique, value| {
         if !unique.contains(&value) {

@@ -59,7 +59,7 @@ pub enum ExpressionRole<'s> {
         /// The type of the records that it sends.
         into: &'s Spanned<Payload>,
     },
-    /// Part of a result of an `aggregate`; [`Results::iter`](super::Results::iter) tells which.
+    /// Part of a result of an `aggregate`; see [`Results::iter`](super::Results::iter).
     Aggregate,
 }
 

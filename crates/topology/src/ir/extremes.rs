@@ -15,8 +15,8 @@ impl Processor {
         self.stores_all(stage, outcome, &self.changelog_modes())
     }
 
-    /// The position of a result that cannot be null, and has no value once all rows of its group are retracted. Such a group has no result,
-    /// even if it is stored.
+    /// The index of a non-nullable result that has no value once all rows of its group are retracted. Such a group has
+    /// no result, even if it is stored.
     pub fn deletes_empty_groups(&self, stage: StageId, modes: &[ChangelogMode]) -> Option<usize> {
         let Operation::Aggregate(Aggregate { results, nullable_fields, .. }) = &self.stage(stage).operation else {
             return None;
@@ -68,7 +68,7 @@ impl Processor {
             && (*function == Function::Last || (is_monotonic && only_adds()))
     }
 
-    /// The stages from one with `updates` up to their origin, without the origin.
+    /// The stages from `stage` upstream to the origin of its `updates`, excluding the origin.
     pub(crate) fn path_to_origin(&self, stage: StageId, updates: Updates) -> impl Iterator<Item = &Stage> {
         let stages = std::iter::once((stage, self.stage(stage))).chain(self.upstream(self.stage(stage)));
         stages.take_while(move |(id, _)| *id != updates.origin).map(|(_, stage)| stage)

@@ -8,9 +8,9 @@ use indexmap::IndexMap;
 use super::{InternalKind, Reading, Service, Then, Topic, Topology};
 use crate::name::TopicName;
 
-/// What brokers take in a batch where a topic does not say: `max.message.bytes`.
+/// Kafka's default for `max.message.bytes`.
 pub(super) const LARGEST_BATCH: u64 = 1_048_588;
-/// How much larger a record becomes by the headers that say what happened to it.
+/// The space that is reserved for the failure headers of a record.
 const HEADER_BYTES: u64 = 64 << 10;
 const DAY: Duration = Duration::from_hours(24);
 /// The default retention of dead letters.
@@ -77,7 +77,7 @@ impl Reading {
         self.failure_roles().filter_map(named).collect()
     }
 
-    /// What follows the group in the names of the failure topics.
+    /// The suffixes that follow the group in the names of the retry and dead-letter topics.
     pub(crate) fn failure_suffixes(&self) -> impl Iterator<Item = String> {
         self.failure_roles().map(FailureRole::suffix)
     }
@@ -101,7 +101,7 @@ impl FailureRole {
     }
 }
 
-/// A duration in its largest whole unit: `90s`, `5m`, `1h`.
+/// Formats a duration in its largest whole unit: `90s`, `5m`, `1h`.
 pub(crate) fn written_duration(delay: Duration) -> String {
     let milliseconds = delay.as_millis();
     let units = [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000)];

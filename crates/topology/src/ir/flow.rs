@@ -221,7 +221,7 @@ pub struct Within {
 }
 
 impl Stage {
-    /// The name from which its state store and internal topics are named.
+    /// The name from which the names of its state store and internal topics are derived.
     pub fn origin(&self) -> &StageName {
         self.was.as_ref().map_or(&self.name, |was| &was.value)
     }
@@ -274,7 +274,7 @@ impl Operation {
     pub fn is_an_end(&self) -> bool {
         match self {
             Self::Sink(_) | Self::Peek { .. } => true,
-            // Their state has no information beyond their output.
+            // Their state has no effect except on their output.
             Self::Dedupe { .. } | Self::Suppress { .. } => false,
             _ => self.has_state(),
         }
@@ -298,7 +298,7 @@ impl Operation {
         )
     }
 
-    /// Whether it has state that `store: disk` moves to disk, which is any state.
+    /// Whether `store: disk` applies to it, which is true of every stateful operation.
     pub fn fits_on_disk(&self) -> bool {
         self.has_state()
     }

@@ -12,7 +12,7 @@ impl Processor {
         };
         let (origin, path) = (self.stage(updates.origin), || self.path_to_origin(input, updates));
         let keeps_keys = path().all(is_one_to_one) || path().all(|stage| stage.keeps_rows_of(origin));
-        // An aggregation of rows also retracts a result that is out of range.
+        // An aggregation over table rows also retracts a result that is out of range.
         updates.deletion != Deletion::Never
             || !keeps_keys
             || self.merges_sessions(updates)

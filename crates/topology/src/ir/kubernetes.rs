@@ -69,8 +69,8 @@ pub struct SpreadConstraint {
 }
 
 impl KubernetesSettings {
-    /// These values with more specific ones, each of which replaces a whole value. An inherited replica bound yields to a
-    /// specific one that contradicts it.
+    /// Overrides these values with more specific ones, each of which replaces a whole value. An inherited replica bound
+    /// is dropped or adjusted if a specific bound contradicts it.
     pub fn overridden_by(self, other: &Self) -> Self {
         let other = other.clone();
         let is_below = |min: &Spanned<u32>| other.max_replicas.as_ref().is_none_or(|max| min.value <= max.value);
@@ -130,7 +130,7 @@ impl TaintEffect {
     }
 }
 
-/// As `kubectl taint` writes a taint: `key=value:effect`.
+/// Formats the toleration in the notation of `kubectl taint`: `key=value:effect`.
 impl fmt::Display for Toleration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let value = self.value.as_ref().map(|value| format!("={value}")).unwrap_or_default();

@@ -22,7 +22,7 @@ use crate::source::Spanned;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Layer {
-    /// Nowhere: it is the built-in default.
+    /// The built-in default.
     BuiltIn,
     /// In the `defaults` of the manifest.
     Defaults,
@@ -162,7 +162,8 @@ impl Topology {
         topology
     }
 
-    /// What exists in the selected environment, with the declared names. As after [`Topology::select`], the ids of services can differ.
+    /// The topics and services of the selected environment, with their declared names. As after [`Topology::select`],
+    /// the ids of services can differ.
     pub(crate) fn without_prefix(&self) -> Cow<'_, Self> {
         let declared = self.as_declared();
         let lacks_any = |index: &usize| {
@@ -176,7 +177,7 @@ impl Topology {
         Cow::Owned(view)
     }
 
-    /// The environments that have the current values of topics and services, with their positions.
+    /// The environments whose effective values equal the current ones, with their indexes.
     pub(crate) fn current_environments(&self) -> impl Iterator<Item = (usize, &Environment)> {
         let has_values = |(index, environment): &(usize, &Environment)| match self.selected {
             Some(selected) => *index == selected,
@@ -191,7 +192,7 @@ impl Topology {
         plain.into_iter().chain(self.environments.iter().filter(|environment| !environment.overrides.is_empty()))
     }
 
-    /// The position of an environment, if it overrides anything.
+    /// The index of an environment, if it overrides anything.
     fn overriding(&self, name: Option<&str>) -> Option<usize> {
         let is_it = |known: &Environment| Some(known.name.as_str()) == name && !known.overrides.is_empty();
         self.environments.iter().position(is_it)
@@ -210,8 +211,8 @@ impl Topic {
 
     /// Sets the effective values from layers in order of precedence.
     ///
-    /// Defaults say nothing about an external topic. It takes only the replication settings from them, which the internal topics
-    /// of its readers inherit.
+    /// Defaults do not apply to an external topic, except for the replication settings, which the internal topics of
+    /// its readers inherit.
     pub(crate) fn configure(&mut self, layers: &[(Layer, &TopicSettings)]) {
         self.partitions = Spanned::new(Self::PARTITIONS, self.declared);
         self.replication_factor = Spanned::new(Self::REPLICATION_FACTOR, self.declared);

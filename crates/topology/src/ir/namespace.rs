@@ -1,9 +1,9 @@
-//! What an environment has on its cluster, and under which names.
+//! Determines which declarations exist in an environment, and their names on its cluster.
 //!
-//! This is the one place where a declared name becomes a name on the cluster. [`Topology::select`] applies it, so plans, ACLs, exports
-//! and operations need no code of their own. Internal topics, transactional ids and most subjects follow, because they are derived from
-//! the names of topics and groups. Generated code has the declared names; its runtime applies the same rule to them, from
-//! [`Topology::prefix_variables`].
+//! This is the only place where a declared name becomes a name on the cluster. [`Topology::select`] applies it, so
+//! plans, ACLs, exports and operations need no code of their own. Internal topics, transactional ids and most subjects
+//! follow, because they are derived from the names of topics and groups. Generated code has the declared names; its
+//! runtime applies the same rule to them, using [`Topology::prefix_variables`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,19 +16,19 @@ use crate::source::{Location, Spanned};
 /// The prefix of an environment, and the declarations that do not exist in it.
 #[derive(Clone, Debug, Default)]
 pub struct Namespace {
-    /// What precedes its topics, groups, subjects and transactional ids.
+    /// The prefix of its topics, groups, subjects and transactional ids.
     pub prefix: Option<Spanned<NamePrefix>>,
     /// The topics for which it sets `prefixed`.
     pub(crate) prefixed: BTreeMap<TopicId, bool>,
     /// The topics that it lacks, each with the location of its `environments`.
     pub(crate) absent_topics: BTreeMap<TopicId, Location>,
-    /// The services that it lacks, likewise.
+    /// The services that it lacks, each with the location of its `environments`.
     pub(crate) absent_services: BTreeMap<ServiceId, Location>,
 }
 
 impl Namespace {
-    /// The variable with the prefix. An earlier runtime takes it for a librdkafka property that does not exist, and refuses to start,
-    /// where it would ignore another name and use the topics of another environment.
+    /// The variable that holds the prefix. An earlier runtime reads this name as an unknown librdkafka property and
+    /// refuses to start. It would ignore any other name, and use the topics of another environment.
     pub const PREFIX_VARIABLE: &str = "TOPOLOGY_KAFKA_PREFIX";
     /// The variable with the topics that have no prefix, separated by commas.
     pub const UNPREFIXED_VARIABLE: &str = "TOPOLOGY_UNPREFIXED_TOPICS";
@@ -76,23 +76,23 @@ impl Topology {
         [(Namespace::PREFIX_VARIABLE, self.prefix().to_owned())].into_iter().chain(unprefixed).collect()
     }
 
-    /// The topic that a user means by a name. A declared or internal topic gets its prefix, because without it the name may be
-    /// another environment's. Any other name is used as it is.
+    /// Resolves a topic name that a user has typed. A declared or internal topic gets its prefix, because the bare name
+    /// may belong to another environment. Any other name is unchanged.
     pub fn topic_on_cluster(&self, name: &str) -> String {
         self.known_topic(name).unwrap_or_else(|| name.to_owned())
     }
 
-    /// The same for a consumer group.
+    /// Like [`Topology::topic_on_cluster`], for a consumer group.
     pub fn group_on_cluster(&self, id: &str) -> String {
         self.known_group(id).unwrap_or_else(|| id.to_owned())
     }
 
-    /// The selected environment's name for a topic, if `name` is the one that the topic has under another prefix, or without one.
+    /// The selected environment's name for a topic, if `name` is that topic's name with another prefix or without one.
     pub fn own_topic_for(&self, name: &str) -> Option<String> {
         self.own_name_for(name, Self::known_topic)
     }
 
-    /// The same for a consumer group.
+    /// Like [`Topology::own_topic_for`], for a consumer group.
     pub fn own_group_for(&self, id: &str) -> Option<String> {
         self.own_name_for(id, Self::known_group)
     }
@@ -114,7 +114,7 @@ impl Topology {
         declared.services.iter().any(is_internal).then(|| format!("{}{name}", self.prefix()))
     }
 
-    /// The same for the group of a service or of its outbox.
+    /// The name on the cluster of the group of a service or of its outbox.
     fn known_group(&self, id: &str) -> Option<String> {
         let declared = self.as_declared();
         let has_it = |service: &Service| match service.group() {
@@ -124,7 +124,8 @@ impl Topology {
         declared.services.iter().any(has_it).then(|| format!("{}{id}", self.prefix()))
     }
 
-    /// The names of a service's retry, dead-letter and internal topics; some may be too long for one.
+    /// The names of a service's retry, dead-letter and internal topics. Some may exceed the length limit of topic
+    /// names.
     pub(crate) fn internal_topic_names(service: &Service) -> Vec<String> {
         let Some(reading) = service.reading() else { return Vec::new() };
         let failures = reading.failure_suffixes().map(|suffix| format!("{}{suffix}", reading.group));
@@ -136,7 +137,7 @@ impl Topology {
         if topic.is_prefixed { self.prefix() } else { "" }
     }
 
-    /// The subject of a schema that `referrer` refers to by `name`: it has the prefix if that subject has it.
+    /// The subject of a schema that `referrer` references by `name`. It has the prefix if `referrer` does.
     pub(super) fn referenced_subject(&self, referrer: &str, name: &str) -> String {
         format!("{}{name}", if referrer.starts_with(self.prefix()) { self.prefix() } else { "" })
     }
@@ -146,12 +147,12 @@ impl Topology {
         self.namespace().is_none_or(|namespace| !namespace.absent_services.contains_key(&id))
     }
 
-    /// That of the selected environment, unless it changes nothing.
+    /// The namespace of the selected environment; `None` if it changes nothing.
     pub(super) fn namespace(&self) -> Option<&Namespace> {
         Some(&self.environments[self.selected?].overrides.namespace).filter(|namespace| !namespace.is_empty())
     }
 
-    /// Removes what the selected environment lacks, and adds its prefix.
+    /// Removes the declarations that the selected environment lacks, and adds its prefix.
     pub(super) fn apply_namespace(&mut self) {
         let Some(namespace) = self.namespace().cloned() else { return };
         self.as_declared = Some(Arc::new(self.clone()));
@@ -185,7 +186,7 @@ impl Topology {
         }
     }
 
-    /// A literal denial for each declared topic that a denial matches as written, but not with the prefix.
+    /// A literal denial for each declared topic that a denial matches without the prefix, but not with it.
     fn lost_denials(&self) -> Vec<Spanned<Acl>> {
         let declared = self.as_declared();
         let (Some(written), Some(access)) = (&declared.access, &self.access) else { return Vec::new() };
@@ -226,7 +227,7 @@ impl Topology {
             let is_unprefixed = |topic: &Topic| !topic.is_prefixed && topic.name.as_str() == name;
             match resource {
                 Resource::Cluster | Resource::DelegationToken | Resource::User => {}
-                // Those of Kafka, of a registry and of the ownership records belong to the whole cluster.
+                // The topics of Kafka, of a registry and of the ownership records are shared by the whole cluster.
                 Resource::Topic if name.starts_with("__") || name == "_schemas" => {}
                 Resource::Topic if is_literal && self.topics.iter().any(is_unprefixed) => {}
                 _ if is_literal && name == "*" => (*name, *pattern) = (prefix.to_string(), Pattern::Prefixed),

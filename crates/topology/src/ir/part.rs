@@ -19,7 +19,7 @@ use crate::name::TopicName;
 /// A sub-topology: stages with no topic between them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// The topics that it reads. Those that update a table come before those whose records look it up.
+    /// Its input topics. Topics that update a table come before topics whose records look that table up.
     pub inputs: Vec<Input>,
     /// Its stages, each after its inputs.
     pub stages: Vec<StageId>,
@@ -28,7 +28,7 @@ pub struct Part {
 /// An input topic of a sub-topology.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// A declared one, and the sources that read it, in the order in which they receive a record.
+    /// A declared topic, and the source stages that read it, in the order in which they receive a record.
     Topic(TopicId, Vec<StageId>),
     /// An internal topic of the flow.
     Own(FlowRole),
@@ -72,7 +72,7 @@ pub enum FlowRole {
 }
 
 impl FlowRole {
-    /// The stage that it is for, and the last word of the name of its topic.
+    /// The stage that the topic belongs to, and the last word of the topic's name.
     fn parts(self) -> (StageId, &'static str) {
         match self {
             Self::Changelog(stage) => (stage, "changelog"),
@@ -83,7 +83,7 @@ impl FlowRole {
         }
     }
 
-    /// The stage that it is for.
+    /// The stage that the topic belongs to.
     pub fn stage(self) -> StageId {
         self.parts().0
     }
@@ -93,7 +93,7 @@ impl FlowRole {
         matches!(self, Self::Changelog(_) | Self::References(_))
     }
 
-    /// What follows the group in the name of the topic.
+    /// The suffix that follows the group in the topic name.
     fn suffix(self, processor: &Processor) -> String {
         let (stage, what) = self.parts();
         format!("-{}-{what}", processor.stage(stage).origin())
@@ -101,7 +101,7 @@ impl FlowRole {
 }
 
 impl Processor {
-    /// For each stage whether its records are in other partitions than those of their keys.
+    /// For each stage, whether its records have been rekeyed and are not yet repartitioned.
     pub(crate) fn with_new_keys(&self) -> Vec<bool> {
         let mut has: Vec<bool> = Vec::with_capacity(self.flow.len());
         for stage in &self.flow {
@@ -146,13 +146,13 @@ impl Processor {
         self.flow.iter().any(|stage| stage.operation.has_state())
     }
 
-    /// The names of the topics that it keeps for itself; some may be too long for one.
+    /// The names of its internal topics. Some may exceed the length limit of topic names.
     pub(crate) fn own_topic_names(&self) -> Vec<String> {
         let roles = self.roles(&self.repartitions());
         roles.into_iter().map(|role| self.reading.flow_topic_name(role, self)).collect()
     }
 
-    /// What it needs topics for, stage by stage.
+    /// The roles of its internal topics, in stage order.
     fn roles(&self, repartitions: &BTreeMap<StageId, Vec<StageId>>) -> Vec<FlowRole> {
         let mut roles = Vec::new();
         for (index, stage) in self.flow.iter().enumerate() {
@@ -177,7 +177,7 @@ impl Processor {
             if let Some(topic) = stage.operation.source() {
                 parts.join(index, *sources.entry(topic.value).or_insert(index));
             }
-            // Rows that refer to others ask for them through topics.
+            // A foreign-key join reaches its second input through subscription and response topics.
             let inputs = if stage.operation.refers() { &stage.inputs[..1] } else { &stage.inputs };
             for input in inputs.iter().filter(|input| !is_apart(self.stage(input.value))) {
                 let apart = repartitions.get(&input.value).filter(|readers| readers.contains(&StageId(index)));
@@ -209,7 +209,7 @@ impl Processor {
         self.scheduled(found.into_values().collect())
     }
 
-    /// Puts parts, their stages and their inputs into the order of the [`Schedule`](super::Schedule).
+    /// Sorts the sub-topologies, their stages and their inputs by the [`Schedule`](super::Schedule).
     fn scheduled(&self, mut parts: Vec<Part>) -> Vec<Part> {
         let schedule = self.schedule();
         for part in &mut parts {
@@ -268,7 +268,7 @@ impl Part {
     }
 }
 
-/// Which stages belong together.
+/// A union-find structure over stages.
 struct Groups(Vec<usize>);
 
 impl Groups {
@@ -317,7 +317,7 @@ impl Topology {
         let retention = self.internal_retention(service, InternalKind::Repartition).map_or("-1", |it| &it.value);
         let mut topics = Vec::new();
         for role in processor.roles(&processor.repartitions()) {
-            // One that would be too long is left out; `lint` reports it.
+            // A topic whose name would be too long is omitted; `lint` reports it.
             let Ok(name) = processor.reading.flow_topic_name(role, processor).parse() else { continue };
             let Some(part) = parts.iter().position(|part| part.has(role, processor)) else { continue };
             let (key, value) = match role {
@@ -356,8 +356,8 @@ impl Topology {
         counts.fold(0, u32::saturating_add)
     }
 
-    /// How many partitions each part has: as many as the topics that it reads, or where it reads only what others hand on, as
-    /// many as they have.
+    /// The partition count of each sub-topology: that of its declared inputs or, if it reads only internal topics, that
+    /// of the sub-topologies that write them.
     fn widths(&self, parts: &[Part]) -> Vec<NonZeroU32> {
         let declared = |part: &Part| {
             let topics = part.inputs.iter().filter_map(|input| match input {
@@ -375,7 +375,7 @@ impl Topology {
             });
             widths.max()
         };
-        // Parts may read themselves and each other. Nothing gets narrower from round to round, so there is an end.
+        // Sub-topologies can form cycles. The counts never decrease between iterations, so the loop terminates.
         let mut widths = declared.clone();
         loop {
             let pass = |(part, declared): (&Part, &Option<NonZeroU32>)| declared.or_else(|| handed_on(part, &widths));
@@ -390,7 +390,7 @@ impl Topology {
 }
 
 impl Reading {
-    /// The name of a topic that a processor of this group keeps for itself; it may be too long for one.
+    /// The name of an internal topic of a processor with this group. It may exceed the length limit of topic names.
     fn flow_topic_name(&self, role: FlowRole, processor: &Processor) -> String {
         format!("{}{}", self.group, role.suffix(processor))
     }
@@ -400,11 +400,12 @@ fn config(role: FlowRole, retention_ms: &str, declared: &[&Topic]) -> IndexMap<S
     let number =
         |name: &str| declared.iter().filter_map(|topic| topic.config.get(name)?.value.parse::<u64>().ok()).max();
     let mut config: IndexMap<String, String> = IndexMap::new();
-    // The processor deletes the repartition records that it has read. By default, the others are retained without limit.
+    // The processor purges the repartition records that it has read. By default, unread records are retained without
+    // limit.
     let (name, value) =
         if role.is_changelog() { ("cleanup.policy", "compact") } else { ("retention.ms", retention_ms) };
     config.insert(name.to_owned(), value.to_owned());
-    // The times of records are those of events, whatever the cluster's default is, and may lie in the future.
+    // Records carry their event time, which may be in the future, regardless of the cluster's defaults.
     config.insert("message.timestamp.type".to_owned(), "CreateTime".to_owned());
     config.insert("message.timestamp.after.max.ms".to_owned(), i64::MAX.to_string());
     // The state of a key can be larger than any of its records.

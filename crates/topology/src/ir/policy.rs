@@ -20,7 +20,7 @@ pub struct Policy {
     pub reason: String,
     /// The severity of a violation. Default: error.
     pub severity: Severity,
-    /// The positions of the environments in which it applies; `None` for all.
+    /// The indexes of the environments in which it applies; `None` for all.
     pub environments: Option<BTreeSet<usize>>,
     /// The rules for topics.
     pub topics: Option<PolicyRules>,
@@ -43,11 +43,11 @@ pub struct PolicyRules {
     pub matching: Option<Spanned<Regex>>,
     /// The policy that a topic's `cleanup.policy` must include for them to apply; `None` for any.
     pub cleanup: Option<&'static str>,
-    /// The kinds of internal topic to which they also apply; `None` if the policy does not say.
+    /// The kinds of internal topic to which the rules also apply; `None` if the policy does not specify them.
     pub(crate) internal: Option<Vec<InternalKind>>,
-    /// The operations of which an ACL must allow one for them to apply; empty for any.
+    /// The rules apply only to ACLs that allow one of these operations; empty for all ACLs.
     pub(crate) operations: Vec<Operation>,
-    /// What must hold.
+    /// The constraints.
     pub constraints: Vec<Spanned<Constraint>>,
 }
 
@@ -99,7 +99,7 @@ pub struct Bounds {
 pub struct Exemption {
     /// What is exempt.
     pub declaration: Spanned<Declaration>,
-    /// Why.
+    /// The reason for the exemption.
     pub reason: String,
     /// The last day on which it is valid.
     pub until: Option<Spanned<Date>>,
@@ -114,7 +114,7 @@ pub enum Declaration {
     Service(ServiceId),
     /// A schema.
     Schema(SchemaId),
-    /// A principal, by its position among those that exemptions name.
+    /// A principal, by its index among the principals that exemptions name.
     Principal(usize),
 }
 

@@ -75,7 +75,7 @@ impl Limit {
     }
 }
 
-/// It is never NaN.
+/// A limit is never NaN.
 impl Eq for Limit {}
 
 impl TryFrom<f64> for Limit {

@@ -1,4 +1,4 @@
-//! Decides what a rebuild of a processor's state covers. The CLI and the service's own `admin replay` both use it.
+//! Decides what a rebuild of a processor's state covers. The CLI and the service's `admin replay` both use this module.
 
 use std::collections::BTreeSet;
 

@@ -48,7 +48,7 @@ impl Topology {
                     _ if updates.is_table => true,
                     Operation::Join(_) => true,
                     Operation::Filter { .. } | Operation::Else | Operation::KeyBy { .. } | Operation::Merge => deletes,
-                    // It drops the tombstones of its input, but can delete a group.
+                    // An aggregate drops the tombstones of its input, but can delete a group.
                     Operation::Aggregate(_) => {
                         let reads = |reader: &Stage| reader.inputs.iter().any(|input| input.value.0 == index);
                         let mut readers = processor.flow.iter().zip(&stores_deletions);
@@ -112,7 +112,7 @@ impl Processor {
 }
 
 impl Stage {
-    /// Whether, over updates, its rows for a key are a function of the rows that its inputs have for that key.
+    /// Whether, for updating inputs, the stage's rows for a key are a function of its inputs' rows for that key.
     pub fn is_view(&self) -> bool {
         self.operation.chooses()
             || matches!(

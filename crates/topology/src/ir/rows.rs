@@ -1,11 +1,11 @@
-//! Questions about tables and their rows, answered from the changelog modes.
+//! Derives from the changelog modes which stages emit tables, and which stages depend on their rows.
 
 use super::{ChangelogMode, Operation, Processor, RowKey, Sink, Stage, StageId};
 
 /// Whether the output of a stage is a declared table. [`ChangelogMode`] also describes the updates of aggregates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Gives {
-    /// It is not.
+    /// A stream, or the updates of an aggregate.
     Records,
     /// One row per key.
     Rows,

@@ -36,7 +36,8 @@ impl Processor {
         }
     }
 
-    /// Numbers the stages depth first from the last ones, by name. The inputs of a `merge` are numbered as it lists them.
+    /// Numbers the stages depth first from the terminal stages, which are sorted by name. The inputs of a `merge` are
+    /// numbered in their listed order.
     fn ranks(&self) -> Vec<usize> {
         let read: BTreeSet<StageId> =
             self.flow.iter().flat_map(|stage| &stage.inputs).map(|input| input.value).collect();
@@ -79,15 +80,17 @@ impl Schedule<'_> {
         self.ranks[stage.0]
     }
 
-    /// The stages whose changes a join or merge of updates reads instead of those of its inputs; empty for other stages.
+    /// The stages whose changes a join or merge of updates reads instead of those of its inputs; empty for other
+    /// stages.
     ///
-    /// In a diamond, one change reaches several inputs. Handled one after the other, each would meet the others half changed.
-    /// The stage therefore computes its old and new rows in one step, from the change at the top of the diamond.
+    /// In a diamond, one change reaches several inputs. If they were processed one after the other, each would see the
+    /// others in an inconsistent state. The stage therefore computes its old and new rows in one step, from the change
+    /// at the top of the diamond.
     pub fn subscriptions(&self, stage: StageId) -> &BTreeSet<StageId> {
         &self.subscriptions[stage.0]
     }
 
-    /// Sorts the receivers of one record, each of which stands for a stage.
+    /// Sorts the receivers of one record. `stage` returns the stage of a receiver.
     pub fn sort<T>(&self, receivers: &mut [T], stage: impl Fn(&T) -> StageId) {
         receivers.sort_by_key(|receiver| self.rank(stage(receiver)));
         if receivers.len() < 2 {

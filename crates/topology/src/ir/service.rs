@@ -128,7 +128,7 @@ pub struct Processor {
     pub standby: Option<Location>,
     /// The idle timeout, after which stream time advances without records. Default: none.
     pub idle: Option<Spanned<Duration>>,
-    /// How long after its peers in other partitions a record may reach Kafka, if declared.
+    /// How long a record may reach Kafka after records with the same event time in other partitions, if declared.
     pub max_producer_delay: Option<Duration>,
     /// How far ahead of the wall clock a record may be and still advance a watermark, if declared.
     pub max_clock_skew: Option<Duration>,
@@ -211,9 +211,9 @@ pub enum Guarantee {
 /// Kafka's `auto.offset.reset`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
-    /// With the oldest record.
+    /// At the oldest record.
     Earliest,
-    /// With the next record.
+    /// At the end of the log.
     Latest,
 }
 

@@ -51,7 +51,7 @@ impl std::fmt::Debug for Setting {
 }
 
 impl Service {
-    /// The fields of the variable `settings` in expressions. A function of that name hides the variable.
+    /// The fields of the variable `settings` in expressions. A function of that name shadows the variable.
     pub fn expression_settings(&self) -> &[Setting] {
         let functions = self.processor().and_then(|processor| processor.functions.as_ref());
         let is_hidden = functions.is_some_and(|functions| functions.names.contains(Setting::VARIABLE));

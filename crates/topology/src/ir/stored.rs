@@ -13,7 +13,8 @@ pub struct StoredRows {
     pub rows: Vec<Payload>,
     /// Whether a later version may convert them to another schema.
     pub can_evolve: bool,
-    /// Whether a later stage retracts its values. A conversion must not change them then, because that stage has seen the old ones.
+    /// Whether a downstream stage retracts its values. If so, a conversion must not change them, because that stage has
+    /// already received the old values.
     pub is_retracted: bool,
     /// What an aggregation stores in place of rows.
     pub accumulator: Option<StoredAccumulator>,
@@ -22,7 +23,7 @@ pub struct StoredRows {
 /// The state of an aggregation whose results or compared inputs have a schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredAccumulator {
-    /// What its changelog records about its functions.
+    /// The description of its functions that its changelog records.
     pub accumulator: Accumulator,
     /// For each function, the schema of its values if that is Avro.
     pub values: Vec<Option<Definition>>,

@@ -80,7 +80,7 @@ pub struct GivenRecord {
 /// The expected contents of a topic at the end of a test.
 #[derive(Clone, Debug)]
 pub enum Expected {
-    /// These records and no others, those of each key in their order.
+    /// Exactly these records, in order for each key.
     Records(Vec<ExpectedRecord>),
     /// The last value of each of these keys; null where there is none.
     Table(Vec<(Spanned<String>, Datum)>),
@@ -180,7 +180,7 @@ impl Datum {
         let part = part.strip_prefix('.').unwrap_or(part);
         match &self.kind {
             DatumKind::List(items) => {
-                // JSON Schema counts items as if they were names.
+                // JSON Schema paths write array indexes like property names.
                 let part = part.strip_prefix('[').unwrap_or(part);
                 let (index, rest) =
                     part.split_at(part.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(part.len()));
@@ -193,7 +193,7 @@ impl Datum {
                     |name: &str| part.strip_prefix(name).filter(|rest| matches!(rest.get(..1), None | Some("." | "[")));
                 let found = members.iter().find_map(|(name, value)| Some((name, value, rest(&name.value)?)));
                 found.map_or(self.location, |(name, value, rest)| match (&value.kind, rest) {
-                    // The name may be what is wrong.
+                    // The error may be in the name, so the location includes it.
                     (DatumKind::Scalar { .. }, _) => name.location.to(value.location),
                     (_, "") => name.location,
                     _ => value.locate(rest),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-/// The start of the year 2100. The last offset before it holds for ever.
+/// The start of the year 2100. The last offset before that time applies indefinitely.
 const END_SECONDS: i64 = 4_102_444_800;
 
 /// A zone of the IANA time zone database.
@@ -39,12 +39,12 @@ impl TimeZone {
         self.name
     }
 
-    /// Its offsets from UTC since 1970, each after the time from which it holds. Both are in seconds.
+    /// Its offsets from UTC since 1970, as pairs of the transition time and the offset, both in seconds.
     pub fn transitions(&self) -> &[(i64, i32)] {
         &self.transitions
     }
 
-    /// By how much a window can be longer than its size.
+    /// The maximum time by which a window can be longer than its size.
     pub(super) fn largest_shift(&self) -> Duration {
         let offsets = || self.transitions.iter().map(|(_, offset)| *offset);
         Duration::from_secs(offsets().max().zip(offsets().min()).map_or(0, |(max, min)| max.abs_diff(min)).into())

@@ -34,7 +34,7 @@ impl Processor {
     }
 }
 
-/// Whether a stage only passes its key on.
+/// Whether a stage forwards its key without using it.
 fn forwards_key(stage: &Stage) -> bool {
     let is_stateless = matches!(
         stage.operation,

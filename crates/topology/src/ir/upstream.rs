@@ -9,7 +9,7 @@ use super::{
 };
 
 impl Operation {
-    /// Whether it only passes or drops records, immediately and unchanged.
+    /// Whether it only forwards or drops records, immediately and unchanged.
     pub fn chooses(&self) -> bool {
         matches!(self, Self::Filter { .. } | Self::Else | Self::Peek { .. })
     }
@@ -26,13 +26,13 @@ impl Operation {
                 Some(within.before.max(within.after).saturating_add(within.grace))
             }
             Self::Join(Join { grace: Some(grace), .. }) => Some(grace.value),
-            // A timer passes on with the time at which it rings.
+            // A timer emits records with the time at which it fires.
             Self::Process { .. } => Some(Duration::ZERO),
             _ => None,
         }
     }
 
-    /// By how much its input may be out of order, if its result is wrong beyond that.
+    /// The grace period, if the result is wrong for input that is more out of order than that.
     pub(crate) fn grace(&self) -> Option<Duration> {
         match self {
             Self::Aggregate(Aggregate { window: Some(window), .. }) => Some(window.grace),
@@ -44,17 +44,17 @@ impl Operation {
     }
 }
 
-/// How far the records that a stage receives can be behind the watermark of the sources.
+/// How far the input records of a stage can lag behind the watermark of the sources.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Lag {
-    /// For how long upstream stages delay them.
+    /// The delay that upstream stages add.
     pub(crate) delay: Duration,
-    /// The longest grace period of an upstream stage that forwards out-of-order records at once.
+    /// The longest grace period of an upstream stage that forwards out-of-order records immediately.
     pub(crate) disorder: Duration,
 }
 
 impl Lag {
-    /// By how much the watermark of a stage trails: its own grace period covers as much of the disorder.
+    /// How far the watermark of a stage trails. The stage's own grace period is subtracted from the disorder.
     fn of_watermark(self, operation: &Operation) -> Duration {
         let uncovered = operation.grace().map(|grace| self.disorder.saturating_sub(grace));
         self.delay.saturating_add(uncovered.unwrap_or_default())
@@ -101,7 +101,7 @@ impl Processor {
         self.walk_back(stage, |_| true)
     }
 
-    /// A stage, and those that are reached from it by what it reads. The way ends at a stage that `goes_on` does not hold for.
+    /// A stage and the stages upstream of it. The search does not continue past a stage for which `continues` is false.
     pub(crate) fn walk_back(&self, stage: StageId, goes_on: impl Fn(&Stage) -> bool) -> BTreeSet<StageId> {
         let (mut seen, mut open) = (BTreeSet::new(), vec![stage]);
         while let Some(id) = open.pop() {
@@ -151,9 +151,9 @@ impl Processor {
         sees
     }
 
-    /// For each stage, by how much its watermark trails the sources: the longest time for which upstream stages delay its input, or
-    /// accept it out of order. Each internal topic adds `idle`, which is how long the upstream sub-topology may take to advance its
-    /// stream time.
+    /// For each stage, how far its watermark trails the sources: the longest time for which upstream stages delay its
+    /// input, or accept it out of order. Each internal topic adds `idle`, which is how long the upstream sub-topology
+    /// may take to advance its stream time.
     pub fn delays(&self, idle: Duration) -> Vec<Duration> {
         self.lags(idle).into_iter().zip(&self.flow).map(|(lag, stage)| lag.of_watermark(&stage.operation)).collect()
     }

@@ -1,4 +1,4 @@
-//! What a service needs from the platform that runs it: ports, CPU and memory. Only exports use these values.
+//! The ports, CPU and memory that a service needs from its platform. Only exports use these values.
 
 use std::fmt;
 
@@ -54,7 +54,7 @@ impl Port {
 }
 
 impl Workload {
-    /// These values with those of an environment, which replace single ports and amounts.
+    /// Applies the overrides of an environment, which replace individual ports and amounts.
     pub(crate) fn overridden_by(mut self, other: &Self) -> Self {
         for (name, port) in &other.ports {
             let mut port = port.clone();

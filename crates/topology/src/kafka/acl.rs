@@ -21,7 +21,7 @@ pub struct Acl {
     pub is_denial: bool,
 }
 
-/// An operation on a resource pattern.
+/// The part of an ACL that does not depend on the client: an operation on a resource pattern.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Right {
     /// The resource type.
@@ -125,12 +125,12 @@ impl Right {
         Self::of(Resource::Group, &name.to_string(), operation)
     }
 
-    /// The same to everything whose name begins with this one.
+    /// The same operation on every resource whose name starts with this name.
     pub(crate) fn with_all_names(self) -> Self {
         Self { pattern: Pattern::Prefixed, ..self }
     }
 
-    /// Whether it is about all that `other` is about, whatever is done.
+    /// Whether this resource pattern covers that of `other`, regardless of the operations.
     fn is_about(&self, other: &Self) -> bool {
         self.resource == other.resource
             && match self.pattern {
@@ -229,7 +229,7 @@ impl fmt::Display for Right {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { resource, name, pattern, operation } = self;
         match pattern {
-            // Without the remark this name would read like a prefix, and two ACLs would have one step id.
+            // Without the suffix, this name would look like a prefix, and two ACLs would have the same step id.
             Pattern::Literal if name != "*" && name.ends_with('*') => {
                 write!(f, "{operation} {resource} {name} (literal)")
             }

@@ -1,4 +1,4 @@
-//! Every setting that a topic of Kafka 4.3 has, with its type, default and allowed values
+//! The topic configs of Kafka 4.3, with their types, defaults and allowed values
 //! (`org.apache.kafka.storage.internals.log.LogConfig`).
 
 use std::fmt;
@@ -8,11 +8,11 @@ use std::fmt;
 pub(crate) struct Setting {
     pub(crate) key: &'static str,
     pub(crate) kind: Kind,
-    /// The value of a topic that does not set it, as Kafka writes it; a broker may have another one.
+    /// The default, in Kafka's notation. A broker can override it.
     pub(crate) default: &'static str,
 }
 
-/// What values a setting takes. Ranges include both ends.
+/// The values that a setting accepts. Ranges are inclusive.
 #[derive(Debug)]
 pub(crate) enum Kind {
     Boolean,
@@ -27,16 +27,16 @@ pub(crate) enum Kind {
     Replicas,
 }
 
-/// Settings of Kafka 3 that Kafka 4 has no more.
+/// The settings of Kafka 3 that Kafka 4 has removed.
 pub(crate) const REMOVED: [&str; 3] =
     ["message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"];
 
-/// What vendors put before their own settings; only they know them.
+/// The prefixes of vendor-specific settings, which cannot be validated here.
 pub(crate) const VENDORS: [&str; 3] = ["confluent.", "redpanda.", "automq."];
 
 const INT: i64 = i32::MAX as i64;
 
-/// In the order of their keys.
+/// Sorted by key.
 static SETTINGS: [Setting; 33] = [
     setting("cleanup.policy", Kind::Words(&["compact", "delete"]), "delete"),
     setting("compression.gzip.level", Kind::IntOr(1, 9, -1), "-1"),
@@ -87,7 +87,7 @@ pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
     SETTINGS.iter().map(|setting| setting.key)
 }
 
-/// Why no version of Kafka accepts this value for a setting that topics have.
+/// The reason why no version of Kafka accepts this value for a known topic setting.
 pub(crate) fn refusal(key: &str, value: &str) -> Option<String> {
     let setting = find(key).filter(|setting| !setting.kind.allows(value) && !is_of_kafka_3(key, value))?;
     Some(format!("`{value}` is not {}", setting.kind))
@@ -104,7 +104,7 @@ pub(crate) fn is_of_kafka_3(key: &str, value: &str) -> bool {
 }
 
 impl Kind {
-    /// Whether Kafka takes this text.
+    /// Whether Kafka accepts this value.
     pub(crate) fn allows(&self, text: &str) -> bool {
         let whole = || text.trim().parse::<i64>().ok();
         let mut words = text.split(',').map(str::trim);
@@ -122,7 +122,7 @@ impl Kind {
         }
     }
 
-    /// The words that it is limited to.
+    /// The allowed values, if they are enumerated.
     pub(crate) fn words(&self) -> &'static [&'static str] {
         match self {
             Self::Word(words) | Self::Words(words) => words,

@@ -13,7 +13,7 @@ use crate::rule::Rule;
 use crate::rust::aggregate;
 use skeleton::skeleton;
 
-/// A manifest with an aggregate, something about its events, and services beside it.
+/// An example manifest with an aggregate, given the settings of its event topic and any other services.
 macro_rules! accounts {
     ($key:literal, $events:literal, $writer:literal) => {
         concat!(
@@ -111,7 +111,7 @@ consumers: { log: { topics: [history] } }
 ",
 };
 
-/// A manifest with events of two schemas, one of which reads as another.
+/// An example manifest with two event schemas, one of which is upcast to the other.
 macro_rules! upcast {
     ($old:literal) => {
         concat!(
@@ -180,7 +180,7 @@ fn no_rules(topology: &Topology, service: &Service, processor: &Processor) -> Op
     })
 }
 
-/// The first of its old events that does not become another one.
+/// Reports the first invalid `upcast` of an aggregate.
 fn upcast(topology: &Topology, service: &Service, processor: &Processor, events: &Topic) -> Option<Diagnostic> {
     let (upcasts, known) = (processor.upcasts(), topology.schemas_of(events.value.value));
     let finding =
@@ -237,7 +237,7 @@ fn expires(service: &Service, stage: &Stage, events: &Topic) -> Option<Diagnosti
     )
 }
 
-/// The schemas of events that may stop reading old ones.
+/// Reports event schemas whose compatibility level does not guarantee that old events stay readable.
 fn outgrown(topology: &Topology, service: &Service, events: &Topic) -> Option<Diagnostic> {
     let reads_all = |schema: &Schema| {
         let level = schema.settings.compatibility.as_ref().map(|level| level.value);

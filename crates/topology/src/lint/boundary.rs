@@ -21,9 +21,9 @@ use crate::source::{FileId, Location, Spanned};
 /// The code of a crossing that no policy covers.
 pub(crate) const BOUNDARY: &str = "include::boundary";
 
-/// One place of an included file that affects one foreign resource.
+/// An effect of one location in an included file on a resource of another file.
 pub(super) struct Crossing {
-    /// The position of the environment, if it has an effect in only one.
+    /// The index of the environment, if the effect is limited to one.
     pub(super) environment: Option<usize>,
     /// The affected declaration, if there is one.
     pub(super) target: Option<Declaration>,
@@ -31,7 +31,7 @@ pub(super) struct Crossing {
     pub(super) finding: Diagnostic,
 }
 
-/// What a place in a file does.
+/// The effect of a location in a file.
 #[derive(Clone, Copy)]
 struct Effect<'v> {
     action: Action,
@@ -41,7 +41,7 @@ struct Effect<'v> {
     environment: Option<usize>,
 }
 
-/// What an [`Effect`] applies to.
+/// The resource that an [`Effect`] applies to.
 #[derive(Clone)]
 struct Target {
     /// Its kind and name, such as ``topic `orders` ``.
@@ -118,7 +118,7 @@ impl Target {
         let topic = &topology[id];
         Self {
             description: format!("topic `{}`", topic.name),
-            // The ownership records belong to no file, whichever declares them.
+            // The ownership records belong to no file, even if one declares their topic.
             declared: Some(topic.declared).filter(|_| topic.name.as_str() != Topic::OWNERSHIP_RECORDS),
             declaration: Some(Declaration::Topic(id)),
             topic: Some(topic.name.to_string()),
@@ -147,7 +147,7 @@ impl Target {
         }
     }
 
-    /// Something that belongs to no file.
+    /// A resource that belongs to no file.
     fn unowned(description: String) -> Self {
         Self { description, declared: None, declaration: None, topic: None }
     }
@@ -223,7 +223,7 @@ impl Checker<'_> {
         for policy in topology.policies.iter().filter(|policy| teams.contains(policy.name.location.file)) {
             let verb = format!("applies policy `{}` to", policy.name);
             let selected = super::policy::selected(topology, policy).into_iter().map(|(declaration, _)| declaration);
-            // Rules for ACLs can concern any topic or service.
+            // ACL rules can affect any topic or service.
             for declaration in selected.chain(topics_and_services(topology).filter(|_| policy.acls.is_some())) {
                 let effect = Effect::new(Action::SetPolicies, &verb, policy.name.location);
                 self.check(effect, &Target::of(topology, declaration));
@@ -251,7 +251,7 @@ impl Checker<'_> {
     fn delegates(&self, delegation: &Delegation, effect: Effect<'_>, target: &Target) -> bool {
         let topology = self.topology;
         let is_among = |files: &BTreeSet<FileId>, file| {
-            // Naming the root manifest does not name every file.
+            // A delegation that names the root manifest does not cover every file.
             let mut above = topology.controllers(file).filter(|above| *above != topology.root_file());
             files.contains(&file) || above.any(|above| files.contains(&above))
         };

@@ -307,7 +307,7 @@ fn written_setting(EnvironmentSetting { service, setting, value, .. }: &Environm
     })
 }
 
-/// The default of a setting of the type `secret` is an error of the resolver.
+/// The resolver already rejects a default for a setting of the type `secret`.
 fn written_default(setting: &Setting) -> Option<Diagnostic> {
     (setting.kind != SettingKind::Secret && setting.has_secret_default()).then(|| {
         WRITTEN_SECRET

@@ -69,7 +69,7 @@ consumers: { log: { topics: [clicks] } }
 
 pub(super) const RULES: &[Rule] = &[UNKNOWN_CONFIG, CONFIG_VALUE, REMOVED_CONFIG, conflicts::CONFLICT];
 
-/// What Kafka writes where it has no limit.
+/// The value that Kafka uses for "unlimited".
 const NO_LIMIT: &str = "9223372036854775807";
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let mut groups: BTreeMap<(Location, &str), Vec<&Topic>> = BTreeMap::new();
@@ -101,7 +101,7 @@ fn setting(topology: &Topology, location: Location, key: &str, topics: &[&Topic]
         .finding(format!("{} {} the unknown setting `{key}`", subject(topics), verb(topics, "has", "have")))
         .label(location, format!("`{key}` is set here"))
         .note("Kafka refuses to create a topic with an unknown setting.");
-    // Brokers have many of the settings under a longer name.
+    // Many topic settings have a broker equivalent with the prefix `log.`.
     let near =
         key.strip_prefix("log.").filter(|key| topic_config::find(key).is_some()).or_else(|| nearest(key, keys()));
     Some(match near {

@@ -228,7 +228,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Who claims which subject, the first of each.
+/// Records the first schema that is registered under each subject.
 struct Claims<'t, 'f> {
     topology: &'t Topology,
     first: BTreeMap<String, (SchemaId, Location)>,

@@ -32,7 +32,7 @@ consumers: { log: { topics: [b] } }
 
 pub(super) const RULES: &[Rule] = &[CYCLE];
 
-/// A step from a processor to the next through a topic.
+/// An edge from one processor to another through a topic.
 #[derive(Clone, Copy)]
 struct Step {
     from: ServiceId,
@@ -58,9 +58,9 @@ pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagn
     }
 }
 
-/// For each service the steps to others; only processors both read and write, so only they have any.
+/// The outgoing edges of each service. Only processors have any.
 fn steps(topology: &Topology, flows: &Flows) -> Vec<Vec<Step>> {
-    // An aggregate decides whether anything follows.
+    // An aggregate's decider chooses whether to emit events, so it breaks a cycle.
     let passes_on = |processor: &Processor| processor.aggregate().is_none();
     let is_processor = |id: &ServiceId| topology[*id].processor().is_some_and(passes_on);
     let mut steps = vec![Vec::new(); topology.services.len()];
@@ -74,7 +74,8 @@ fn steps(topology: &Topology, flows: &Flows) -> Vec<Vec<Step>> {
     steps
 }
 
-/// The services that have another before and after them, again and again; usually none is left.
+/// Marks the services that may be on a cycle, by repeatedly removing those without a predecessor or a successor.
+/// Usually none remains.
 fn candidates(steps: &[Vec<Step>]) -> Vec<bool> {
     let mut before = vec![0_usize; steps.len()];
     for step in steps.iter().flatten() {

@@ -35,7 +35,7 @@ consumers: { shelf: { topics: [prices] } }
 
 pub(super) const RULES: &[Rule] = &[COMPILED_SETTING];
 
-/// What makes two findings the same: the code, the message and the locations.
+/// The key by which equal findings are merged: the code, the message and the locations.
 type Identity = (&'static str, String, Vec<Location>);
 
 /// Calls `check` with the values of each environment, and merges the findings.
@@ -69,10 +69,10 @@ pub(crate) fn merged<'t>(
     merged.into_values().map(|(finding, environments)| naming(finding, &environments, topology)).collect()
 }
 
-/// Adds the environments to the message of a finding that not all of them have.
+/// Appends the environments to the message of a finding that only some of them have.
 fn naming(mut finding: Diagnostic, environments: &IndexSet<&EnvironmentName>, topology: &Topology) -> Diagnostic {
     let names: Vec<String> = environments.iter().map(|name| format!("`{name}`")).collect();
-    // Rules about a cluster or a policy name the environments that they mean.
+    // Findings about a cluster or a policy already name their environments.
     let says = |text: &str| {
         ["environment ", "environments ", "cluster of "]
             .iter()
@@ -85,13 +85,13 @@ fn naming(mut finding: Diagnostic, environments: &IndexSet<&EnvironmentName>, to
     finding
 }
 
-/// The end of a message about some environments, whose names are quoted.
+/// The message suffix that names some environments. The names must be quoted.
 pub(super) fn suffix(names: &[String]) -> String {
     let noun = if names.len() == 1 { "environment" } else { "environments" };
     format!(" in {noun} {}", names.join(", "))
 }
 
-/// Whether two environments have a bootstrap server in common, as it is written.
+/// Whether two environments have a bootstrap server in common, comparing the addresses as written.
 pub(super) fn share_cluster(one: &Environment, other: &Environment) -> bool {
     let (Cluster::External(one), Cluster::External(other)) = (&one.cluster, &other.cluster) else { return false };
     one.bootstrap_servers.value.iter().any(|server| other.bootstrap_servers.value.contains(server))

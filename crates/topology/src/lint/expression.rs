@@ -12,7 +12,7 @@
 //! * [`walk`]: checks every subexpression.
 //! * [`mod@aggregate`]: the result types of aggregate functions.
 //! * [`keys`]: the types of keys, headers, times and partitions.
-//! * [`hidden`]: fields that hide a variable.
+//! * [`shadowing`]: fields that shadow a variable.
 
 mod aggregate;
 mod hidden;
@@ -53,7 +53,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
         let contexts = processor.sees_headers().into_iter().zip(processor.record_contexts());
         for (stage, (has_headers, context)) in processor.flow.iter().zip(contexts) {
-            // What an expression sees is what its stage reads: another stage, or a topic.
+            // An expression sees the input of its stage, which is another stage or a topic.
             let input = processor.inputs(stage).next().unwrap_or(stage);
             let functions = processor.functions.as_ref().map(|functions| &functions.names);
             let settings = service.expression_settings();
@@ -136,18 +136,20 @@ fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
     }
 }
 
-/// Checks an expression on its own. What it makes, as far as that can be decided.
+/// Checks an expression regardless of its role. Returns its type, if that can be inferred.
 fn made(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) -> Option<Made> {
     let syntax = syntax::parse(expression).map_err(|finding| findings.push(*finding)).ok()?;
     findings.extend(hidden::check(&syntax, expression, scope));
-    // The types of Protobuf and JSON Schema are the compiler's to know; what is plain without them is not.
+    // Only the compiler knows the types of Protobuf and JSON Schema. Types that do not depend on them are still
+    // inferred.
     if scope.is_opaque() {
         return Infer { scope, locals: walk::locals(&syntax) }.made(&syntax);
     }
     walk::check(&syntax, expression, scope, findings)
 }
 
-/// What an aggregate takes of each record, and what it says of all. `scopes` are those of the stages that it reads.
+/// Checks the function arguments and the shared expressions of an aggregate. `scopes` has the scopes of its input
+/// stages.
 fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings: &mut Vec<Diagnostic>) {
     let Some(scope) = scopes.first() else { return };
     let of_all = |also| Scope {
@@ -239,7 +241,7 @@ fn record(
     })
 }
 
-/// A `flat_map` over what is certainly no list of `into`.
+/// Reports a `flat_map` whose expression certainly does not iterate over the type of `into`.
 fn flat_map(
     stage: &Stage,
     expression: &Expression,

@@ -3,11 +3,11 @@
 use crate::ir::{ServiceId, TopicId, Topology};
 use crate::source::Location;
 
-/// The services around each topic, each with the place where it names the topic.
+/// The writers and readers of each topic, each with the location of its reference to the topic.
 pub(super) struct Flows {
-    /// For each topic those that write it.
+    /// The writers, by topic.
     pub(super) writers: Vec<Vec<(ServiceId, Location)>>,
-    /// For each topic those that read it.
+    /// The readers, by topic.
     pub(super) readers: Vec<Vec<(ServiceId, Location)>>,
 }
 

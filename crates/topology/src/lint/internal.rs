@@ -137,7 +137,7 @@ fn repartition(topology: &Topology, service: &Service, topics: &[InternalTopic])
     )
 }
 
-/// The retention of an external topic is not known.
+/// The retention of an external topic is unknown.
 fn retains_longer(topic: &Topic, millis: u128) -> bool {
     let deletes = topic.config.get("cleanup.policy").is_none_or(|policy| policy.value.contains("delete"));
     let default = if topic.external.is_some() { 0 } else { WEEK_MS };

@@ -9,7 +9,7 @@ use crate::ir::{
 use crate::rule::Rule;
 use crate::source::Spanned;
 
-/// A manifest that puts clicks beside the names of pages.
+/// An example manifest that joins clicks with the names of pages.
 macro_rules! pages {
     ($partitions:literal, $key:literal, $pages:literal, $named:literal) => {
         concat!(
@@ -60,7 +60,7 @@ const TABLE_TIME: Rule = Rule {
     fix: SOUND,
 };
 
-/// A manifest that labels people with what is known of their towns.
+/// An example manifest that joins people with their towns.
 macro_rules! towns {
     ($names:literal, $towns:literal) => {
         concat!(
@@ -183,7 +183,7 @@ fn groups(stage: &Stage, sides: [(&Stage, Gives); 2]) -> Option<Diagnostic> {
     )
 }
 
-/// A stage that reads a global table without looking up its rows for the records of a stream.
+/// Reports a stage that uses a global table other than as the lookup side of a stream's join.
 fn global(processor: &Processor, stage: &Stage, gives: &[Gives]) -> Option<Diagnostic> {
     let is_global =
         |input: &&Spanned<StageId>| matches!(processor.stage(input.value).operation, Operation::Global { .. });
@@ -299,7 +299,7 @@ fn partitions(topology: &Topology, processor: &Processor, part: &Part) -> Option
     for input in &part.inputs {
         if let Input::Topic(topic, _) = input {
             let topic = &topology[*topic];
-            // An unknown count is a finding of its own.
+            // Another rule reports an unknown partition count.
             by_count.entry(topic.known_partitions()?.get()).or_insert(topic);
         }
     }

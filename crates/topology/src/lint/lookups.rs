@@ -1,10 +1,10 @@
-//! Stream-table joins whose records do not meet the row of their event time.
+//! Finds stream-table joins whose records may not find the row that was valid at their event time.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{EventTime, Operation, Processor, Stage, StageId, Topology};
 use crate::rule::Rule;
 
-/// A manifest that puts prices to orders.
+/// An example manifest that joins orders with prices.
 macro_rules! prices {
     ($orders:literal, $prices:literal, $more:literal) => {
         concat!(
@@ -64,7 +64,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// The stages upstream of one, itself included, that read a partitioned topic.
+/// The stages that read a partitioned topic, among a stage and those upstream of it.
 fn sources(processor: &Processor, stage: StageId) -> impl Iterator<Item = &Stage> {
     let upstream = processor.leading_to(stage).into_iter().map(|id| processor.stage(id));
     upstream.filter(|stage| stage.operation.source().is_some() && !matches!(stage.operation, Operation::Global { .. }))

@@ -1,4 +1,4 @@
-//! Checks the prefixes of environments, and the topics that exist only in some.
+//! Checks the prefixes of environments, and the topics that exist only in some environments.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -95,7 +95,7 @@ consumers: { audit: { topics: [orders, eu.orders] } }
 
 pub(super) const RULES: &[Rule] = &[MISSING_TOPIC, UNUSABLE_PREFIX, SHARED_TOPIC, OVERLAP];
 
-/// An environment, with the topology as it is on its cluster.
+/// An environment, with the topology under its names on that cluster.
 struct Deployed<'t> {
     environment: &'t Environment,
     topology: Cow<'t, Topology>,
@@ -157,7 +157,7 @@ impl Deployed<'_> {
         })
     }
 
-    /// The first topic whose name the prefix makes too long, or equal to that of a topic without it.
+    /// Reports the first topic whose prefixed name is too long, or equals the name of an unprefixed topic.
     fn unusable_name(&self, prefix: Location) -> Option<Diagnostic> {
         let (prefixed, plain): (Vec<&Topic>, Vec<&Topic>) =
             self.topology.existing_topics().partition(|topic| topic.is_prefixed);
@@ -177,7 +177,7 @@ impl Deployed<'_> {
         })
     }
 
-    /// The topics whose subjects have a prefix that the broker or a writer does not know.
+    /// Reports the topics whose prefixed subjects the broker or a writer would not find.
     fn hidden_subjects(&self, prefix: Location) -> impl Iterator<Item = Diagnostic> {
         let topology = &*self.topology;
         topology.topics().filter(|(_, topic)| topic.is_prefixed).filter_map(move |(id, topic)| {
@@ -202,7 +202,7 @@ impl Deployed<'_> {
         })
     }
 
-    /// The external topics that it writes, where the manifest does not decide whether they have the prefix.
+    /// Reports the external topics that the environment writes without an explicit `prefixed`.
     fn shared_topics(&self, prefix: Location) -> impl Iterator<Item = Diagnostic> {
         let Environment { name: environment, overrides, .. } = self.environment;
         let mut seen: BTreeSet<_> = overrides.namespace.prefixed.keys().copied().collect();
@@ -219,7 +219,7 @@ impl Deployed<'_> {
         })
     }
 
-    /// Its topics and groups, except those that it shares on purpose.
+    /// Its topics and groups, except those that it shares deliberately.
     fn resources(&self) -> BTreeSet<(Resource, String)> {
         let topics = self.topology.managed_topics();
         let topics = topics.filter(|topic| topic.is_prefixed || self.topology.prefix().is_empty());
@@ -256,7 +256,7 @@ impl Deployed<'_> {
         found
     }
 
-    /// The first name of `other` that this environment has too, or allows access to.
+    /// Reports the first name of `other` that this environment also uses or grants access to.
     fn overlap(&self, other: &Self) -> Option<Diagnostic> {
         let prefix = other.environment.overrides.namespace.prefix.as_ref()?;
         let rest = prefix.value.as_str().strip_prefix(self.topology.prefix())?;

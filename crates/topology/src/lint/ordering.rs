@@ -1,6 +1,8 @@
-//! Checks that a stage which depends on event-time order does not read a topic that another processor writes out of event-time order.
+//! Checks that a stage which depends on event-time order does not read a topic that another processor writes out of
+//! event-time order.
 //!
-//! Watermarks cross only the internal topics of one processor. In a declared topic, the order of a partition is all that a reader has.
+//! Watermarks cross only the internal topics of one processor. The reader of a declared topic can rely only on the
+//! order within each partition.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +15,7 @@ use crate::ir::{
 };
 use crate::rule::Rule;
 
-/// A manifest in which one processor copies clicks, and another counts the copies.
+/// An example manifest in which one processor copies clicks, and another counts the copies.
 macro_rules! copies {
     ($partitions:literal) => {
         concat!(
@@ -44,10 +46,10 @@ const UNORDERED: Rule = Rule {
 
 pub(super) const RULES: &[Rule] = &[UNORDERED];
 
-/// The default of `max_producer_delay`. A failover takes longer, because the session of a member lasts as long.
+/// The default of `max_producer_delay`. A failover takes longer, because the session timeout alone is as long.
 const DEFAULT_PRODUCER_DELAY: Duration = Duration::from_secs(10);
 const MAX_PRODUCER_DELAY: Duration = Duration::from_hours(1);
-/// What the help suggests for a failover, and as an idle timeout.
+/// The value that the help suggests for a failover, and as an idle timeout.
 const SUGGESTED_WAIT: Duration = Duration::from_mins(1);
 
 /// The writers of each topic.
@@ -65,21 +67,23 @@ struct Writer<'t> {
 struct Reader<'t> {
     processor: &'t Processor,
     stage: &'t Stage,
-    /// The stage, and those upstream of it up to another such stage, which has the same remedy.
+    /// The stage and its upstream stages, up to the next order-dependent stage, which has the same remedy.
     upstream: BTreeSet<StageId>,
     grace: Duration,
 }
 
-/// Why the partitions of a topic are out of order. A later variant, or a longer time, makes the stronger demand.
+/// The reason why the partitions of a topic are out of order. A later variant, or a longer duration, needs a stronger
+/// remedy.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Disorder {
-    /// The reader merges partitions, and a task that writes one of them can be down, and otherwise trails the others by this long.
+    /// The reader merges partitions, and a task that writes one of them can be down. While it runs, it trails the other
+    /// tasks by this duration.
     Failover(Duration),
-    /// The reader merges partitions, and a task without records holds back its last results.
+    /// The reader merges partitions, and an idle task does not emit its last results.
     Quiet,
-    /// Stages delay some records by up to this long.
+    /// Stages delay some records by up to this duration.
     Delayed(Duration),
-    /// The topic's partition count is not a multiple of this one.
+    /// The topic's partition count is not a multiple of this number of tasks.
     Partitions(u32),
     /// Several tasks write the same partition from different inputs.
     Writers,
@@ -89,7 +93,7 @@ enum Disorder {
     Late,
 }
 
-/// A disorder in a topic that a reader depends on.
+/// A cause of disorder in a topic that a reader depends on.
 struct Cause<'t> {
     disorder: Disorder,
     topic: &'t Topic,
@@ -166,7 +170,7 @@ impl<'t> Reader<'t> {
                     disorders.extend(self.delays(writer, is_merged));
                 }
                 causes.extend(disorders.into_iter().map(|disorder| Cause { disorder, topic, writer }));
-                // Such a stage has a finding of its own.
+                // Such a stage gets its own finding.
                 if !writer.upstream().any(drops_late) {
                     open.extend(writer.sources().into_iter().filter(|source| seen.insert(*source)));
                 }
@@ -204,7 +208,7 @@ fn drops_late(stage: &Stage) -> bool {
     )
 }
 
-/// The size of a stage's windows, if they are tumbling ones from the Unix epoch.
+/// The size of a stage's windows, if they are tumbling and aligned with the Unix epoch.
 fn tumbling(stage: &Stage) -> Option<u128> {
     let Operation::Aggregate(Aggregate { window: Some(window), .. }) = &stage.operation else { return None };
     let WindowShape::Regular { size, every } = window.shape else { return None };
@@ -222,17 +226,17 @@ impl Writer<'_> {
         partitioned.filter_map(|stage| Some(stage.operation.source()?.value)).collect()
     }
 
-    /// How many tasks run the sink, if that is known.
+    /// The number of tasks that run the sink, if it is known.
     fn tasks(&self, topology: &Topology) -> Option<u32> {
         let counts = self.sources().into_iter().map(|source| topology[source].known_partitions().map(u32::from));
         counts.collect::<Option<Vec<u32>>>()?.into_iter().max()
     }
 
-    /// Why more than one task writes a partition of `topic`, if that is so. `all` are the topic's writers.
+    /// The reason why several tasks write one partition of `topic`, if they do. `all` has all writers of the topic.
     fn interleaving(&self, topology: &Topology, topic: &Topic, all: &[Self]) -> Option<Disorder> {
         let (processor, sources) = (self.processor, self.sources());
         let is_other = |other: &Self| other.service.name != self.service.name || other.sources() != sources;
-        // Without state, each source topic has tasks of its own.
+        // In a stateless sub-topology, each source topic has its own tasks.
         let is_merged = sources.len() == 1 || self.upstream().any(|stage| stage.operation.has_state());
         if !is_merged || all.iter().any(is_other) {
             return Some(Disorder::Writers);
@@ -263,10 +267,12 @@ impl Writer<'_> {
         upstream.into_iter().any(|id| matches!(self.processor.stage(id).operation, Operation::Late))
     }
 
-    /// By how much the sink's records are out of order for `reader`, and by how much more they trail those of other topics.
+    /// How far the sink's records are out of order for `reader`, and how much further they trail the records of other
+    /// topics.
     fn delay(&self, reader: &Stage) -> (Duration, Duration) {
         let delaying = || self.upstream().filter(|stage| stage.operation.holds_back().is_some());
-        // Final windows are emitted in the order of their ends, so none is late for a window that consists of whole ones.
+        // Final windows are emitted in the order of their ends, so none is late for a window that is a multiple of
+        // them.
         let is_nested = |stage: &Stage| {
             tumbling(stage).zip(tumbling(reader)).is_some_and(|(inner, outer)| outer.is_multiple_of(inner))
         };
@@ -279,8 +285,9 @@ impl Writer<'_> {
         (disorder.saturating_add(lag.delay), Duration::ZERO)
     }
 
-    /// How far the pairs of stream-stream joins can be ahead of later ones. If one side is repartitioned from the other, that one does not
-    /// wait for it, and a pair can take the time of any record in the join window.
+    /// How far the output of a stream-stream join can be ahead of its later output. If one side is repartitioned from
+    /// the other, the other side does not wait for it, and a joined record can have the time of any record in the join
+    /// window.
     fn lead_of_joins(&self) -> Duration {
         let (upstream, EventTime { watermarks, waits, .. }) =
             (self.processor.leading_to(self.sink), self.processor.event_time());
@@ -297,10 +304,10 @@ impl Writer<'_> {
     }
 }
 
-/// One finding, whose help has every step that the stage needs.
+/// One finding, whose help lists all the remedies that the stage needs.
 fn finding(stage: &Stage, mut causes: Vec<Cause<'_>>) -> Option<Diagnostic> {
     causes.sort_by_key(|cause| Reverse(cause.disorder));
-    // The longest time covers the others.
+    // The longest duration covers the others.
     causes.dedup_by(|shorter, longer| {
         matches!(
             (shorter.disorder, longer.disorder),
@@ -353,7 +360,7 @@ impl Cause<'_> {
         }
     }
 
-    /// What removes it while the reader stays in its processor.
+    /// The remedy that leaves the reader in its processor.
     fn remedy(&self, reader: &Stage) -> Option<String> {
         let (stage, topic, service) = (&reader.name, &self.topic.name, &self.writer.service.name);
         Some(match self.disorder {

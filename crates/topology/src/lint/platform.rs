@@ -177,7 +177,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// What a manifest asks for against one fact.
+/// The findings for the parts of a manifest that conflict with one restriction.
 fn asked(topology: &Topology, environment: &Environment, fact: &Fact) -> Vec<Diagnostic> {
     let platform = fact.platform;
     match &fact.lack {
@@ -214,7 +214,7 @@ fn asked(topology: &Topology, environment: &Environment, fact: &Fact) -> Vec<Dia
     }
 }
 
-/// A finding for each place that sets what `refuses` has a reason against.
+/// A finding for each location that sets a value for which `refuses` returns a reason.
 fn settings(topology: &Topology, refuses: impl Fn(&str, &str) -> Option<String>) -> Vec<Diagnostic> {
     let mut places: BTreeMap<(Location, &str), (String, Vec<&Topic>)> = BTreeMap::new();
     for topic in topology.managed_topics() {
@@ -233,7 +233,7 @@ fn settings(topology: &Topology, refuses: impl Fn(&str, &str) -> Option<String>)
     places.into_iter().map(finding).chain(internal_settings(topology, &refuses)).collect()
 }
 
-/// The same for the topics that services have for themselves. A setting that they inherit is reported where it is declared.
+/// Like `settings`, for internal topics. An inherited setting is reported where it is declared.
 fn internal_settings(topology: &Topology, refuses: &impl Fn(&str, &str) -> Option<String>) -> Vec<Diagnostic> {
     let is_inherited = |key: &str, value: &str| {
         topology.managed_topics().any(|topic| topic.config.get(key).is_some_and(|declared| declared.value == value))
@@ -324,7 +324,8 @@ fn rights(topology: &Topology, platform: Platform, instead: &str) -> Vec<Diagnos
     vec![finding]
 }
 
-/// `access` in an environment whose services log in with IAM, with or without a profile. MSK Serverless has no ACLs at all.
+/// Reports `access` in an environment whose services authenticate with IAM, with or without a profile. MSK Serverless
+/// has no ACLs at all.
 fn iam_access(topology: &Topology, environment: &Environment) -> Option<Diagnostic> {
     let (access, token) = (topology.access.as_ref()?, environment.authentication.cluster.token.as_ref()?);
     let is_serverless = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::MskServerless);

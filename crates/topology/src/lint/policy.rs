@@ -82,14 +82,14 @@ consumers: { log: { topics: [clicks] } }
 
 pub(super) const RULES: &[Rule] = &[VIOLATION, EXEMPTION, NO_MATCH];
 
-/// How many days before its expiry an exemption is reported.
+/// The number of days before its expiry from which an exemption is reported.
 const NOTICE_DAYS: i64 = 14;
 
-/// Checks one environment after another, and remembers which exemptions were needed.
+/// Checks the environments one by one, and records which exemptions were needed.
 pub(super) struct Policies {
     /// Without a date, no exemption expires.
     today: Option<Date>,
-    /// Each declaration that violates a policy, with the position of that policy.
+    /// Each declaration that violates a policy, with the index of that policy.
     violating: BTreeSet<(usize, Declaration)>,
 }
 
@@ -177,8 +177,8 @@ fn all_violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Viol
     all
 }
 
-/// The words that name the current environments in which a policy applies: empty if it has no `environments`, and `None` if it
-/// applies in none of them.
+/// The message suffix that names the current environments in which a policy applies: empty if the policy has no
+/// `environments`, and `None` if it applies in none of them.
 fn scope(topology: &Topology, policy: &Policy) -> Option<String> {
     let Some(environments) = &policy.environments else { return Some(String::new()) };
     let current = topology.current_environments().filter(|(index, _)| environments.contains(index));
@@ -247,7 +247,7 @@ fn unknown_settings(topology: &Topology, policy: &Policy, findings: &mut Vec<Dia
     }
 }
 
-/// The schemas that only external topics have.
+/// The schemas that only external topics use.
 fn schemas_of_others(topology: &Topology) -> BTreeSet<SchemaId> {
     let of = |is_external: bool| -> BTreeSet<SchemaId> {
         let topics = topology.topics.iter().filter(|topic| topic.external.is_some() == is_external);

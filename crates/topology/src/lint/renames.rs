@@ -99,7 +99,7 @@ fn services(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         }
         let circle = circle(service, &services);
         match services.get(&was.value) {
-            // A circle is told once, at the service whose name comes first.
+            // A cycle is reported once, at the service whose name sorts first.
             Some(_) if circle.iter().any(|other| other.name < service.name) => {}
             Some(_) if !circle.is_empty() => findings.push(exchanged(was, &circle)),
             Some(other) => findings.push(still_there(service, was, other)),
@@ -108,7 +108,7 @@ fn services(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Whether `was` says of two services that they were one.
+/// Whether `was` links two services to the same earlier service.
 pub(super) fn are_one(left: &Service, right: &Service) -> bool {
     let earlier = |service: &Service| service.was.as_ref().map(|was| was.value.clone());
     let (was_left, was_right) = (earlier(left), earlier(right));
@@ -117,7 +117,7 @@ pub(super) fn are_one(left: &Service, right: &Service) -> bool {
         || was_right.as_ref() == Some(&left.name)
 }
 
-/// The services from which `was` leads back to this one, itself first; empty if it does not.
+/// The cycle of `was` references through this service, starting with it; empty if there is none.
 fn circle<'t>(start: &'t Service, services: &BTreeMap<&ServiceName, &'t Service>) -> Vec<&'t Service> {
     let mut circle = vec![start];
     let mut at = start;

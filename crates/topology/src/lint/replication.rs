@@ -110,7 +110,8 @@ fn internal_topics(topology: &Topology) -> Vec<Topic> {
     found
 }
 
-/// All topics, each with the place that gives it its replicas. Those that have as many as nobody asked for share the first one.
+/// All topics, each with the location that sets its replication factor. Topics with the built-in default share the
+/// location of the first such topic.
 fn places<'t>(all: &[&'t Topic]) -> impl Iterator<Item = (Location, &'t Topic)> {
     let first = all.iter().find(|topic| is_default(topic)).map(|topic| topic.declared);
     all.iter().map(move |&topic| {
@@ -119,12 +120,12 @@ fn places<'t>(all: &[&'t Topic]) -> impl Iterator<Item = (Location, &'t Topic)> 
     })
 }
 
-/// Whether nobody says how many replicas a topic has.
+/// Whether a topic has the built-in default replication factor.
 fn is_default(topic: &Topic) -> bool {
     topic.replication_factor.location == topic.declared
 }
 
-/// The number of brokers, where the manifest says it, and the place that does.
+/// The number of brokers and its location, if the manifest determines it.
 fn brokers(environment: &Environment) -> Option<(u32, Location)> {
     let brokers = match &environment.cluster {
         Cluster::Embedded(cluster) => &cluster.brokers,
@@ -165,7 +166,8 @@ fn too_many(topology: &Topology, location: Location, replicas: u32, topics: &[&T
     )
 }
 
-/// Why a topic has its replicas, as a label at the place that says so: its own name, where nothing else does.
+/// The label for the location that sets a topic's replication factor. For the default, that location is the topic's
+/// name.
 fn origin(topic: &Topic) -> String {
     let replicas = topic.replication_factor.value.get();
     let noun = if replicas == 1 { "replica" } else { "replicas" };

@@ -4,7 +4,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Aggregate, Emit, Function, Gives, Operation, Outcome, Processor, Stage, Topology};
 use crate::rule::Rule;
 
-/// A manifest that puts together what is in the stores of a country.
+/// An example manifest that aggregates a table of stores by country.
 macro_rules! stores {
     ($stock:literal, $aggregate:literal) => {
         concat!(
@@ -47,7 +47,7 @@ const WINDOW: Rule = Rule {
     fix: stores!("source", "window: { tumbling: 1h }, aggregate: sum(event)"),
 };
 
-/// A manifest whose processor has these stages downstream of a table of prices.
+/// An example manifest with these stages downstream of a table of prices.
 macro_rules! prices {
     ($($stage:literal),*) => {
         concat!(

@@ -122,7 +122,7 @@ consumers: { log: { topics: [clicks], downtime: 3d } }
 pub(super) const RULES: &[Rule] =
     &[IDLE_INSTANCES, SHARED_GROUP, BRIEF_RETENTION, DOWNTIME, FAILURE_TOPIC, EXACTLY_ONCE];
 
-/// Kafka's limit for the names of topics.
+/// Kafka's maximum length of a topic name.
 const LONGEST_NAME: usize = 249;
 
 /// A service that reads topics.
@@ -151,7 +151,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.extend(long_group(&reader));
         findings.extend(exactly_once(reader.service));
         match groups.get(&reader.reading.group) {
-            // Where they were one service, that is what to say.
+            // `renames` reports services that `was` links.
             Some(first) if renames::are_one(first, reader.service) => {}
             Some(first) => findings.push(shared_group(first, &reader)),
             None => {
@@ -202,7 +202,7 @@ fn shared_group(first: &Service, reader: &Reader<'_>) -> Diagnostic {
         .help("remove `group` or `was` from one of the services; by default each service has its own group")
 }
 
-/// The topics of others that have the name of one for failed records.
+/// Reports declared topics that have the name of one of the service's retry or dead-letter topics.
 fn taken_names(topics: &BTreeMap<&str, &Topic>, reader: &Reader<'_>) -> Vec<Diagnostic> {
     let names = reader.reading.failure_names();
     let taken = names.iter().filter_map(|(name, _)| topics.get(name.as_str()).copied());
@@ -258,7 +258,7 @@ fn exactly_once(service: &Service) -> Option<Diagnostic> {
     }
 }
 
-/// The longest time between the first and the last try of one record.
+/// The longest time between the first and the last attempt for one record.
 fn longest_retry_ms(on_error: &OnError) -> u128 {
     let (mut pause, longest) = (on_error.backoff_min.as_millis(), on_error.backoff_max.as_millis());
     let mut total = 0;
@@ -274,7 +274,7 @@ fn longest_retry_ms(on_error: &OnError) -> u128 {
 
 fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
     const DAY_MS: u128 = 86_400_000;
-    // The retention of an external topic is not known.
+    // The retention of an external topic is unknown.
     let downtime = reader.reading.downtime.as_ref().filter(|_| topic.external.is_none())?;
     let deletes = topic.config.get("cleanup.policy").is_none_or(|policy| policy.value.contains("delete"));
     let limits = [

@@ -92,7 +92,7 @@ fn fault(services: &BTreeMap<&str, &Service>, given: &EnvironmentSetting) -> Opt
                 .help("declare it under `settings` of the service, or correct the name"),
         );
     };
-    // What variables hold is known when the service starts.
+    // The values of variables are known only when the service starts.
     let text = value.fill(|_| None).ok()?;
     (!known.kind.takes(&text)).then(|| {
         let kind = known.kind.as_str();

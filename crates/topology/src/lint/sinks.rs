@@ -9,7 +9,8 @@ use crate::expression::Expression;
 use crate::ir::{ChangelogMode, Operation, Payload, Processor, Sink, Stage, Topic, TopicId, Topology};
 use crate::rule::Rule;
 
-/// A manifest that sorts amounts: what its sink says, what the topic `large` has besides, and who reads that.
+/// An example manifest that routes amounts, given the keys of its sink, extra keys of the topic `large`, and that
+/// topic's reader.
 macro_rules! amounts {
     ($sink:literal, $large:literal, $more:literal) => {
         concat!(
@@ -182,7 +183,7 @@ fn apart(topology: &Topology, partition: &Expression, topic: TopicId) -> Option<
     )
 }
 
-/// The first stage that needs the keys of a topic where they are, with no `key_by` between.
+/// The first stage that needs a topic to be partitioned by key, with no `key_by` in between.
 fn needs_keys_of(processor: &Processor, topic: TopicId) -> Option<&Stage> {
     let mut in_place: BTreeSet<usize> = BTreeSet::new();
     for (index, stage) in processor.flow.iter().enumerate() {

@@ -5,10 +5,11 @@ use crate::expression::Expression;
 use crate::ir::{Cluster, Guarantee, Operation, Processor, Service, Stage, Topic, Topology, Traffic};
 use crate::rule::Rule;
 
-/// From so many bytes a second on, a repartition is worth a word.
+/// The throughput in bytes per second from which a repartition is reported.
 const HEAVY: f64 = 1e6;
 
-/// A manifest whose processor makes counts of clicks: what the topic has besides, what the processor has, and its stages before the sink.
+/// An example manifest that counts clicks, given extra keys of the topic and of the processor, and the stages before
+/// the sink.
 macro_rules! flow {
     ($topic:literal, $more:literal, $stages:literal) => {
         concat!(
@@ -132,7 +133,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 
 fn expiring(stage: &Stage, topic: &Topic) -> Option<Diagnostic> {
     let is_for_ever = topic.config.get("retention.ms").is_some_and(|retention| retention.value == "-1");
-    // Who asks for both has thought of it.
+    // A topic with both `compact` and `delete` expires its rows deliberately.
     (!topic.tombstones && !is_for_ever).then(|| {
         EXPIRING
             .finding(format!("topic `{}` deletes rows that stage `{}` needs", topic.name, stage.name))
@@ -198,7 +199,7 @@ fn weak(topology: &Topology, service: &Service, processor: &Processor) -> Option
     topology
         .current_environments()
         .find(|(_, environment)| is_once && matches!(environment.cluster, Cluster::External(_)))?;
-    // One replica is a finding by itself, and without a setting that of the brokers holds.
+    // Another rule reports a single replica. Without a topic setting, the brokers' unknown default applies.
     let mut written = service
         .writes()
         .map(|topic| &topology[topic.value])

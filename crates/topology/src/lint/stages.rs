@@ -70,7 +70,7 @@ consumers: { count: { topics: [clicks] } }
 ",
 };
 
-/// A manifest that looks at what one stage leaves out.
+/// An example manifest that reads the late records of a stage.
 macro_rules! late {
     ($stage:literal) => {
         concat!(
@@ -103,7 +103,7 @@ const LATE: Rule = Rule {
     fix: late!("minutes"),
 };
 
-/// A manifest that tells orders apart.
+/// An example manifest that splits orders into branches.
 macro_rules! orders {
     ($rest:literal) => {
         concat!(
@@ -156,7 +156,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// What is wrong if `late` names `read`.
+/// Reports a `late` stage whose input `read` has no late records.
 fn never_late(read: &Stage, stage: &Stage) -> Option<Diagnostic> {
     let has_windows = matches!(&read.operation, Operation::Aggregate(aggregate) if aggregate.window.is_some());
     (!has_windows).then(|| {
@@ -167,7 +167,7 @@ fn never_late(read: &Stage, stage: &Stage) -> Option<Diagnostic> {
     })
 }
 
-/// What is wrong if `else` names `read`.
+/// Reports an `else` stage whose input `read` is not a filter.
 fn no_filter(processor: &Processor, read: &Stage, stage: &Stage) -> Option<Diagnostic> {
     if let Operation::Filter { .. } = read.operation {
         return None;
@@ -186,7 +186,8 @@ fn no_filter(processor: &Processor, read: &Stage, stage: &Stage) -> Option<Diagn
     })
 }
 
-/// What is wrong if the records of `source` are written to a topic. `sinks` checks the values that are routed by their types.
+/// Reports a type mismatch between `source` and the topic that it is written to. `sinks` checks the values that are
+/// routed by type.
 fn mismatch(topology: &Topology, source: &Stage, topic: &Spanned<TopicId>, is_routed: bool) -> Option<Diagnostic> {
     let target = &topology[topic.value];
     let (what, made, declared) = if !is_routed && !is_same(topology, source.value, target.value.value) {
@@ -223,7 +224,8 @@ fn help(
     }
 }
 
-/// Whether what is made is what is declared: two schemas may be one record, and a topic may have several.
+/// Whether an output type matches a declared type. Two schemas may define the same record, and a topic may have several
+/// schemas.
 fn is_same(topology: &Topology, left: Payload, right: Payload) -> bool {
     match (left, right) {
         (Payload::Schema(left), Payload::Schema(right)) => topology.is_same_record(left, right),

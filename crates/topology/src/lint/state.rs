@@ -7,10 +7,10 @@ use crate::ir::{Aggregate, Medium, Operation, Payload, Processor, Reading, Servi
 use crate::name::TopicName;
 use crate::rule::Rule;
 
-/// Kafka's limit for names of topics.
+/// Kafka's maximum length of a topic name.
 const LONGEST_NAME: usize = 249;
 
-/// A manifest that counts clicks, with something in the place of the stage that does.
+/// An example manifest that counts clicks with the given stage.
 macro_rules! clicks {
     ($key:literal, $counts:literal, $more:literal) => {
         concat!(
@@ -234,7 +234,7 @@ fn tried_later(service: &Service, reading: &Reading) -> Option<Diagnostic> {
     })
 }
 
-/// Stages whose state or records would be in one topic.
+/// Reports stages that would share an internal topic.
 fn shared_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let mut owners: BTreeMap<TopicName, &Stage> = BTreeMap::new();
     for (service, processor) in topology.processors() {

@@ -1,5 +1,5 @@
-//! Each rule: it fires where it should, says the right thing, and is silent beside it. That the example of each
-//! rule's explanation fires and its fix does not is tested with the explanations.
+//! Tests that each rule fires when it should, with the right message, and not otherwise. `explain` tests the example
+//! and the fix of each rule.
 
 mod boundaries;
 mod environments;
@@ -18,7 +18,7 @@ use super::lint;
 use crate::diagnostic::Diagnostic;
 use crate::testing::{SHOP, chapters, load_manifest, load_section, render};
 
-/// The findings of lint about a manifest without its first two lines, as text.
+/// The rendered lint findings of a manifest, given without its first two lines.
 fn narrate(section: &str) -> String {
     let loaded = load_section(section);
     let topology = loaded.topology.as_ref().expect("the manifest is a mapping");

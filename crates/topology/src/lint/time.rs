@@ -8,7 +8,7 @@ use crate::ir::{
 };
 use crate::rule::Rule;
 
-/// A manifest that counts clicks in windows.
+/// An example manifest that counts clicks in windows.
 macro_rules! windows {
     ($window:literal, $more:literal) => {
         concat!(
@@ -162,7 +162,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// What keeps late records from becoming the dead letters that a window asks for.
+/// Reports a window with `late: dead_letter` whose late records cannot be dead-lettered.
 fn no_letters(processor: &Processor, stage: &Stage, window: &Window) -> Option<Diagnostic> {
     if window.late.value != Lateness::DeadLetter {
         return None;
@@ -186,7 +186,7 @@ fn no_letters(processor: &Processor, stage: &Stage, window: &Window) -> Option<D
     })
 }
 
-/// For how long records belong together in a stage, if that goes by their times.
+/// The time span of a stage's window or join, if it is time-based.
 fn span(stage: &Stage) -> Option<Duration> {
     match &stage.operation {
         Operation::Aggregate(Aggregate { window: Some(window), .. }) => {
@@ -199,7 +199,7 @@ fn span(stage: &Stage) -> Option<Duration> {
     }
 }
 
-/// The sources whose records come to a stage.
+/// The source stages whose records reach a stage.
 fn sources(processor: &Processor, stage: StageId) -> impl Iterator<Item = &Stage> {
     let before = processor.leading_to(stage).into_iter().map(|id| processor.stage(id));
     before.filter(|stage| matches!(stage.operation, Operation::Source { .. }))
@@ -229,7 +229,7 @@ fn long_grace(stage: &Stage, window: &Window) -> Option<Diagnostic> {
 }
 
 fn idleness(service: &Service, processor: &Processor) -> Option<Diagnostic> {
-    // Whether a process sets timers, only its code knows.
+    // Only the code of a `process` determines whether it sets timers.
     let holds_back = |stage: &&Stage| stage.operation.holds_back().is_some();
     let surely_waits = |stage: &&Stage| stage.operation.holds_back().is_some_and(|time| !time.is_zero());
     match &processor.idle {

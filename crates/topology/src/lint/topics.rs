@@ -1,4 +1,4 @@
-//! Names, partitions and cleanup of topics.
+//! Checks the names, partition counts and cleanup policies of topics.
 
 use std::collections::BTreeMap;
 
@@ -150,7 +150,7 @@ fn name_collisions(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Whether Kafka or a registry keeps a topic of this name for itself.
+/// Whether this is the name of an internal topic of Kafka or of a schema registry.
 pub(crate) fn is_internal(name: &str) -> bool {
     INTERNAL.contains(&name)
 }
@@ -194,7 +194,7 @@ fn unused_retention(topology: &Topology, topic: &Topic) -> Option<Diagnostic> {
         let all = of_environments.chain([&topology.layers.defaults]);
         all.flat_map(|defaults| defaults.config.values()).any(|value| value.location == location)
     };
-    // A topic that chooses compaction itself does not ask for the default retention, which is meant for the other topics.
+    // If the topic itself selects compaction, a default retention is meant for the other topics and is not reported.
     let mut limits = ["retention.ms", "retention.bytes"].into_iter().filter_map(|key| topic.config.get(key));
     let retention = limits.find(|limit| !is_default(limit.location) || is_default(policy.location))?;
     Some(
@@ -239,7 +239,7 @@ fn unclean_election(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Topics by the place that gives them the same property.
+/// Groups topics by the location that sets a property they share.
 pub(super) fn groups<'t>(topics: impl Iterator<Item = (Location, &'t Topic)>) -> BTreeMap<Location, Vec<&'t Topic>> {
     let mut groups: BTreeMap<Location, Vec<&Topic>> = BTreeMap::new();
     for (location, topic) in topics {

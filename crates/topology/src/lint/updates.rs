@@ -1,8 +1,8 @@
-//! Stages that read updates and cannot produce the result that SQL would.
+//! Finds stages that read updates and cannot produce the result that SQL would.
 //!
 //! Wherever the existing state allows it, generated code retracts the previous version of a row. These rules report the
-//! remaining cases, which need another state store or another flow. They are warnings, so that a released manifest still passes `lint`.
-//! The CLI refuses to deploy a flow with [`UPDATES_AS_RECORDS`], unless the manifest allows it.
+//! remaining cases, which need another state store or another flow. They are warnings, so that a released manifest
+//! still passes `lint`. The CLI refuses to deploy a flow with [`UPDATES_AS_RECORDS`], unless the manifest allows it.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{
@@ -12,7 +12,7 @@ use crate::ir::{
 use crate::rule::Rule;
 use crate::source::Spanned;
 
-/// A manifest whose processor has these stages downstream of a stream of sales.
+/// An example manifest with these stages downstream of a stream of sales.
 macro_rules! sales {
     ($($stage:literal),*) => {
         concat!(
@@ -117,7 +117,7 @@ struct Site<'p> {
     stage: &'p Stage,
 }
 
-/// An input with updates.
+/// An updating input.
 struct UpdatingInput<'p> {
     position: usize,
     id: Spanned<StageId>,
@@ -191,7 +191,7 @@ impl<'p> Site<'p> {
             return None;
         }
         let (name, table) = (&self.stage.name, &self.processor.stage(table.value).name);
-        // A lookup is what is meant with a global or versioned table, and for windows.
+        // With a global or versioned table, and for windows, a lookup is the intended behaviour.
         if join.is_global || input.updates.is_queryable || input.is_of_windows() {
             return None;
         }
@@ -240,7 +240,7 @@ impl<'p> Site<'p> {
         })
     }
 
-    /// Branches of one table that the merge can neither recompute together nor look up.
+    /// Reports branches of one table that the merge can neither recompute together nor look up.
     fn merge(&self) -> Option<Diagnostic> {
         let own = self.mode(self.id).updates().filter(|_| self.retractions.stores_deletions(self.id))?;
         let inputs: Vec<UpdatingInput<'_>> = self.updating_inputs().collect();
@@ -292,7 +292,7 @@ impl<'p> Site<'p> {
         )
     }
 
-    /// How an input gets back the retractions that a stage upstream has lost.
+    /// The help text for restoring the retractions that an upstream stage has lost.
     fn restore_retractions(&self, input: &UpdatingInput<'_>) -> String {
         let lost_in = input.updates.retractions_lost_in.unwrap_or(input.id.value);
         let stage = self.processor.stage(lost_in);

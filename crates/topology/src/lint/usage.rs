@@ -126,7 +126,7 @@ fn used_schemas(topology: &Topology) -> BTreeSet<SchemaId> {
     payloads.chain(made).flat_map(|payload| topology.schemas_of(payload)).collect()
 }
 
-/// Every type that the roots of these schemas are made of.
+/// Every type that is reachable from the roots of these schemas.
 fn reachable(topology: &Topology, schemas: &BTreeSet<SchemaId>) -> BTreeSet<TypeId> {
     let mut work: Vec<TypeId> = schemas.iter().filter_map(|id| topology[*id].avro_root()).collect();
     let mut seen = BTreeSet::new();
@@ -157,7 +157,7 @@ fn unused_topics(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnost
     let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
     for (id, topic) in topology.topics() {
         let name = &topic.name;
-        // The other side of an external topic belongs to its owner.
+        // The owner of an external topic provides its other side.
         let sides = [flows.is_written(id) || written.contains(&id), flows.is_read(id) || read.contains(&id)];
         if sides == [true, true] || (topic.external.is_some() && sides.contains(&true)) {
             continue;

@@ -1,4 +1,4 @@
-//! The example as a whole, and manifests that nobody wrote.
+//! Tests of loading the example, intact and corrupted.
 
 use crate::ir::{Mapping, Operation, Payload};
 use crate::testing::{SHOP, load_manifest, render};
@@ -63,7 +63,7 @@ fn a_garbled_example_never_panics() {
     }
 }
 
-/// Xorshift: the same numbers in every run.
+/// A deterministic xorshift generator.
 struct Random(u64);
 
 impl Random {

@@ -61,7 +61,7 @@ fn grant<'t>(item: &Field<'t>, declared: &Declared<'t, TopicId>, findings: &mut 
     Some(Grant { principal: principal?, read, write, group })
 }
 
-/// A list of topics; broken ones are left out.
+/// Reads a list of topics, omitting invalid entries.
 fn topics<'t>(
     field: Option<Field<'t>>,
     declared: &Declared<'t, TopicId>,
@@ -90,7 +90,7 @@ fn group(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Granted<G
     Some(Spanned::new(Granted::One(id.value), id.location))
 }
 
-/// All names that begin as this text does, up to the `*` at its end. Kafka knows no other patterns.
+/// Reads a prefix that ends with `*`. Kafka supports no other patterns.
 fn beginning<N: std::str::FromStr, T>(
     field: &Field<'_>,
     noun: &str,

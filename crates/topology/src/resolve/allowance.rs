@@ -37,7 +37,7 @@ pub(super) fn resolve(root: &Fields<'_>, whole: Location, rules: &[&Rule], findi
     found
 }
 
-/// Reads the `allow` of an entry; what comes through an alias stands where it is written.
+/// Reads the `allow` of an entry. An `allow` that comes through an alias applies only where it is written.
 fn entry((key, value): (Value<'_>, Value<'_>), rules: &[&Rule], found: &mut Vec<Allowance>, findings: &mut Findings) {
     let allow = child(value, "allow").filter(|(key, _)| key.alias().is_none());
     let subject = Subject { noun: "entry", name: Some(key.text()) };
@@ -89,7 +89,7 @@ fn read(
     }
 }
 
-/// Why a code cannot be allowed.
+/// The error for a code that cannot be allowed, if any.
 fn refusal(code: &Spanned<String>, rules: &[&Rule], findings: &mut Findings) -> Option<Diagnostic> {
     let Some(rule) = rules.iter().find(|rule| rule.code == code.value) else {
         let message = format!("`{}` is not a known lint code", Shortened(&code.value));

@@ -5,7 +5,7 @@ use crate::findings::Findings;
 use crate::grammar::COST;
 use crate::ir::Budget;
 
-/// In US dollars a month.
+/// In US dollars per month.
 const LARGEST: f64 = 1e9;
 
 /// Reads `cost`.

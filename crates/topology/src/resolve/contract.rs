@@ -35,7 +35,7 @@ use crate::source::{FileId, Location, Sources};
 
 use draft::Draft;
 
-/// The files of a project.
+/// The inputs of resolution besides the syntax tree.
 pub(crate) struct Project<'p> {
     /// The source files. Files that are read here are added.
     pub(crate) sources: &'p mut Sources,
@@ -56,7 +56,7 @@ pub(super) struct Contracts<'t> {
 }
 
 impl Contracts<'_> {
-    /// The place of something in an Avro type; that of `otherwise` if the type is from no file of `schemas`.
+    /// The location of a position in an Avro type; that of `otherwise` if the type is not from a file of `schemas`.
     pub(super) fn location(&self, place: schema::avro::Place, otherwise: &Schema) -> Location {
         let file = self.avro_files.get(place.file).copied().unwrap_or(otherwise.source);
         Location { file, span: place.span }

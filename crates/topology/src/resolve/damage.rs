@@ -1,7 +1,8 @@
-//! Finds the declarations that the errors of resolution have affected: those with an error, and those that name a broken one.
+//! Finds the declarations that resolution errors have affected: those with an error, and those that refer to a broken
+//! declaration.
 //!
-//! An unknown key affects nothing, because it is read as the key that it resembles, or else ignored. In a flow, it can be the
-//! operation of a stage.
+//! An unknown key affects nothing, because it is read as the key that it resembles, or else ignored. The exception is a
+//! flow, where it may be the operation of a stage.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +24,7 @@ const STRUCTURAL_KEYS: [&str; 4] = ["key", "value", "partitions", "cleanup"];
 /// A key with its value.
 type Entry<'t> = (Value<'t>, Value<'t>);
 
-/// The starts of findings.
+/// The start positions of findings.
 type Starts = BTreeSet<(FileId, u32)>;
 
 struct Assessor<'a, 't> {
@@ -36,7 +37,7 @@ struct Assessor<'a, 't> {
     unknown: Starts,
     /// The valid key that each other unknown key resembles.
     meant: BTreeMap<Location, &'t str>,
-    /// The schemas and topics that affect the declarations which name them.
+    /// The broken schemas and topics, which affect the declarations that name them.
     broken_names: BTreeSet<&'t str>,
     damage: Damage,
 }
@@ -75,7 +76,8 @@ pub(super) fn assess<'t>(
 }
 
 impl<'t> Assessor<'_, 't> {
-    /// Whether a whole section is unread, or the name is, from which consumer groups and internal topics are derived.
+    /// Whether a whole section is unread, or the topology's name, from which consumer groups and internal topics are
+    /// derived.
     fn lacks_sections(&self) -> bool {
         let keys = ["environments", "schemas", "topics"].into_iter().chain(SERVICES);
         let mut sections = keys.flat_map(|key| self.at(&[key]));
@@ -95,8 +97,8 @@ impl<'t> Assessor<'_, 't> {
         })
     }
 
-    /// Whether a file with a syntax error declares a topic or a service, or may override it. Its `external` then counts as broken,
-    /// on which every policy and comparison depends.
+    /// Whether a file with a syntax error declares a topic or a service, or may override it. Its `external` key then
+    /// counts as broken, because every policy and comparison depends on that key.
     fn may_lack_values(&self, name: Value<'t>) -> bool {
         self.damage.truncated.iter().any(|file| {
             let text = &self.sources.get(*file).text;

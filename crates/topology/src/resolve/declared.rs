@@ -8,8 +8,8 @@ use crate::findings::Findings;
 use crate::source::{Location, Spanned};
 use crate::syntax::Value;
 
-/// The names that a section declares. A name whose declaration is broken is known, so that references to it are
-/// not reported as well, but leads nowhere.
+/// The names that a section declares. A broken declaration keeps its name without an id, so that references to it are
+/// not reported too.
 #[derive(Debug)]
 pub(super) struct Declared<'t, Id> {
     noun: &'static str,
@@ -25,12 +25,12 @@ impl<'t, Id: Copy> Declared<'t, Id> {
         Self { noun, section, names: IndexMap::new(), is_known: true }
     }
 
-    /// A section that could not be read: every name may be in it.
+    /// An unreadable section, which may declare any name.
     pub(super) fn unknown(noun: &'static str, section: &'static str) -> Self {
         Self { is_known: false, ..Self::new(noun, section) }
     }
 
-    /// What a field's key names.
+    /// Resolves the key of a field as a reference.
     pub(super) fn find_key(&self, field: &Field<'t>, findings: &mut Findings) -> Option<Spanned<Id>> {
         self.find(&Field { value: field.key, ..*field }, findings)
     }
@@ -45,19 +45,19 @@ impl<'t, Id: Copy> Declared<'t, Id> {
         self.names.insert(name, (location, id));
     }
 
-    /// Where a name is declared, if it is.
+    /// The location of a name's declaration, if there is one.
     pub(super) fn place(&self, name: &str) -> Option<Location> {
         self.names.get(name).map(|(location, _)| *location)
     }
 
-    /// What a field's value names.
+    /// Resolves the value of a field as a reference.
     pub(super) fn find(&self, field: &Field<'t>, findings: &mut Findings) -> Option<Spanned<Id>> {
         let text = field.text(&format!("the name of a {}", self.noun), findings)?;
         let id = self.find_or(text.value, field, &[], findings)?;
         Some(Spanned::new(id, text.location))
     }
 
-    /// What a name stands for, where some words stand for something else and `words` are among what was possible.
+    /// Resolves a name, in a position where `words` are also valid and are therefore included in suggestions.
     pub(super) fn find_or(
         &self,
         name: &str,
@@ -105,7 +105,7 @@ impl<'t, Id: Copy> Declared<'t, Id> {
     }
 }
 
-/// Whether two names differ in case and separators only, so that one is certainly meant for the other.
+/// Whether two names differ only in case and separators, which makes a correction certain.
 pub(super) fn is_spelling(name: &str, other: &str) -> bool {
     let plain = |name: &str| name.to_ascii_lowercase().replace(['-', '.'], "_");
     plain(name) == plain(other)

@@ -14,7 +14,7 @@ use crate::ir::{Action, Boundaries, DelegatedScope, Delegation};
 use crate::source::{FileId, Sources};
 use crate::syntax::Kind;
 
-/// What delegations refer to.
+/// The names that delegations can refer to.
 struct Names<'s, 't> {
     sources: &'s Sources,
     environments: &'s Declared<'t, usize>,
@@ -80,7 +80,7 @@ fn files(field: &Field<'_>, sources: &Sources, findings: &mut Findings) -> BTree
     found
 }
 
-/// Names and prefixes. They need not be declared, because an ACL can be about the topics of other manifests.
+/// Reads names and prefixes. They need not be declared, because an ACL can cover the topics of other manifests.
 fn patterns(field: &Field<'_>, findings: &mut Findings) -> Vec<String> {
     const EXPECTED: &str = "a name, or a prefix such as `orders-*`";
     let items = non_empty(field, "a list of names or prefixes", findings);

@@ -27,7 +27,8 @@ use crate::template::Template;
 /// The keys that belong in the entry that has `cluster`.
 const DEFINING: [&str; 5] = ["profile", "registry", "defaults", "prefix", "kubernetes"];
 
-/// Reads the environments of all files, with their positions by name. Without any there is `local`, caused by `place`.
+/// Reads the environments of all files, and their indexes by name. If there are none, this adds `local` at the location
+/// `place`.
 pub(super) fn resolve<'t>(
     roots: &Roots<'t>,
     targets: &Targets<'_, 't>,

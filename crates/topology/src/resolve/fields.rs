@@ -18,10 +18,10 @@ use crate::syntax::{Entries, Kind, Value};
 pub(super) use keys::both_names;
 pub(super) use value::name;
 
-/// The thing that a mapping describes, for messages: ``topic `orders` ``, or `the manifest` where it has no name.
+/// The declaration that a mapping describes, for messages: ``topic `orders` ``, or `the manifest` if it has no name.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Subject<'t> {
-    /// The kind of thing.
+    /// The kind of declaration.
     pub(super) noun: &'static str,
     /// Its name.
     pub(super) name: Option<&'t str>,
@@ -30,23 +30,21 @@ pub(super) struct Subject<'t> {
 /// A mapping whose keys have been checked.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Fields<'t> {
-    /// What it describes.
+    /// The declaration that the mapping describes.
     pub(super) subject: Subject<'t>,
-    /// Where to report what it lacks.
+    /// The location at which missing keys are reported.
     pub(super) place: Location,
     entries: Option<Entries<'t>>,
     /// The valid keys, if the mapping has a key that is a misspelling of one of them.
     misspelt: Option<&'static [Key]>,
 }
 
-/// A key that is there, with its value.
+/// A present key with its value.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Field<'t> {
-    /// The thing that it belongs to.
+    /// The declaration that it belongs to.
     pub(super) subject: Subject<'t>,
-    /// The key.
     pub(super) key: Value<'t>,
-    /// The value.
     pub(super) value: Value<'t>,
 }
 
@@ -75,13 +73,13 @@ impl fmt::Display for Shortened<'_> {
 }
 
 impl<'t> Fields<'t> {
-    /// The mapping behind a named key such as the `orders` of `topics`, with its keys checked.
+    /// Reads the mapping under a named key, such as `orders` in `topics`, and checks its keys.
     pub(super) fn of_named(shape: &Shape, key: Value<'t>, value: Value<'t>, findings: &mut Findings) -> Option<Self> {
         Self::read(shape, Some(key.text()), key, value, findings)
     }
 
-    /// The mapping behind a key, with its keys checked; `name` belongs to the shape's noun. Nothing behind the key
-    /// is an empty mapping.
+    /// Reads the mapping under a key, and checks its keys. `name` follows the shape's noun in messages. `null` is an
+    /// empty mapping.
     pub(super) fn read(
         shape: &Shape,
         name: Option<&'t str>,
@@ -104,7 +102,7 @@ impl<'t> Fields<'t> {
         Some(fields)
     }
 
-    /// The mapping of a whole document.
+    /// Reads the root mapping of a document.
     pub(super) fn of_root(shape: &Shape, root: Value<'t>, findings: &mut Findings) -> Option<Self> {
         let subject = Subject { noun: shape.noun, name: None };
         let Kind::Mapping(entries) = root.kind() else {
@@ -142,18 +140,18 @@ impl<'t> Fields<'t> {
         })
     }
 
-    /// Whether it has a key of a later version, which has been reported.
+    /// Whether the mapping has a key that is reserved for a later version. Such a key has been reported.
     pub(super) fn has_later_key(&self, shape: &Shape) -> bool {
         self.entries().any(|(key, _)| shape.later.contains(&key.text()))
     }
 
-    /// Its keys that the shape does not have, which have been reported.
+    /// The keys that are not in the shape. They have been reported.
     pub(super) fn unknown_keys(&self, shape: &Shape) -> impl Iterator<Item = &'t str> {
         let keys = self.entries().map(|(key, _)| key.text());
         keys.filter(|key| shape.key(key).is_none())
     }
 
-    /// The field of a key that must be there; `example` is what could stand there.
+    /// The field of a required key. `example` is the value that the help suggests if it is missing.
     pub(super) fn require(&self, name: &str, example: &str, findings: &mut Findings) -> Option<Field<'t>> {
         let field = self.get(name);
         if field.is_none() {
@@ -167,7 +165,7 @@ impl<'t> Fields<'t> {
     }
 }
 
-/// The finding about something that DESIGN has and this version has not.
+/// The error for a feature that is reserved for a later version.
 pub(super) fn later(what: &str, location: Location) -> Diagnostic {
     Diagnostic::error("manifest::later-version", format!("{what} is not supported yet"))
         .label(location, "planned for a later version")
@@ -175,12 +173,12 @@ pub(super) fn later(what: &str, location: Location) -> Diagnostic {
         .help("remove it for now")
 }
 
-/// Words for a sentence: `` `a`, `b` and `c` ``.
+/// Formats words as `` `a`, `b` and `c` ``.
 pub(super) fn list(words: &[&str]) -> String {
     joined(words, "and")
 }
 
-/// Words for a sentence: `` `a`, `b` or `c` ``.
+/// Formats words as `` `a`, `b` or `c` ``.
 pub(super) fn either(words: &[&str]) -> String {
     joined(words, "or")
 }

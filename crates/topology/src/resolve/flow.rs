@@ -44,7 +44,7 @@ use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
 use crate::syntax::Value;
 
-/// What flows refer to.
+/// The declarations that flows can refer to.
 #[derive(Debug)]
 pub(super) struct Scope<'s, 't> {
     pub(super) topology: &'s TopologyName,

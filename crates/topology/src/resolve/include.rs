@@ -24,7 +24,7 @@ use crate::limit;
 use crate::source::{FileId, Location};
 use crate::syntax::{self, Kind, Tree};
 
-/// How deeply includes may be nested. Symbolic links can form a loop whose paths never repeat.
+/// The nesting limit for includes. Symbolic links can form a loop whose paths never repeat.
 const DEEPEST: usize = 32;
 
 /// An included file.
@@ -150,7 +150,7 @@ impl Loader<'_, '_, '_> {
     }
 }
 
-/// Whether a file has only comments, as that of a new team may.
+/// Whether a file has only comments, like the file of a new team.
 fn is_blank(text: &str) -> bool {
     let mut lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
     lines.all(|line| line.is_empty() || line.starts_with('#') || line == "---")

@@ -1,4 +1,4 @@
-//! Resolves `kubernetes` of a service or an environment, by the rules that an API server has for these values.
+//! Resolves `kubernetes` of a service or an environment, and validates the values as the Kubernetes API server does.
 
 use super::fields::{Field, Fields, Shortened};
 use super::workload::{amount, is_label, memory};

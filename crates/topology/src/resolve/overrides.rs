@@ -14,7 +14,7 @@ use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
 use crate::ir::{EnvironmentSetting, Overrides, Topic, TopicId};
 use crate::source::{Location, Spanned};
 
-/// What overrides refer to.
+/// The declarations that overrides can refer to.
 pub(super) struct Targets<'s, 't> {
     pub(super) topics: &'s [Topic],
     pub(super) topic_names: &'s Declared<'t, TopicId>,
@@ -67,7 +67,7 @@ pub(super) fn resolve<'t>(
     (overrides, settings(&values, findings))
 }
 
-/// An entry from its key to the end of its value. The value of an alias is elsewhere.
+/// The location of an entry, from its key to the end of its value. The value of an alias is elsewhere.
 fn whole(entry: &Field<'_>) -> Location {
     entry.key.location().to(entry.value.alias().unwrap_or(entry.value.location()))
 }

@@ -25,7 +25,7 @@ use crate::kafka::topic_config;
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
-/// What policies refer to.
+/// The declarations that policies can refer to.
 pub(super) struct Names<'s, 't> {
     pub(super) environments: &'s Declared<'t, usize>,
     pub(super) schemas: &'s Declared<'t, SchemaId>,
@@ -35,7 +35,7 @@ pub(super) struct Names<'s, 't> {
     pub(super) principals: RefCell<Vec<Spanned<String>>>,
 }
 
-/// The keys that say what rules apply to.
+/// The keys that select the declarations to which the rules apply.
 const SELECTORS: [&str; 4] = ["matching", "with_cleanup", "with_operation", "internal"];
 
 /// Reads a bound.

@@ -12,7 +12,7 @@ use crate::ir::{Environment, ServiceId, TopicId};
 /// The declarations that have `environments`, each with that field.
 pub(super) type OnlyIn<'t, Id> = Vec<(Id, Field<'t>)>;
 
-/// Notes in each environment which topics and services it lacks.
+/// Records in each environment which topics and services it lacks.
 pub(super) fn resolve<'t>(
     (topics, services): (&OnlyIn<'t, TopicId>, &OnlyIn<'t, ServiceId>),
     environments: &mut [Environment],

@@ -26,10 +26,10 @@ const PRICE: Shape = Shape {
     later: &[],
 };
 
-/// In US dollars. Nothing that is sold by the hour or by the month costs more.
+/// The highest accepted price in US dollars, far above any hourly or monthly price.
 const HIGHEST: f64 = 1e9;
 
-/// The prices of a file, as far as they can be understood; nothing if it is no mapping.
+/// Reads as many prices of a file as possible; `None` if the file is not a mapping.
 pub(crate) fn prices(tree: &Tree<'_>, findings: &mut Findings) -> Option<Prices> {
     let root = Fields::of_root(&FILE, tree.root()?, findings)?;
     if let Some(field) = root.require("version", "1", findings) {
@@ -72,7 +72,7 @@ fn price(entry: &Field<'_>, findings: &mut Findings) -> Option<Price> {
     Some(Price { least, most, date: date?, source: source? })
 }
 
-/// `0.204`, `0.10..0.20`, or `200..` for a price that begins there.
+/// Reads `0.204`, `0.10..0.20`, or `200..` for a starting price.
 fn range(field: &Field<'_>, findings: &mut Findings) -> Option<(f64, Option<f64>)> {
     const EXPECTED: &str = "a price in US dollars such as `0.204`, `0.10..0.20` or `200..`";
     let text = field.text(EXPECTED, findings)?.value;
@@ -100,10 +100,10 @@ fn range(field: &Field<'_>, findings: &mut Findings) -> Option<(f64, Option<f64>
     Some((least, most))
 }
 
-/// A day, a month or a year.
+/// Reads a day, a month or a year.
 fn date(field: &Field<'_>, findings: &mut Findings) -> Option<String> {
     let text = field.text("a date such as `2026-06-23`", findings)?.value;
-    // What a shorter date lacks of a whole one.
+    // Pads a month or a year to a full date.
     let rest = match text.len() {
         4 => "-01-01",
         7 => "-01",

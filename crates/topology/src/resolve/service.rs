@@ -1,4 +1,4 @@
-//! Producers and consumers, and what all services have in common.
+//! Resolves producers and consumers, and the keys that all services have.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -25,23 +25,23 @@ use crate::ir::{
 use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
 
-/// Far more than one machine runs.
+/// Far more than one machine can run.
 const MOST_INSTANCES: u32 = 1000;
-/// Far more than anybody waits for.
+/// Far more than any service needs.
 const MOST_RETRIES: u32 = 1_000_000;
-/// Far more than one process can wait for.
+/// Far more concurrent calls than one process needs.
 pub(super) const MOST_AT_A_TIME: u32 = 10_000;
-/// As many as the runtime takes from the client at once.
+/// The number of records that the runtime polls from the client at once.
 const LARGEST_BATCH: u32 = 1024;
-/// Names of generated crates that are no services.
+/// The names of generated crates that are not services.
 const RESERVED: [&str; 3] = ["events", "runtime", "codec"];
 
-/// The names of services, which must differ over all kinds because each is a crate and a process.
+/// The names of services. They must be unique across all kinds, because each names a crate and a process.
 #[derive(Debug, Default)]
 struct ServiceNames<'t>(IndexMap<&'t str, (&'static str, Location)>);
 
 impl<'t> ServiceNames<'t> {
-    /// The name of a service, unless another one has it.
+    /// Claims the name of a service; `None` if it is taken or reserved.
     fn claim(&mut self, noun: &'static str, entry: &Field<'t>, findings: &mut Findings) -> Option<ServiceName> {
         let (text, location) = (entry.key.text(), entry.key.location());
         if let Some((other, place)) = self.0.get(text) {
@@ -213,8 +213,8 @@ fn consumer<'t>(
     Some(ServiceKind::Consumer(Consumer { reading: reading?, topics: topics?, produces, deadline, concurrency, batch }))
 }
 
-/// What `fields` of a consumer or processor say about reading; nothing if its group is broken. `name` is the one that
-/// the default group is called after.
+/// Reads the consumer settings of a consumer or processor; `None` if its group is invalid. The default group is derived
+/// from `name`.
 pub(super) fn reading(
     fields: &Fields<'_>,
     topology: &TopologyName,
@@ -237,7 +237,7 @@ pub(super) fn reading(
     Some(Reading { group: group?, group_named, start, downtime, guarantee, on_error })
 }
 
-/// `topics`, of which there is at least one and each comes once; broken ones are left out.
+/// Reads `topics`, which must be non-empty and without duplicates. Invalid entries are omitted.
 fn topics_of<'t>(
     fields: &Fields<'t>,
     topics: &Declared<'t, TopicId>,
@@ -248,7 +248,7 @@ fn topics_of<'t>(
     (!found.is_empty()).then_some(found)
 }
 
-/// A list of topics, each once; broken ones are left out.
+/// Reads a list of topics without duplicates. Invalid entries are omitted.
 pub(super) fn list<'t>(
     field: &Field<'t>,
     topics: &Declared<'t, TopicId>,
@@ -271,7 +271,7 @@ pub(super) fn list<'t>(
     Some(found)
 }
 
-/// How long a handler may be at one record.
+/// Reads the handler timeout for one record.
 pub(super) fn deadline(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
     let text = field.text("a duration such as `30s`", findings)?.value;
     match unit::duration(text) {
@@ -332,7 +332,7 @@ fn on_error(fields: &Fields<'_>, findings: &mut Findings) -> OnError {
     on_error
 }
 
-/// The times after which a record is tried once more, each longer than the one before.
+/// Reads the delays of the retry topics, which must increase.
 fn delays(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<Duration>> {
     const HELP: &str = "write increasing delays without duplicates, such as `[1m, 10m, 1h]`";
     let mut delays: Vec<Duration> = Vec::new();
@@ -356,7 +356,7 @@ fn delays(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<Duration>> {
     Some(delays)
 }
 
-/// A pause or a range of pauses.
+/// Reads one delay or a range of delays.
 fn backoff(field: &Field<'_>, findings: &mut Findings) -> Option<(Duration, Duration)> {
     const HELP: &str = "write a range such as `200ms..30s`, or one duration for all retries";
     let text = field.text("a range of durations such as `200ms..30s`", findings)?.value;

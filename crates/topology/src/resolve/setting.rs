@@ -33,7 +33,7 @@ pub(super) fn conceal_secret_values(values: &[(&str, Field<'_>)], services: &[Se
     }
 }
 
-/// A value, whose kind says what it is, or a mapping.
+/// Reads a setting: either a default from which its type is inferred, or a mapping.
 fn setting(entry: &Field<'_>, findings: &mut Findings) -> Option<Setting> {
     let declared = entry.key.location();
     let name = name("setting", entry.key.text(), declared, findings);

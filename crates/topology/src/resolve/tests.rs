@@ -1,4 +1,4 @@
-//! Claims about meaning, and a snapshot of each kind of finding.
+//! Tests of resolution, with a snapshot of each kind of finding.
 
 mod environments;
 mod services;

@@ -8,7 +8,7 @@ use super::unit;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 
-/// A duration above 0.
+/// Reads a positive duration.
 pub(super) fn duration(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
     let length = length(field, findings)?;
     if length.is_zero() {
@@ -23,7 +23,7 @@ pub(super) fn duration(field: &Field<'_>, findings: &mut Findings) -> Option<Dur
     Some(length)
 }
 
-/// A duration above 0 and up to `max`, which is written as in a manifest. `why` explains that limit.
+/// Reads a positive duration of at most `max`, which is written as in a manifest. `why` explains that limit.
 pub(super) fn at_most(field: &Field<'_>, max: &str, why: &str, findings: &mut Findings) -> Option<Duration> {
     let length = duration(field, findings)?;
     if unit::duration(max).is_ok_and(|max| length > max) {
@@ -35,7 +35,7 @@ pub(super) fn at_most(field: &Field<'_>, max: &str, why: &str, findings: &mut Fi
     Some(length)
 }
 
-/// A duration that may be 0.
+/// Reads a duration that may be 0.
 pub(super) fn length(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
     let text = field.text("a duration such as `1m`", findings)?.value;
     unit::duration(text).map_err(|error| findings.push(no_duration(field, text, &error))).ok()

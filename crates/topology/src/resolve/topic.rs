@@ -1,4 +1,4 @@
-//! Topics, and the defaults for them.
+//! Resolves topics and their defaults.
 
 mod payload;
 mod traffic;
@@ -22,7 +22,7 @@ use crate::syntax::{Kind, Value};
 pub(super) use payload::Payloads;
 use payload::{strategies, validate};
 
-/// Kafka keeps the number of partitions in 32 bits and that of replicas in 16, both with a sign.
+/// Kafka stores the partition count as an `int32`, and the replication factor as an `int16`.
 const MOST_PARTITIONS: u32 = i32::MAX.unsigned_abs();
 const MOST_REPLICAS: u32 = i16::MAX.unsigned_abs() as u32;
 
@@ -226,7 +226,8 @@ fn twice(field: &Field<'_>, other: &Field<'_>) -> Diagnostic {
         .help("keep one of the two")
 }
 
-/// One entry of `config`: durations become milliseconds and sizes become bytes where Kafka counts in them.
+/// Reads one entry of `config`. Durations and sizes are converted for the settings that Kafka measures in milliseconds
+/// or bytes.
 fn setting(entry: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
     let text = match entry.value.kind() {
         Kind::Sequence(items) => {

@@ -11,16 +11,16 @@ use time::format_description::well_known::Rfc3339;
 /// Why a string is not a quantity. The message completes the sentence "it ...".
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(super) enum UnitError {
-    /// There is no number where one must be.
+    /// A number is missing.
     #[error("does not begin with a number")]
     NoNumber,
-    /// A number stands alone.
+    /// A number has no unit.
     #[error("has no unit")]
     NoUnit,
-    /// A fraction does not give a whole number of the smallest unit, which the field names.
+    /// A fraction is not a whole number of the smallest unit, which the field names.
     #[error("is not a whole number of {0}")]
     Fraction(&'static str),
-    /// The unit is not one of those that exist.
+    /// The unit is unknown.
     #[error("has the unknown unit `{0}`")]
     UnknownUnit(String),
     /// The number does not fit 64 bits.
@@ -68,15 +68,16 @@ pub(super) fn bytes(text: &str) -> Result<u64, UnitError> {
     }
 }
 
-/// The digits of a whole number that is written as a floating-point number, such as `2.0` or `2.592e+09`: JSON tools print them so.
+/// The digits of an integer that is written in floating-point notation, such as `2.0` or `2.592e+09`, as JSON tools
+/// print it.
 pub(super) fn whole(text: &str) -> Option<String> {
-    /// From here on, a floating-point number no longer tells neighbouring integers apart.
+    /// Above this value, an `f64` cannot represent every integer.
     const EXACT: f64 = 9_007_199_254_740_992.0;
     let number: f64 = text.parse().ok().filter(|_| text.contains(['.', 'e', 'E']))?;
     (number.fract() == 0.0 && number.abs() < EXACT).then(|| number.to_string())
 }
 
-/// How often something happens, such as `500/s` or `20/m`, in times a second.
+/// Parses a rate such as `500/s` or `20/m`, in events per second.
 pub(super) fn rate(text: &str) -> Result<f64, UnitError> {
     let (number, unit) = leading(text.trim(), |c| c.is_ascii_digit() || c == '.');
     let number: f64 = number.parse().map_err(|_| UnitError::NoNumber)?;
@@ -91,7 +92,7 @@ pub(super) fn rate(text: &str) -> Result<f64, UnitError> {
     if number > f64::from(u32::MAX) { Err(UnitError::TooLarge) } else { Ok(number / seconds) }
 }
 
-/// A moment such as `2026-01-01T00:01:30Z`, in milliseconds since 1970.
+/// Parses a timestamp such as `2026-01-01T00:01:30Z`, in epoch milliseconds.
 pub(super) fn moment(text: &str) -> Option<i64> {
     let nanos = OffsetDateTime::parse(&with_rfc_3339_offset(text), &Rfc3339).ok()?.unix_timestamp_nanos();
     i64::try_from(nanos.div_euclid(1_000_000)).ok()

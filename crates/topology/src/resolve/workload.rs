@@ -1,4 +1,4 @@
-//! Resolves `ports` and `resources` of a service, by the rules that Kubernetes has for them.
+//! Resolves `ports` and `resources` of a service, and validates them as Kubernetes does.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

@@ -7,10 +7,10 @@ use schema::avro::{NamedKind, Schemas, TypeId};
 use super::ident;
 use super::shape::Union;
 
-/// Where a type is in the events crate.
+/// The path of a type in the events crate.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TypePath {
-    /// The modules from the crate's root, raw where they must be.
+    /// The modules from the crate root, as raw identifiers if necessary.
     pub modules: Vec<String>,
     /// Its name.
     pub ident: String,
@@ -19,7 +19,7 @@ pub struct TypePath {
 }
 
 impl TypePath {
-    /// A name that is not settled yet.
+    /// A preferred name, before collisions are resolved.
     pub(super) fn wanted(ident: String) -> Self {
         Self { modules: Vec::new(), ident, at_root: false }
     }
@@ -31,8 +31,8 @@ impl TypePath {
     }
 }
 
-/// Names that every Rust file has in scope. A type of such a name stays out of the root, which people import with a
-/// glob, so that it does not hide what they mean.
+/// The names in Rust's prelude. Users import the crate root with a glob, so a type with such a name is not re-exported
+/// there, where it would shadow the prelude.
 const PRELUDE: [&str; 28] = [
     "AsMut",
     "AsRef",
@@ -64,14 +64,13 @@ const PRELUDE: [&str; 28] = [
     "Vec",
 ];
 
-/// Names of the prelude that are values too: a `fixed` of such a name would hide `Ok` and its like from the code
-/// beside it.
+/// The prelude names that are also values. A `fixed` with such a name would shadow `Ok`, for example, in its module.
 const PRELUDE_VALUES: [&str; 4] = ["Err", "None", "Ok", "Some"];
 
-/// Files and folders that Cargo or the compiler give a meaning of their own.
+/// The file and directory names that Cargo or the compiler treat specially.
 const SPECIAL_FILES: [&str; 4] = ["bin", "lib", "main", "r#mod"];
 
-/// The places of all named types; unions get theirs in place.
+/// The paths of all named types. The paths of the unions are set in place.
 pub(super) fn types(avro: &Schemas, unions: &mut [Union]) -> BTreeMap<TypeId, TypePath> {
     let tree = Tree::of(avro);
     let mut paths = BTreeMap::new();
@@ -112,7 +111,7 @@ type Namespace = Vec<String>;
 
 /// The modules of the namespaces.
 struct Tree {
-    /// The module path of every namespace and of everything above it.
+    /// The module path of every namespace and of all its ancestors.
     modules: BTreeMap<Namespace, Vec<String>>,
     /// The types of every namespace.
     types: BTreeMap<Namespace, Vec<TypeId>>,
@@ -129,7 +128,7 @@ impl Tree {
         let namespaces: BTreeSet<Namespace> =
             types.keys().flat_map(|namespace| (0..=namespace.len()).map(|end| namespace[..end].to_vec())).collect();
         let mut tree = Self { modules: BTreeMap::from([(Namespace::new(), Vec::new())]), types };
-        // A namespace sorts before what is below it, so that its module is known by then.
+        // A namespace sorts before its children, so its module is named before theirs.
         for namespace in &namespaces {
             tree.name_children(namespace, &namespaces);
         }
@@ -147,7 +146,7 @@ impl Tree {
         }
     }
 
-    /// The modules directly in the module of a namespace.
+    /// The child modules of a namespace's module.
     fn children(&self, namespace: &Namespace) -> impl Iterator<Item = String> {
         let is_child = |other: &&Namespace| other.len() == namespace.len() + 1 && other.starts_with(namespace);
         let children = self.modules.keys().filter(is_child).filter_map(|child| self.modules[child].last().cloned());
@@ -160,7 +159,7 @@ fn module_name(part: &str) -> String {
     if SPECIAL_FILES.contains(&ident.as_str()) { format!("{}_", ident.trim_start_matches("r#")) } else { ident }
 }
 
-/// Puts every union beside its record, under the name that earlier releases gave it.
+/// Places every union beside its record, under the name that earlier releases gave it.
 fn place_formers(paths: &BTreeMap<TypeId, TypePath>, unions: &mut [Union]) {
     let mut taken: BTreeMap<&[String], BTreeSet<String>> = BTreeMap::new();
     for path in paths.values() {
@@ -176,7 +175,8 @@ fn place_formers(paths: &BTreeMap<TypeId, TypePath>, unions: &mut [Union]) {
     }
 }
 
-/// Gives the unions the names that they want, as far as these never meant anything else; the others stay as they were.
+/// Gives each union its preferred name, unless that name has ever referred to another type. Such a union keeps its
+/// earlier name.
 fn place_unions(paths: &BTreeMap<TypeId, TypePath>, unions: &mut [Union]) {
     let place = |path: &TypePath| (path.modules.clone(), path.ident.clone());
     let types: BTreeSet<(Vec<String>, String)> = paths.values().map(place).collect();
@@ -205,7 +205,7 @@ fn place_unions(paths: &BTreeMap<TypeId, TypePath>, unions: &mut [Union]) {
     }
 }
 
-/// Marks the types whose names are unique; the root has those.
+/// Marks the types with unique names, which the crate root re-exports.
 fn mark_unique(paths: &mut [&mut TypePath]) {
     let mut count: BTreeMap<String, usize> = BTreeMap::new();
     for path in paths.iter() {
@@ -213,7 +213,7 @@ fn mark_unique(paths: &mut [&mut TypePath]) {
     }
     for path in paths {
         let ident = path.ident.as_str();
-        // `_1` may be a module of the root, too.
+        // `_1` may also be a module of the crate root.
         let is_free = count[ident] == 1 && !PRELUDE.contains(&ident) && !ident.starts_with('_');
         path.at_root = path.modules.is_empty() || is_free;
     }

@@ -15,8 +15,8 @@ pub fn has_value(avro: &Schemas, schema: &Type, default: &Json) -> bool {
 
 struct Defaults<'a> {
     avro: &'a Schemas,
-    /// What is known of a JSON value as a named type; what is being looked at has none, which ends a default that
-    /// contains itself.
+    /// The cached result for each JSON value and named type. It is `false` while the pair is being checked, which
+    /// terminates a recursive default.
     known: BTreeMap<(*const Json, TypeId), bool>,
 }
 
@@ -76,14 +76,14 @@ pub fn bytes(text: &str) -> Option<Vec<u8>> {
     text.chars().map(|c| u8::try_from(u32::from(c)).ok()).collect()
 }
 
-/// The number of a UUID in its usual form.
+/// Parses a UUID in its hyphenated form.
 pub fn uuid(text: &str) -> Option<u128> {
     let groups: Vec<&str> = text.split('-').collect();
     let is_uuid = groups.iter().map(|group| group.len()).eq([8, 4, 4, 4, 12]) && !text.contains('+');
     if is_uuid { u128::from_str_radix(&groups.concat(), 16).ok() } else { None }
 }
 
-/// The digits of a decimal on `bytes`: a big-endian number in two's complement.
+/// Decodes the unscaled value of a decimal on `bytes`: a big-endian number in two's complement.
 pub fn decimal(text: &str) -> Option<i128> {
     let bytes = bytes(text).filter(|bytes| bytes.len() <= 16)?;
     let is_negative = bytes.first().is_some_and(|first| *first >= 0x80);

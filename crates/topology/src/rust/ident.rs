@@ -1,4 +1,4 @@
-//! Converts names between cases, and resolves collisions.
+//! Provides Rust identifiers for names: case conversion, and the resolution of collisions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ fn free(ident: &str, taken: &BTreeSet<String>) -> String {
     if !taken.contains(ident) {
         return ident.to_owned();
     }
-    // The underscore that made an identifier of a keyword is not needed with a number.
+    // A numbered identifier does not need the underscore that escapes a keyword.
     let base = ident.trim_start_matches("r#").trim_end_matches('_');
     let is_type = base.starts_with(|c: char| c.is_ascii_uppercase());
     let separator = if is_type && !base.ends_with(|c: char| c.is_ascii_digit()) { "" } else { "_" };

@@ -16,10 +16,10 @@ use crate::ir::{Schema, SchemaId, Topology};
 use crate::source::{FileId, Location};
 use read::Reader;
 
-/// Why branches are no enum.
+/// The reason why a set of branches cannot become an enum.
 const AMBIGUOUS: &str = "its branches cannot be distinguished by their properties";
 
-/// The number of a definition.
+/// The index of a definition.
 pub type DefinitionId = usize;
 
 /// The Rust type of a value.
@@ -45,14 +45,14 @@ pub enum Shape {
     Map(Box<Shape>),
     /// `Option`.
     Option(Box<Shape>),
-    /// A type with a name.
+    /// A named type.
     Named(DefinitionId),
 }
 
-/// A type with a name.
+/// A named type.
 #[derive(Debug)]
 pub struct Definition {
-    /// The file that it is in.
+    /// The module that contains it.
     pub module: String,
     /// Its preferred name, before collisions are resolved.
     pub wanted: String,
@@ -88,7 +88,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// What the type is made of.
+    /// The shapes of its parts.
     pub fn shapes(&self) -> impl Iterator<Item = &Shape> {
         let (fields, others): (&[Field], Vec<&Shape>) = match self {
             Self::Struct { fields, rest, .. } => (fields, rest.iter().map(|(_, shape)| shape).collect()),
@@ -101,7 +101,7 @@ impl Kind {
 }
 
 impl Shape {
-    /// The type with a name that it is, or that its items are, at whatever depth.
+    /// The named type of this shape or of its items, at any depth.
     pub fn named(&self) -> Option<DefinitionId> {
         match self {
             Self::List(inner) | Self::Map(inner) | Self::Option(inner) => inner.named(),
@@ -128,7 +128,7 @@ pub struct Field {
     pub is_required: bool,
 }
 
-/// A part of a schema that became any JSON.
+/// A part of a schema that is mapped to arbitrary JSON.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Fallback {
     /// Its location in the schema.
@@ -147,7 +147,8 @@ pub struct JsonTypes {
 
 /// The properties of a schema's records; `None` if they are not objects with named properties.
 pub fn fields(schema: &Schema, document: &schema::json_schema::Document) -> Option<Vec<Field>> {
-    // Its own module for each file, as in [`JsonTypes`]: a root that only refers to another file is a type around it.
+    // As in [`JsonTypes`], each file has its own module, so a root that only refers to another file becomes a wrapper
+    // type.
     let modules = schema.document_files.iter().enumerate().map(|(number, file)| (*file, number.to_string()));
     let mut reader = Reader::new(modules.collect());
     let root = reader.root(schema, document);
@@ -199,12 +200,12 @@ impl JsonTypes {
         }
     }
 
-    /// Every part of a schema that became any JSON, in the order of the files.
+    /// Every part of a schema that is mapped to arbitrary JSON, in file order.
     pub fn fallbacks(&self) -> impl Iterator<Item = &Fallback> {
         self.fallbacks.iter()
     }
 
-    /// Each name once in its module.
+    /// Makes the names unique within each module.
     fn name(&mut self) {
         let modules: BTreeSet<String> = self.definitions.iter().map(|definition| definition.module.clone()).collect();
         for module in modules {
@@ -219,8 +220,8 @@ impl JsonTypes {
         }
     }
 
-    /// Reading takes the first branch that fits. Where an earlier one would take what is of a later one, and lose a part
-    /// of it, there is no enum.
+    /// Deserialization takes the first matching branch. If an earlier branch would match a value of a later one and
+    /// lose part of it, the enum is replaced by arbitrary JSON.
     fn give_up_ambiguous(&mut self) {
         let is_ambiguous = |branches: &[(String, Shape)]| {
             branches
@@ -238,7 +239,7 @@ impl JsonTypes {
         }
     }
 
-    /// Whether reading as `earlier` could succeed for a value of `later` and not keep all of it.
+    /// Whether a value of `later` could be deserialized as `earlier`, with loss of data.
     fn takes_from(&self, earlier: &Shape, later: &Shape) -> bool {
         match (earlier, later) {
             (Shape::Any(_), _) | (Shape::Number, Shape::Signed | Shape::Unsigned) => true,
@@ -294,12 +295,12 @@ fn modules(topology: &Topology) -> BTreeMap<FileId, String> {
     };
     let stems: Vec<String> = files.iter().map(|(_, file)| stem(&file.path)).collect();
     let stems: Vec<&str> = stems.iter().map(String::as_str).collect();
-    // `mod.rs` would be the module around it, which passes on the other.
+    // `mod.rs` would collide with the parent module, which re-exports `serde_json`.
     let names = allocate(&stems, snake_case, &["r#mod", "serde_json"].map(str::to_owned).into());
     files.into_iter().map(|(id, _)| *id).zip(names).collect()
 }
 
-/// A type's name from a title, a key or a name of the manifest.
+/// Derives a type name from a title, a key or a manifest name.
 pub fn camel_case(name: &str) -> String {
     if name.chars().all(|c| c.is_ascii_alphanumeric()) { type_name(name) } else { upper_camel_case(name) }
 }

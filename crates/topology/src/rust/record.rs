@@ -28,8 +28,8 @@ pub struct RecordField {
     pub rust_type: Option<RustType>,
 }
 
-/// The fields of a schema's records; `None` if they have no names: an Avro enum, a JSON Schema that is not an object
-/// with `properties`. Types of Avro are not known here.
+/// The fields of a schema's records; `None` if they have no names, as for an Avro enum or a JSON Schema that is not an
+/// object with `properties`. The types of Avro fields are not included.
 pub fn fields(schema: &Schema, avro: &schema::avro::Schemas) -> Option<Vec<RecordField>> {
     match (&schema.kind, &*schema.document) {
         (SchemaKind::Avro { root }, _) => {
@@ -95,7 +95,7 @@ fn of_message(schema: &Schema, document: &protobuf::Document, field: &FieldDescr
         Kind::Bytes => Some(RustType::Bytes),
         Kind::Uint32 | Kind::Uint64 | Kind::Fixed32 | Kind::Fixed64 | Kind::Enum(_) | Kind::Message(_) => None,
     };
-    // In a `oneof` it is the value of its variant.
+    // A member of a `oneof` is the payload of its variant, and so is not optional.
     let is_optional = field.supports_presence() && field.cardinality() != Cardinality::Required && one_of.is_none();
     let rust_type = rust_type.filter(|_| !field.is_map()).map(|rust_type| match rust_type {
         listed if field.is_list() => RustType::Vec(Box::new(listed)),

@@ -1,9 +1,9 @@
-//! The Rust type of each field.
+//! Derives the Rust type of each field.
 //!
-//! A union of null and one other type is an `Option`; any other union is an enum that is named after its record and
-//! field (`OrderPayment`), because a name made of its branches would change when a branch joins. Where the field is a
-//! list or a map, the enum is an item or a value of it and says so (`OrderPaymentsItem`). A record that contains itself
-//! other than through an array or a map is boxed there.
+//! A union of null and one other type is an `Option`. Any other union is an enum that is named after its record and
+//! field (`OrderPayment`), because a name derived from its branches would change when a branch is added. In a list or a
+//! map, the enum's name has a suffix (`OrderPaymentsItem`). A record that contains itself other than through an array
+//! or a map is boxed at that field.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,7 +48,7 @@ pub enum RustType {
     Union(UnionId),
 }
 
-/// Where the null of a union of two is.
+/// The position of null in a union of two types.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NullPlace {
     /// Branch 0.
@@ -70,7 +70,7 @@ pub struct RustField {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UnionId(pub(super) usize);
 
-/// A union that is an enum.
+/// A union that is generated as an enum.
 #[derive(Clone, Debug)]
 pub struct Union {
     /// The record that has the field.
@@ -81,9 +81,9 @@ pub struct Union {
     pub part: Part,
     /// The enum.
     pub path: TypePath,
-    /// The name that it had in earlier releases, if that is another. The crate still has it, for code that uses it.
+    /// Its name in earlier releases, if that differs. The crate keeps it as an alias for existing code.
     pub former: Option<TypePath>,
-    /// How many branches the union has, with the null.
+    /// The number of branches, including null.
     pub branches: usize,
     /// The index of the null branch. Then the type is an `Option` of the enum.
     pub null: Option<usize>,
@@ -110,7 +110,7 @@ pub enum Part {
 }
 
 impl Part {
-    /// What it adds to the name of the enum.
+    /// The suffix of the enum's name.
     fn suffix(self) -> &'static str {
         match self {
             Self::Whole => "",
@@ -127,7 +127,7 @@ pub struct Variant {
     pub branch: usize,
     /// The variant's name.
     pub ident: String,
-    /// What it holds.
+    /// The type of its payload.
     pub rust_type: RustType,
 }
 
@@ -137,8 +137,7 @@ pub(super) struct Shapes {
     pub(super) unions: Vec<Union>,
 }
 
-/// The shapes of all records. The unions' enums have the names that they want, and want to have had; `allocate` settles
-/// them.
+/// The shapes of all records. Each enum has its preferred current and former names; `allocate` resolves collisions.
 pub(super) fn shapes(avro: &Schemas, recursion: &Recursion) -> Shapes {
     let mut shapes = Shapes { fields: BTreeMap::new(), unions: Vec::new() };
     let mut records: Vec<(TypeId, &NamedType)> = avro.iter().collect();
@@ -158,14 +157,14 @@ pub(super) fn shapes(avro: &Schemas, recursion: &Recursion) -> Shapes {
     shapes
 }
 
-/// A place inside a record's field, and what an enum there would be called.
+/// A position inside a record's field, with the name that an enum there would get.
 #[derive(Clone)]
 struct Position {
     place: String,
-    /// The name of the enum that it is in, or what the field gives.
+    /// The name of the enclosing enum, or else the name derived from the field.
     around: String,
     part: Part,
-    /// What it would have been called in earlier releases, which named the items of a collection only in unions.
+    /// The name in earlier releases, which added a suffix for the items of a collection only inside unions.
     former_name: String,
     in_union: bool,
     in_collection: bool,
@@ -233,7 +232,7 @@ impl Shaper<'_> {
             Type::Array(items) => RustType::Vec(Box::new(self.shape(items, &at.inside(Part::Item)))),
             Type::Map(values) => RustType::Map(Box::new(self.shape(values, &at.inside(Part::Value)))),
             Type::Union(branches) => self.union(branches, at),
-            // Collections hold their items elsewhere, so that nothing in them needs a box of its own.
+            // Collections store their items on the heap, so the items need no box.
             Type::Named(id) if !at.in_collection && self.recursion.needs_box(self.record, *id) => {
                 RustType::Boxed(Box::new(RustType::Named(*id)))
             }
@@ -276,7 +275,7 @@ impl Shaper<'_> {
     }
 }
 
-/// Names the variants of every union after what they hold.
+/// Names the variants of every union after their payload types.
 pub(super) fn name_variants(unions: &mut [Union], paths: &BTreeMap<TypeId, TypePath>) {
     for union in unions {
         let names: Vec<String> = union.variants.iter().map(|variant| variant_name(&variant.rust_type, paths)).collect();
@@ -288,7 +287,7 @@ pub(super) fn name_variants(unions: &mut [Union], paths: &BTreeMap<TypeId, TypeP
     }
 }
 
-/// What Avro calls the branch, in Rust's case.
+/// The Avro name of the branch, in `UpperCamelCase`.
 fn variant_name(rust_type: &RustType, paths: &BTreeMap<TypeId, TypePath>) -> String {
     match rust_type {
         RustType::Unit => "Null".to_owned(),

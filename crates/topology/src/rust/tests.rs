@@ -1,4 +1,4 @@
-//! Names that are hard, and the shapes of unions and of records that contain themselves.
+//! Tests of difficult names, and of the shapes of unions and recursive records.
 
 use std::collections::BTreeSet;
 
@@ -125,7 +125,7 @@ fn a_union_says_what_of_its_field_it_is_and_keeps_its_former_name() {
         ("OrderLinesItem", Some("OrderLines")),
         ("OrderNotesValue", None),
         ("OrderPaymentUnion", Some("OrderPayment2")),
-        // `OrderTreeItem` was the inner one, and still is.
+        // `OrderTreeItem` named the inner enum in earlier releases, and still does.
         ("OrderTree", None),
         ("OrderTreeItemItem", Some("OrderTreeItem")),
     ];

@@ -37,18 +37,18 @@ impl Traits {
         is_copy(rust_type, &self.not_copy)
     }
 
-    /// Whether the type is `Eq` and `Hash`: whether it holds no floating-point number.
+    /// Whether the type is `Eq` and `Hash`, which requires that it contains no floating-point number.
     pub fn is_eq(&self, rust_type: &RustType) -> bool {
         is_eq(rust_type, &self.not_eq)
     }
 
-    /// Whether values of the type can hold values of the same type, at whatever depth.
+    /// Whether values of the type can contain values of the same type, at any depth.
     pub fn is_recursive(&self, id: TypeId) -> bool {
         self.recursion.nesting.is_recursive(id)
     }
 }
 
-/// What each generated type is made of.
+/// The parts of each generated type.
 fn parts<'a>(avro: &Schemas, shapes: &'a Shapes) -> BTreeMap<Item, Vec<&'a RustType>> {
     let mut parts = BTreeMap::new();
     for (id, _) in avro.iter() {
@@ -100,28 +100,28 @@ fn is_eq(rust_type: &RustType, not_eq: &BTreeSet<Item>) -> bool {
     }
 }
 
-/// Which records contain themselves.
+/// The recursive records.
 #[derive(Clone, Debug)]
 pub(super) struct Recursion {
-    /// In place: not through an array or a map. Such a type would have no size without a box.
+    /// Recursion that is not through an array or a map. Without a box, such a type would have infinite size.
     in_place: Components,
-    /// In any way.
+    /// Any recursion.
     nesting: Components,
 }
 
 impl Recursion {
-    /// Whether a field of `record` that is a `field` must be boxed.
+    /// Whether a field of type `field` in `record` must be boxed.
     pub(super) fn needs_box(&self, record: TypeId, field: TypeId) -> bool {
         self.in_place.are_in_one_circle(record, field)
     }
 }
 
-/// Finds which records contain themselves.
+/// Finds the recursive records.
 pub(super) fn recursion(avro: &Schemas) -> Recursion {
     Recursion { in_place: Components::of(avro, Through::Unions), nesting: Components::of(avro, Through::Everything) }
 }
 
-/// What references are followed through.
+/// Which references are followed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Through {
     Unions,
@@ -153,7 +153,7 @@ impl Components {
         Self::kosaraju(&forward, &backward)
     }
 
-    /// Kosaraju's algorithm: what reaches a type, among what it finishes after, is its component.
+    /// Kosaraju's algorithm: a search of the reversed graph, in reverse post-order, finds one component at a time.
     fn kosaraju(forward: &BTreeMap<TypeId, Vec<TypeId>>, backward: &BTreeMap<TypeId, Vec<TypeId>>) -> Self {
         let mut finished = Vec::new();
         let mut seen = BTreeSet::new();
@@ -182,8 +182,8 @@ impl Components {
     }
 }
 
-/// What can be reached from `root` and was not seen, each after everything that it leads to. With a stack of its own:
-/// a chain of types can be longer than the thread's stack is deep.
+/// The unseen types that are reachable from `root`, in post-order. The search is iterative, because a long chain of
+/// types could overflow the thread's stack.
 fn post_order(root: TypeId, edges: &BTreeMap<TypeId, Vec<TypeId>>, seen: &mut BTreeSet<TypeId>) -> Vec<TypeId> {
     let targets = |id: TypeId| edges.get(&id).map_or(&[][..], Vec::as_slice).iter();
     let mut order = Vec::new();

@@ -59,7 +59,7 @@ fn build<'t>(mut builder: Builder<'t, '_>) -> Tree<'t> {
     builder.finish()
 }
 
-/// Why no further event is taken.
+/// The reason why the builder stops reading events.
 enum Stop {
     /// The document is complete.
     Finished(Box<Diagnostic>),
@@ -78,13 +78,13 @@ struct Builder<'t, 'f> {
     findings: &'f mut Findings,
 }
 
-/// A collection whose end has not come yet.
+/// A collection that is still open.
 struct Open {
     node: u32,
     span: Span,
     shape: Shape,
     children: Vec<Link>,
-    /// The number of nodes below, aliases followed.
+    /// The number of descendant nodes, with aliases expanded.
     size: u64,
     anchor: usize,
 }
@@ -98,7 +98,7 @@ enum Shape {
 /// An anchored node.
 struct Anchor {
     node: u32,
-    /// The number of nodes that an alias of it stands for; `None` while the node is open.
+    /// The number of nodes that an alias of it expands to; `None` while the node is open.
     size: Option<u64>,
 }
 
@@ -143,7 +143,7 @@ impl<'t, 'f> Builder<'t, 'f> {
             return self.unusable(span, Some(finding));
         }
         self.check_tag(tag, span);
-        // The parser writes an absent scalar as `~` over no bytes. A block of blank lines has no bytes of its own either.
+        // The parser reports an absent scalar as `~` with an empty span. A block of blank lines has an empty span too.
         let text = if style == ScalarStyle::Plain && span.start == span.end { Cow::Borrowed("") } else { text };
         let has_tag = |name: &str| tag.is_some_and(|tag| tag.is_yaml_core_schema_tag(name));
         let is_typed = ["int", "float", "bool", "null"].into_iter().any(has_tag);
@@ -174,7 +174,7 @@ impl<'t, 'f> Builder<'t, 'f> {
 
     fn end(&mut self, span: Span) {
         let Some(mut open) = self.open.pop() else { return };
-        // The end of a block collection is an empty place after the comments that follow it.
+        // The end event of a block collection has an empty span, after any trailing comments.
         if span.start < span.end {
             open.span = open.span.to(span);
         }
@@ -288,7 +288,7 @@ impl<'t, 'f> Builder<'t, 'f> {
         }
     }
 
-    /// Adds the entries of what `<<` names, a mapping or a list of mappings, whose keys are not there yet.
+    /// Adds the entries of the mapping or mappings under `<<`, except those whose keys are already present.
     fn merge(&mut self, merged: &[Link], entries: &mut Vec<Entry>) {
         let nodes = &self.tree.nodes;
         let mut sources = Vec::new();
@@ -389,7 +389,7 @@ fn scalar_text<'n>(nodes: &'n [Node<'_>], link: Link) -> &'n str {
     }
 }
 
-/// Where the letters of a scalar's text are in the file.
+/// The positions of a scalar's characters in the file.
 fn verbatim(file: &str, text: &str, style: ScalarStyle, span: Span) -> Option<Verbatim> {
     let written = file.get(span.range())?;
     let (inside, quotes) = match style {

@@ -8,7 +8,7 @@ use crate::diagnostic::Diagnostic;
 use crate::limit;
 use crate::source::{FileId, Location};
 
-/// The finding of a parser's error. `opened` is the innermost collection that was open.
+/// The finding for a parser error. `opened` is the innermost open collection.
 pub(super) fn of(error: &ScanError, file: FileId, text: &str, opened: Option<Location>) -> Diagnostic {
     if *error.kind() == ErrorKind::RecursionLimitExceeded {
         return too_deep(at(error, file, text));

@@ -7,7 +7,7 @@ use super::Scalar;
 use crate::diagnostic::Diagnostic;
 use crate::source::{FileId, Location};
 
-/// What such a character is called.
+/// The name of such a character in messages.
 fn name(letter: char) -> Option<&'static str> {
     Some(match letter {
         '\u{a0}' => "a no-break space",
@@ -19,8 +19,8 @@ fn name(letter: char) -> Option<&'static str> {
     })
 }
 
-/// The first one in a line that stands where YAML wants a space: in the indentation, after its dash, or after the
-/// first colon.
+/// The first such character in a line at a position where YAML requires a space: in the indentation, after a dash, or
+/// after the first colon.
 fn in_line(line: &str) -> Option<(usize, char)> {
     let indented = line.trim_start_matches(' ');
     if indented.starts_with('#') {

@@ -1,4 +1,4 @@
-//! Claims about reading YAML, and a snapshot of each kind of finding.
+//! Tests of YAML parsing, with a snapshot of each kind of finding.
 
 mod peer;
 

@@ -14,9 +14,9 @@ use crate::ir::{Aggregate, Deletion, Function, Mapping, Operation, Outcome, Payl
 /// What must stay the same in the rows of a stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Need {
-    /// Which keys have a row.
+    /// The set of keys that have a row.
     Keys,
-    /// Their values too.
+    /// The keys and their values.
     Values,
 }
 
@@ -24,14 +24,14 @@ pub(super) struct Lineage<'a, 't> {
     analysis: &'a Analysis<'t>,
     renames: &'a Renames,
     known: BTreeMap<(StageId, Need), Option<String>>,
-    /// Whether a stage that gives rows new keys counts even if no deletion passes it.
+    /// Whether a rekeying stage is included even if no deletion passes through it.
     follows_new_keys: bool,
-    /// Whether it has such a stage.
+    /// Whether the lineage includes a rekeying stage.
     pub(super) is_rekeyed: bool,
-    /// The name and the digest of each stage that it has, after those of its inputs.
+    /// The name and the digest of each included stage, in topological order.
     pub(super) steps: Vec<(String, String)>,
     pub(super) stores: BTreeSet<StageId>,
-    /// Its expressions, each with its stage.
+    /// The included expressions, each with its stage.
     pub(super) expressions: Vec<(StageId, &'t Expression)>,
 }
 
@@ -41,7 +41,8 @@ impl<'a, 't> Lineage<'a, 't> {
         Self { analysis, renames, known, follows_new_keys: false, is_rekeyed: false, steps, stores, expressions }
     }
 
-    /// The digest of what decides the keys that reach a stage, if rows get new keys on the way without their deletions.
+    /// The digest of the stages that determine which keys reach a stage, if rows are rekeyed upstream without their
+    /// deletions.
     pub(super) fn new_keys(&mut self, id: StageId) -> Option<String> {
         self.follows_new_keys = true;
         let inputs = self.inputs(id, Need::Keys);
@@ -65,7 +66,7 @@ impl<'a, 't> Lineage<'a, 't> {
         self.step(id, [functions.unwrap_or_default(), input])
     }
 
-    /// The digest of what an aggregation stores only as hashes or ranks, if anything.
+    /// The digest of the inputs that an aggregation stores only as hashes or ranks, if there are any.
     pub(super) fn compared(&mut self, id: StageId, aggregate: &'t Aggregate) -> Option<String> {
         let functions = self.results(id, aggregate, |outcome| match outcome {
             Outcome::Function { function: Function::CountDistinct, argument, .. } => Some(vec![argument.as_ref()]),
@@ -79,7 +80,8 @@ impl<'a, 't> Lineage<'a, 't> {
         Some(self.step(id, [functions, digest(types)]))
     }
 
-    /// The digest of what decides which keys of a foreign-key join have a row, and which rows they are subscribed to.
+    /// The digest of the stages that determine which keys of a foreign-key join have a row, and which rows they
+    /// subscribe to.
     pub(super) fn foreign_key_join(&mut self, id: StageId) -> Option<String> {
         let (stage, Analysis { topology, processor, .. }) = (self.stage(id), self.analysis);
         let (Operation::Join(join), [left, right]) = (&stage.operation, &stage.inputs[..]) else { return None };
@@ -114,7 +116,7 @@ impl<'a, 't> Lineage<'a, 't> {
             (only_forwards, self.is_rekeyed) = (false, true);
         }
         let (definition, input_need) = match (&stage.operation, need) {
-            // A store retracts the rows that it has, however they were computed.
+            // A store retracts its stored rows, however they were computed.
             (Operation::Aggregate(aggregate), Need::Values) => {
                 let results = self.results(id, aggregate, |outcome| match outcome {
                     Outcome::Shared(expression) => Some(vec![Some(expression)]),
@@ -126,7 +128,7 @@ impl<'a, 't> Lineage<'a, 't> {
                 return Some(self.step(id, [stage.origin().to_string()]));
             }
             (Operation::Global { .. }, _) => return None,
-            // No tombstone leaves such a stage.
+            // Such a stage emits no tombstones.
             _ if only_forwards && deletion == Some(Deletion::Hidden) && !self.follows_new_keys => return None,
             // Such a stage deletes no row itself.
             (Operation::Join(_), _) if only_forwards => {
@@ -226,7 +228,7 @@ pub(super) fn parts(outcome: &Outcome) -> impl Iterator<Item = Option<&Expressio
     parts.into_iter()
 }
 
-/// Whether an expression reads nothing of a row's value.
+/// Whether an expression does not read the value of a row.
 fn reads_only_key(expression: &Expression) -> bool {
     references(&tokens(&expression.text))
         .iter()

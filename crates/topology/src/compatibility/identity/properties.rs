@@ -1,6 +1,6 @@
-//! The details that a store or an expression relies on, and that schema resolution does not check.
+//! Lists the schema details that a store or an expression relies on, and that schema resolution does not check.
 //!
-//! Changelogs record them by their descriptions, so neither may ever change.
+//! Changelogs record each detail under its description, so neither the descriptions nor the values may ever change.
 
 use std::collections::BTreeSet;
 
@@ -115,7 +115,8 @@ fn add_wire_formats(topology: &Topology, row: Payload, properties: &mut Properti
     }
 }
 
-/// The names in some expressions that lead to functions and settings, if any do, and the details of schemas that they use.
+/// The names through which the expressions refer to functions and settings, if any, and the schema details that the
+/// expressions use.
 pub(super) fn of_expressions(
     analysis: &Analysis<'_>,
     expressions: &[(StageId, &Expression)],
@@ -129,7 +130,7 @@ pub(super) fn of_expressions(
     for (id, expression) in expressions {
         let inputs: Vec<Payload> = processor.inputs(processor.stage(*id)).map(|input| input.value).collect();
         let (tokens, fields) = (tokens(&expression.text), field_names(topology, inputs.first().copied()));
-        // A field hides a function of the same name, unless that is called.
+        // A field shadows a function of the same name, except in a call.
         for (name, is_called) in references(&tokens) {
             words.insert(name);
             let is_imported = functions.has_glob_imports() && (is_called || name.starts_with(char::is_uppercase));
@@ -156,11 +157,11 @@ pub(super) fn of_expressions(
     ((!names.is_empty() || !reachable.is_empty()).then_some(names), properties)
 }
 
-/// What some expressions mention, together with their functions.
+/// The names that a set of expressions and their functions use.
 struct Usage<'u> {
     words: BTreeSet<&'u str>,
     reachable: &'u Reachable<'u>,
-    /// Whether they use a row as a whole.
+    /// Whether an expression uses a whole row.
     uses_row: bool,
 }
 
@@ -169,7 +170,8 @@ impl Usage<'_> {
         self.words.contains(word) || self.reachable.words.contains(word)
     }
 
-    /// Adds what they rely on in a type. `is_in_row` says whether their rows have it.
+    /// Adds the details of a type that the expressions rely on. `is_in_row` is whether the type occurs in their input
+    /// rows.
     fn add(
         &self,
         topology: &Topology,

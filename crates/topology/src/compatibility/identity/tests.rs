@@ -1,4 +1,4 @@
-//! Which edits of a project are refused, and with which reason.
+//! Tests of which edits are refused, and for which reason.
 
 mod random;
 mod sinks;
@@ -149,7 +149,7 @@ fn harmless_edits_have_no_finding() {
         &[renamed, ("bonus == 0", "rebate == 0")],
         &[("unused: 1", "unused: 2"), ("{ 41 }", "{ 42 }"), ("\"default\": 1", "\"default\": 2")],
         &[("pub fn bucket", "/// Buckets.\n#[inline]\npub fn\nbucket")],
-        // These apply to the records that follow them.
+        // These edits apply only to later records.
         &[("event > 7", "event > 8"), ("grace: 5s", "grace: 1s")],
         &[("map: customer", "map: customer.to_uppercase()")],
         &[("map: other }", "map: other.to_uppercase() }")],
@@ -213,8 +213,8 @@ processors:
       late:    { from: only, sink: late }
 ";
 
-/// Why the service and `plan` refuse what an earlier revision has stored: the identities in its changelogs, and the metadata of its
-/// offsets. Generated code has the declared identities, and `plan` has the resolved ones.
+/// The reasons why the service and `plan` refuse the changelog identities and the offset metadata of an earlier
+/// revision. Generated code has the declared identities, and `plan` has the resolved identities.
 fn stored_refusals(new: &Topology, old: &Topology) -> Vec<String> {
     let mut reasons = Vec::new();
     for ((service, processor), (earlier, before)) in new.processors().zip(old.processors()) {

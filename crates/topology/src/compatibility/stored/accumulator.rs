@@ -1,7 +1,8 @@
-//! What the accumulator of an aggregation stores, and which changes of a schema it can follow.
+//! Derives the contents of an aggregation's accumulator, and the schema changes that it supports.
 //!
-//! The functions that only retain values convert them as a table converts its rows. A retracted value is found by its bytes, which
-//! an instance of an earlier version would change by dropping a field, so its type is fixed. Hashes and ranks cannot be converted.
+//! Functions that only retain values convert them as a table converts its rows. A retracted value is looked up by its
+//! bytes, which an instance of an earlier version would change by dropping a field, so its type is fixed. Hashes and
+//! ranks cannot be converted.
 
 mod inputs;
 

@@ -47,7 +47,7 @@ impl Rename<'_> {
         let is_record = schema["name"].as_str().and_then(|name| name.rsplit('.').next()) == Some(self.record);
         let fields = schema.get_mut("fields").and_then(Value::as_array_mut).filter(|_| is_record);
         for field in fields.into_iter().flatten().filter(|field| field["name"] == self.old) {
-            // The writer has none of its other aliases.
+            // The writer has none of the field's other aliases.
             field["aliases"] = Value::from([self.new]);
         }
         match schema {

@@ -8,7 +8,7 @@ use schema::avro::{NamedKind, Type, TypeId};
 use crate::ir::{Gives, Join, Operation, Payload, Processor, StageId, StoredRows, Topology, WindowShape};
 
 impl Topology {
-    /// What the store of a stage holds; `None` if that depends on no schema.
+    /// The contents of a stage's store; `None` if they depend on no schema.
     pub fn stored_rows(&self, processor: &Processor, id: StageId) -> Option<StoredRows> {
         let (stage, retractions) = (processor.stage(id), self.retractions(processor));
         let is_retracted = processor.flow.iter().enumerate().any(|(index, reader)| {

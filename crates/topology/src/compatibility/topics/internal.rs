@@ -20,13 +20,13 @@ struct Retention {
     service: Location,
 }
 
-/// Both topologies have selected an environment. Topics that share a value are reported together.
+/// Both topologies must have an environment selected. Topics that share a value are reported together.
 pub(super) fn reductions(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (current, earlier) = (retentions(new), retentions(old));
     let mut found: BTreeMap<(Location, InternalKind, u64, u64), Vec<&str>> = BTreeMap::new();
     for (name, now) in &current {
         let Some(before) = earlier.get(name) else { continue };
-        // Without a value of its own, a retry topic follows the dead-letter topic, which has the finding.
+        // A retry topic without its own retention inherits that of the dead-letter topic, whose finding covers both.
         if now.millis < before.millis && (now.written.is_some() || before.written.is_some()) {
             let change = (now.written.unwrap_or(now.service), now.kind, before.millis, now.millis);
             found.entry(change).or_default().push(name.as_str().strip_prefix(new.prefix()).unwrap_or(name.as_str()));

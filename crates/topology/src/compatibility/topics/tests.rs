@@ -1,4 +1,4 @@
-//! What a comparison of two revisions reports about topics.
+//! Tests of the topic findings from a comparison of two revisions.
 
 use crate::compatibility::{Promise, against};
 use crate::testing::load_section;

@@ -29,7 +29,8 @@ impl Application<'_> {
         Ok(name)
     }
 
-    /// The protocols of the servers that have a channel; without any, those of its and its operations' bindings.
+    /// The protocols of the servers that offer a channel. Without servers, the protocols in the bindings of the channel
+    /// and its operations.
     fn protocols(&self, key: &str, channel: &Node) -> Vec<String> {
         let named = channel.get("servers").cloned().map(Node::into_items).unwrap_or_default();
         let servers: Vec<Node> = if named.is_empty() {

@@ -11,7 +11,7 @@ use crate::convert::node::Node;
 use crate::source::Location;
 
 enum Payload {
-    /// A word of the manifest.
+    /// A primitive type of the manifest.
     Plain(&'static str),
     /// A schema, and the name of its records.
     Schema(Format, String, Option<String>),
@@ -19,7 +19,7 @@ enum Payload {
 }
 
 impl Application<'_> {
-    /// What keys and values of a topic are.
+    /// Sets the key and value types of a topic from its messages.
     pub(super) fn payloads(&self, topic: &str, place: Location, messages: Vec<Node>, draft: &mut Draft) {
         let messages: Vec<Node> = messages.into_iter().map(|message| self.follow(message)).collect();
         let is_single = messages.len() == 1;
@@ -63,7 +63,7 @@ impl Application<'_> {
         }
     }
 
-    /// `format` is what version 2 has at the message, and version 3 beside the schema.
+    /// `format` is the `schemaFormat`, which version 2 puts on the message and version 3 beside the schema.
     fn payload(&self, node: &Node, format: Option<&str>, content: Option<&str>, is_framed: bool) -> Payload {
         let node = self.follow(node.clone());
         let (format, schema) = match (node.get("schemaFormat"), node.get("schema")) {
@@ -102,7 +102,7 @@ impl Application<'_> {
         }
     }
 
-    /// A JSON Schema with everything of the document that it refers to.
+    /// Makes a JSON Schema self-contained by adding the schemas of the document that it references.
     fn whole(&self, mut schema: Value) -> Value {
         let mut wanted = BTreeSet::new();
         point_inside(&mut schema, &mut wanted);
@@ -125,7 +125,8 @@ impl Application<'_> {
     }
 }
 
-/// Makes references to the schemas of a document ones to the definitions of this schema, and collects their names.
+/// Rewrites references to the document's schemas so that they point to this schema's definitions, and collects their
+/// names.
 fn point_inside(schema: &mut Value, names: &mut BTreeSet<String>) {
     match schema {
         Value::Object(members) => {

@@ -23,7 +23,7 @@ pub(super) const PROVIDER: &str = "topology.builder.access.control.class";
 pub(super) const CONTROL_CENTER_TOPICS: [&str; 3] =
     ["confluent.monitoring.topic", "confluent.command.topic", "confluent.metrics.topic"];
 
-/// The properties that have one value, with JulieOps' defaults.
+/// The single-valued properties, with JulieOps' defaults.
 const DEFAULTS: [(&str, &str); 13] = [
     (TOPIC_FORMAT, "default"),
     (PROJECT_FORMAT, "default"),
@@ -53,7 +53,7 @@ const LISTS: [&str; 5] = [TOPIC_PREFIXES, GROUP_PREFIXES, PRINCIPAL_PREFIXES, DL
 pub(super) struct Properties(BTreeMap<String, String>);
 
 impl Properties {
-    /// Whether a document is what [`parse`] returns, or a YAML file with the same keys.
+    /// Whether a document is a result of [`parse`], or a YAML file with the same keys.
     pub(super) fn is_one(document: &Node) -> bool {
         let Kind::Map(entries) = &document.kind else { return false };
         entries.iter().any(|(key, _)| [ROOT, "topology.", "julie."].iter().any(|start| key.text.starts_with(start)))

@@ -38,7 +38,7 @@ impl Client {
         clients
     }
 
-    /// Allows these clients their topics. Of several producers with one principal, JulieOps uses the first.
+    /// Grants these clients access to their topics. Of several producers with one principal, JulieOps uses the first.
     pub(super) fn allow<'c>(clients: impl Iterator<Item = &'c Self>, topics: &Target, draft: &mut Draft) {
         let mut producers = Vec::new();
         for Self { grantee, role } in clients {
@@ -185,7 +185,7 @@ fn instances(platform: &mut Section, key: &str, draft: &mut Draft) -> Vec<Node> 
     instances
 }
 
-/// The holders of a custom role, whose ACLs are templates.
+/// Derives the ACLs for the holders of a custom role from the role's templates.
 pub(super) fn custom(holders: Vec<Node>, templates: &[Node], draft: &mut Draft) {
     each(holders, draft, |holder, grantee, draft| {
         let mut variables = vec![("group".to_owned(), "*".to_owned())];

@@ -1,11 +1,12 @@
-//! The part of Jinja that JulieOps' name formats and custom roles use.
+//! Renders the subset of Jinja that JulieOps' name formats and custom roles use.
 //!
-//! It covers variables, the filters `lower`, `upper` and `trim`, and `if` on whether a variable is set. Anything else is an
-//! error, because a wrongly rendered template would name another topic.
+//! The subset has variables, the filters `lower`, `upper` and `trim`, and `if` on whether a variable is set. Anything
+//! else is an error, because a wrongly rendered template would name another topic.
 
 use crate::convert::node::Part;
 
-/// Renders a template. A later variable hides an earlier one of the same name; an undefined one is empty, as in Jinja.
+/// Renders a template. A later variable shadows an earlier one of the same name. An undefined variable is empty, as in
+/// Jinja.
 pub(super) fn render(template: &str, variables: &[(String, String)]) -> Part {
     let unsupported = || format!("the template `{template}` uses Jinja syntax that the import does not evaluate");
     let (mut text, mut rest) = (String::new(), template);

@@ -1,4 +1,4 @@
-//! Evaluates Terraform expressions. Whatever is not certain to match Terraform's result is unknown.
+//! Evaluates Terraform expressions. A result that might differ from Terraform's is unknown.
 
 use hcl_edit::expr::{
     BinaryOp, BinaryOperator, Expression, ForExpr, FuncCall, Object, ObjectKey, Traversal, TraversalOperator,
@@ -10,7 +10,7 @@ use super::functions;
 use super::instance::Instance;
 use super::value::{Fault, Members, Outcome, Value};
 
-/// Where an expression stands: in a module instance, with `each`, `count` and the variables of enclosing `for`s.
+/// The context of an expression: its module instance, `each`, `count` and the variables of enclosing `for` expressions.
 #[derive(Clone)]
 pub(super) struct Scope<'s> {
     pub(super) instance: &'s Instance<'s>,
@@ -31,7 +31,7 @@ impl<'s> Scope<'s> {
     pub(super) fn evaluate(&self, expression: &Expression) -> Outcome {
         let configuration = self.instance.configuration;
         let value = configuration.nested(|| self.unlimited(expression))?;
-        // References share their values, but what is built from them can grow exponentially.
+        // A reference shares its value, but values that are built from references can grow exponentially.
         let is_shared = matches!(expression, Expression::Traversal(_) | Expression::Variable(_));
         configuration.charge(if is_shared { &Value::Null } else { &value })?;
         Ok(value)
@@ -74,7 +74,7 @@ impl<'s> Scope<'s> {
         }
     }
 
-    /// An element of a collection, which may be unknown without the collection being so.
+    /// Evaluates an element of a collection. An unknown element does not make the collection unknown.
     fn element(&self, expression: &Expression) -> Outcome {
         match self.evaluate(expression) {
             Err(Fault::Unknown(why)) => Ok(Value::Unknown(why)),

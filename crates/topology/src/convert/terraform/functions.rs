@@ -6,7 +6,7 @@ use super::value::{Fault, Members, Outcome, Value};
 
 /// Terraform's own limit for `range`.
 const LONGEST_RANGE: i64 = 1024;
-/// How many combinations `setproduct` may produce, and how many bytes a function on strings.
+/// The limit on the combinations of `setproduct`, and on the bytes that a string function returns.
 const LARGEST_RESULT: usize = 1 << 20;
 
 pub(super) fn call(name: &str, arguments: &[Value], instance: &Instance<'_>) -> Outcome {

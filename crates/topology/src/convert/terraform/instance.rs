@@ -13,11 +13,11 @@ use crate::convert::node::{Key, Kind, Node};
 use crate::convert::{ReadFile, paths, subjects, yaml};
 use crate::source::{Location, Sources};
 
-/// How many values an evaluation may build in total.
+/// The limit on the total number of values that an evaluation builds.
 const BUDGET: usize = 20_000_000;
-/// How deeply expressions, references and values may nest.
+/// The nesting limit for expressions, references and values.
 const MAX_DEPTH: usize = 100;
-/// How deeply modules may call each other.
+/// The nesting limit for module calls.
 const MAX_MODULE_DEPTH: usize = 16;
 /// The most instances that `count` may produce.
 const MAX_COUNT: i64 = 100_000;
@@ -75,7 +75,7 @@ pub(super) struct Instance<'c> {
     /// The `providers` argument of the nearest call that has one.
     providers: Option<String>,
     inputs: Members,
-    /// The values of addresses. An address that is being evaluated holds the fault for a cycle.
+    /// The cached value of each address. While an address is being evaluated, its entry is the error for a cycle.
     values: RefCell<BTreeMap<String, Outcome>>,
 }
 
@@ -296,7 +296,7 @@ pub(super) fn decode_yaml(text: &str) -> Outcome {
     }
 }
 
-/// The arguments and nested blocks of a block, each of which may be unknown by itself.
+/// The arguments and nested blocks of a block. Each can be unknown independently of the others.
 fn arguments(block: &Block, scope: &Scope<'_>) -> Members {
     let own = block.arguments.iter().filter(|(name, _)| !META_ARGUMENTS.contains(&name.as_str()));
     let own = own.map(|(name, (_, expression))| {

@@ -1,4 +1,4 @@
-//! The resource types of the providers `Mongey/kafka` and `confluentinc/confluent`, once their arguments are evaluated.
+//! Converts the evaluated resources of the providers `Mongey/kafka` and `confluentinc/confluent`.
 
 use crate::convert::acls::Rule;
 use crate::convert::draft::{Declared, DeclaredSubject, Draft, Text};

@@ -1,6 +1,6 @@
-//! What `terraform show -json` prints for a state or a saved plan, and state files of version 4.
+//! Reads the output of `terraform show -json` for a state or a saved plan, and state files of version 4.
 //!
-//! Terraform has already resolved modules, variables and functions there. Only a plan can have unknown values.
+//! Terraform has already resolved their modules, variables and functions. Only a plan can have unknown values.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ pub(super) fn read(document: &Json, place: Location, draft: &mut Draft) {
     };
     let mut modules = vec![&document.get("planned_values").unwrap_or(&document["values"])["root_module"]];
     while let Some(module) = modules.pop() {
-        // A deposed object is the old one of a replacement, which is about to be destroyed.
+        // A deposed object has been replaced, and is about to be destroyed.
         for resource in items(&module["resources"]).filter(|resource| resource["deposed_key"].is_null()) {
             take(resource, resource["address"].as_str().unwrap_or_default(), &resource["values"]);
         }
@@ -57,8 +57,8 @@ fn items(list: &Json) -> impl Iterator<Item = &Json> {
     list.as_array().into_iter().flatten()
 }
 
-/// For each address of a plan, which attributes are known only after apply. Those that the configuration does not set are
-/// omitted: the provider fills in the cluster's defaults there.
+/// The attributes of each address in a plan that are known only after apply. Attributes that the configuration does not
+/// set are omitted, because the provider fills in the cluster's defaults.
 fn unknown_attributes(plan: &Json) -> BTreeMap<&str, Json> {
     let mut configured = BTreeMap::new();
     let mut modules = vec![(String::new(), &plan["configuration"]["root_module"])];

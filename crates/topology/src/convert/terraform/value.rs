@@ -30,7 +30,7 @@ pub(super) enum Value {
 /// Why an expression has no value.
 #[derive(Clone, Debug)]
 pub(super) enum Fault {
-    /// Terraform may have a value for it.
+    /// Terraform may be able to evaluate the expression.
     Unknown(Rc<str>),
     /// Terraform certainly fails too, so `try` and `can` handle it.
     Error(Rc<str>),
@@ -72,7 +72,7 @@ impl Value {
         Ok(Self::Set(distinct.into_values().collect()))
     }
 
-    /// An outcome as an element of a collection, which can be unknown by itself.
+    /// Converts an outcome to an element of a collection, in which a fault becomes an unknown element.
     pub(super) fn or_unknown(outcome: Outcome) -> Self {
         outcome.unwrap_or_else(|fault| Self::Unknown(fault.why()))
     }
@@ -156,7 +156,8 @@ impl Value {
         })
     }
 
-    /// Subtracts its size from a budget; none if the budget does not suffice or it nests deeper than `depth`.
+    /// Subtracts the size of the value from a budget; `None` if the budget is exceeded or the value nests deeper than
+    /// `depth`.
     pub(super) fn charge(&self, budget: usize, depth: usize) -> Option<usize> {
         let (left, depth) = (budget.checked_sub(1)?, depth.checked_sub(1)?);
         match self {
@@ -169,7 +170,7 @@ impl Value {
         }
     }
 
-    /// The value as the readers of resources take it.
+    /// Converts the value to the tree that the resource readers take.
     pub(super) fn node(&self, place: Location) -> Node {
         let kind = match self {
             Self::Null => Kind::Null,

@@ -2,13 +2,13 @@
 
 use super::{Rows, Slot};
 
-/// The least distance between two things of a layer.
+/// The minimum distance between two slots of a layer.
 pub(super) const GAP: i64 = 22;
-/// The same between two edges that pass through.
+/// The minimum distance between two dummy nodes.
 const NARROW_GAP: i64 = 8;
-/// How often heights are improved; more changes little.
+/// The number of passes. More passes change little.
 const SWEEPS: usize = 12;
-/// How much more a bend within a long edge counts than one at its end.
+/// The weight of a bend inside a long edge, relative to a bend at its end.
 const LONG: i64 = 6;
 
 pub(super) fn find(slots: &mut [Slot], rows: &Rows) {
@@ -29,11 +29,11 @@ pub(super) fn find(slots: &mut [Slot], rows: &Rows) {
     }
 }
 
-/// Moves each slot of a layer as near to its neighbours as it can come without touching another.
+/// Moves each slot of a layer as close to its neighbours as it can get without overlapping another slot.
 fn straighten(slots: &mut [Slot], row: &[usize], sides: std::ops::Range<usize>) {
     let mut distance = 0;
     let mut distances = Vec::new();
-    // Slots that touch each other: where the first of them wants to be, times its weight; the weight; how many they are.
+    // Runs of touching slots, each as the weighted target position of its first slot, its weight and its length.
     let mut blocks: Vec<(i64, i64, usize)> = Vec::new();
     for (position, index) in row.iter().enumerate() {
         let slot = &slots[*index];
@@ -53,7 +53,8 @@ fn straighten(slots: &mut [Slot], row: &[usize], sides: std::ops::Range<usize>) 
     }
 }
 
-/// Makes one of the last blocks while one wants to be above the one before it: together they are where they want to be on average.
+/// Merges the last two runs while their target positions are out of order. The merged run has their weighted average
+/// position.
 fn merge(blocks: &mut Vec<(i64, i64, usize)>) {
     while let [.., (sum, weight, count), (last_sum, last_weight, last_count)] = blocks.as_mut_slice() {
         if *sum * *last_weight <= *last_sum * *weight {
@@ -66,7 +67,8 @@ fn merge(blocks: &mut Vec<(i64, i64, usize)>) {
     }
 }
 
-/// Where a slot wants to be because of its neighbours, times how much that counts; where it is, if it has none.
+/// The weighted target position of a slot according to its neighbours, and the weight. A slot without neighbours stays
+/// where it is.
 fn wanted(slots: &[Slot], index: usize, sides: std::ops::Range<usize>) -> (i64, i64) {
     let slot = &slots[index];
     let neighbours = slot.neighbours[sides].iter().flatten().map(|neighbour| &slots[*neighbour]);

@@ -5,10 +5,10 @@
 
 use super::{Rows, Slot};
 
-/// How often the layers are sorted; more changes little.
+/// The number of passes. More passes change little.
 const SWEEPS: usize = 16;
 
-/// The same rows in a better order.
+/// Reorders the rows to reduce crossings.
 pub(super) fn find(slots: &mut [Slot], rows: &Rows) -> Rows {
     let mut rows = rows.clone();
     for row in &rows {
@@ -40,7 +40,7 @@ fn number(slots: &mut [Slot], row: &[usize]) {
     }
 }
 
-/// Between the neighbours of one side, in thousandths; where it is, if it has none.
+/// The mean position of a slot's neighbours on one side, in thousandths; its own position if it has none.
 fn wanted(slots: &[Slot], slot: usize, side: usize) -> i64 {
     let neighbours = &slots[slot].neighbours[side];
     let sum: i64 = neighbours.iter().map(|neighbour| slots[*neighbour].y * 1000).sum();
@@ -48,7 +48,7 @@ fn wanted(slots: &[Slot], slot: usize, side: usize) -> i64 {
     if count == 0 { slots[slot].y * 1000 } else { sum / count }
 }
 
-/// Exchanges neighbours in a layer whose edges cross less often then.
+/// Swaps adjacent slots of a layer if that reduces crossings.
 fn exchange(slots: &mut [Slot], rows: &mut Rows) {
     for row in rows {
         for position in 1..row.len() {
@@ -61,7 +61,7 @@ fn exchange(slots: &mut [Slot], rows: &mut Rows) {
     }
 }
 
-/// How many crossings there are fewer if two neighbours in a layer are exchanged.
+/// The number of crossings that swapping two adjacent slots removes.
 fn gain(slots: &[Slot], upper: usize, lower: usize) -> i64 {
     let mut gain = 0;
     for (uppers, lowers) in slots[upper].neighbours.iter().zip(&slots[lower].neighbours) {
@@ -72,11 +72,11 @@ fn gain(slots: &[Slot], upper: usize, lower: usize) -> i64 {
     gain
 }
 
-/// How many pairs of edges cross between the layers.
+/// The number of edge crossings between all layers.
 fn crossings(slots: &[Slot], rows: &Rows) -> usize {
     let mut count = 0;
     for pair in rows.windows(2) {
-        // How many ends there are at each position so far, in a tree of sums (Fenwick).
+        // A Fenwick tree that counts the edge ends at each position so far.
         let mut ends = vec![0; pair[1].len() + 1];
         let mut all = 0;
         for slot in &pair[0] {

@@ -1,4 +1,4 @@
-//! An error hides no other finding, and causes no false one.
+//! Tests that an error neither hides other findings nor causes false ones.
 
 use crate::resolve::test_project;
 use crate::testing::load_section;

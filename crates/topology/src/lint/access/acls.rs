@@ -1,4 +1,4 @@
-//! Entries of `access.acls` that lock a service out, or that brokers store but never match.
+//! Finds entries of `access.acls` that lock a service out, or that brokers store but never match.
 
 use std::net::IpAddr;
 

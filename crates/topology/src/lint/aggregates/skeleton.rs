@@ -5,7 +5,7 @@
 use crate::ir::{Payload, Processor, SchemaKind, Side, Topology};
 use crate::rust::{RustTypes, ident};
 
-/// An `impl Aggregate` in which nothing is decided yet.
+/// An `impl Aggregate` with empty method bodies.
 pub(super) fn skeleton(topology: &Topology, processor: &Processor, name: &str) -> Option<String> {
     let (stage, state) = processor.aggregate()?;
     let command = processor.inputs(stage).next()?.value;
@@ -74,7 +74,7 @@ impl Types<'_> {
         }
     }
 
-    /// The type behind a reference.
+    /// The borrowed form of a type.
     fn lent(&self, payload: Payload) -> String {
         match payload {
             Payload::String => "str".to_owned(),

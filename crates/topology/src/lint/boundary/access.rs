@@ -107,7 +107,8 @@ fn prefixes(topology: &Topology) -> BTreeSet<&str> {
     external.map(|environment| environment.overrides.namespace.prefix()).collect()
 }
 
-/// An environment reaches the resources of another whose prefix begins with its own, by the rest of that prefix.
+/// The suffixes by which one environment's prefix extends another's. With such a suffix, an environment can name the
+/// resources of the other.
 fn rests(topology: &Topology) -> BTreeSet<&str> {
     let (prefixes, mut found) = (prefixes(topology), BTreeSet::from([""]));
     for own in &prefixes {
@@ -129,7 +130,7 @@ fn is_wildcard(right: &Right) -> bool {
     right.pattern == Pattern::Literal && right.name == "*"
 }
 
-/// `was` copies the records of the old topic. One that is still declared is an error of its own.
+/// `was` copies the records of the old topic. Another rule reports an old topic that is still declared.
 fn renames(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
     for topic in &topology.topics {
@@ -144,7 +145,7 @@ fn renames(checker: &mut Checker<'_>, resources: &Resources) {
     }
 }
 
-/// Wherever a topic has no prefix, its name can be the one that another topic has in an environment with a prefix.
+/// The name of an unprefixed topic can equal the prefixed name of another topic in some environment.
 fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
     for prefix in prefixes(topology).into_iter().chain(rests(topology)).filter(|prefix| !prefix.is_empty()) {
@@ -170,7 +171,8 @@ fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
     }
 }
 
-/// A group in which another service stores its progress. Two services with one consumer group are an error of their own.
+/// Checks for a group in which another service commits its offsets. Another rule reports two services with the same
+/// consumer group.
 fn groups(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
     for service in &topology.services {
@@ -202,7 +204,7 @@ fn acl(checker: &mut Checker<'_>, resources: &Resources, right: &Right, (locatio
         return;
     }
     let effect = Effect::new(Action::Grant, verb, location);
-    // A client that may use a topic needs a group or a transactional id of its own, which no file declares.
+    // A client that may use a topic needs its own group or transactional id, which no file declares.
     let is_for_client = verb != DENIES
         && matches!(right.resource, Resource::Group | Resource::TransactionalId)
         && matches!(right.operation, Operation::Read | Operation::Write | Operation::Describe);
@@ -222,7 +224,7 @@ fn acl(checker: &mut Checker<'_>, resources: &Resources, right: &Right, (locatio
     }
 }
 
-/// An external service with a principal of its choice is a grant in another form.
+/// An external service that chooses its own principal is equivalent to a grant.
 fn external_readers(checker: &mut Checker<'_>) {
     let topology = checker.topology;
     for (id, service) in topology.services().filter(|(_, service)| service.is_external()) {
@@ -247,7 +249,8 @@ fn written_principal<'t>(
     overridden.or(topology[id].principal.as_ref())
 }
 
-/// A team that runs a service as a principal, or sets its password, has all its ACLs. Its quota can stop its clients.
+/// A team that runs a service as a principal, or sets that principal's password, gets all its ACLs. A team that sets
+/// its quota can stall its clients.
 fn principals(checker: &mut Checker<'_>, access: &Access) {
     let topology = checker.topology;
     let mut users: BTreeMap<String, Target> = BTreeMap::new();

@@ -35,7 +35,7 @@ pub(super) fn check(checker: &mut Checker<'_>) {
     }
 }
 
-/// The uses of each subject. Of those that are alike and in one file, only the first is listed.
+/// The uses of each subject. Of equivalent uses in one file, only the first is listed.
 fn uses(topology: &Topology) -> BTreeMap<String, Vec<Use>> {
     let mut all: BTreeMap<String, Vec<Use>> = BTreeMap::new();
     let mut add = |subject: String, new: Use| {

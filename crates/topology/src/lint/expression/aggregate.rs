@@ -12,17 +12,17 @@ use crate::ir::{Aggregate, Function, Outcome, Payload, Stage, Window, WindowShap
 use crate::rust::{RustType, record};
 use crate::source::{Location, Spanned};
 
-/// One function of an aggregate, with what it takes of each record.
+/// One call of an aggregate function, with its argument.
 pub(super) struct Call<'a> {
     pub(super) function: Function,
     /// The function that has the same types.
     pub(super) typed_as: Function,
-    /// Where and why it may have no record, apart from its argument.
+    /// The location and the reason if the function may receive no record, apart from a null argument.
     pub(super) empty_by: Option<(Location, &'static str)>,
     pub(super) argument: Option<&'a Expression>,
     /// The type of the argument, if it is known.
     pub(super) takes: Option<Made>,
-    /// The field that it is for; none where it makes the whole value.
+    /// The result field; `None` if the function computes the whole value.
     pub(super) field: Option<&'a Spanned<String>>,
 }
 
@@ -60,8 +60,7 @@ pub(super) fn format(stage: &Stage, aggregate: &Aggregate, types: &Types<'_>) ->
     )
 }
 
-/// A record that comes between two sessions makes one of them; how what a `fold` has made of each goes together, only its `merge`
-/// says.
+/// A record between two sessions merges them, and only `merge` defines how to combine the results of a `fold`.
 pub(super) fn sessions(outcome: &Outcome, stage: &Stage, window: Option<&Window>) -> Option<Diagnostic> {
     let window = window.filter(|window| matches!(window.shape, WindowShape::Session(_)))?;
     let Outcome::Function { function: Function::Fold, argument: Some(argument), merge: None, .. } = outcome else {
@@ -79,7 +78,8 @@ pub(super) fn sessions(outcome: &Outcome, stage: &Stage, window: Option<&Window>
     )
 }
 
-/// Where and why a function may be left without any record. `rank` is the second argument of `max_by` or `min_by`.
+/// The location and the reason if a function may receive no record. `rank` is the second argument of `max_by` or
+/// `min_by`.
 pub(super) fn may_be_empty(outcome: &Outcome, rank: Option<&(&Expression, Made)>) -> Option<(Location, &'static str)> {
     let Outcome::Function { filter, .. } = outcome else { return None };
     let filtered = filter.as_ref().map(|filter| (filter.location, "no record may pass this"));
@@ -108,7 +108,8 @@ pub(super) fn check(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types
     finding.or_else(|| takes_other(call, &wanted, types)).or_else(|| without_value(call, stage, into, types))
 }
 
-/// Some functions have no result without a value: where their argument is null, or where a stage of a cogroup has had no record.
+/// Some functions have no result until they receive a value: while their argument is null, or while their input of a
+/// cogroup has had no record.
 fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_>) -> Option<Diagnostic> {
     let (rust_type, declared) = match (call.field, into) {
         (Some(field), Payload::Schema(schema)) => target(field, schema, types)?,
@@ -165,7 +166,7 @@ fn unstorable(wanted: &RustType, types: &Types<'_>, place: Location) -> Option<D
     }
 }
 
-/// The type of what a function makes its result for, without an `Option` around it; none if that is not known here.
+/// The type that a function's result must have, without a surrounding `Option`; `None` if it is unknown.
 fn wanted(field: Option<&Spanned<String>>, into: Payload, types: &Types<'_>) -> Option<RustType> {
     let rust_type = match (field, into) {
         (None, _) => types.payload(into)?,
@@ -195,7 +196,7 @@ fn unfit(call: &Call<'_>, wanted: &RustType, types: &Types<'_>, place: Location)
     })
 }
 
-/// Whether a function takes something else of each record than it needs.
+/// Reports an argument whose type does not suit the function.
 fn takes_other(call: &Call<'_>, wanted: &RustType, types: &Types<'_>) -> Option<Diagnostic> {
     let (argument, made) = (call.argument?, call.takes.as_ref()?);
     let wanted = match (call.typed_as, wanted) {
@@ -204,7 +205,7 @@ fn takes_other(call: &Call<'_>, wanted: &RustType, types: &Types<'_>) -> Option<
     };
     let takes_nulls = call.function == Function::Fold || matches!(wanted, RustType::Option(..));
     let value = if takes_nulls { made.clone() } else { made.not_null()? };
-    // A `bool` converts to a number, but as the result of a `fold` it is a comparison by mistake.
+    // A `bool` converts to a number, but as the result of a `fold` it is most likely an accidental comparison.
     let compares = call.function == Function::Fold && matches!(value, Made::Rust(RustType::Bool)) && is_number(wanted);
     let name = call.function.name();
     let (message, help) = match (call.function, &value) {

@@ -1,7 +1,7 @@
-//! Finds fields that hide a variable of an expression, such as a field called `key`.
+//! Finds fields that shadow a variable of an expression, such as a field called `key`.
 //!
-//! The name means the field, as it has in every release. Without this finding, a flow would silently change its meaning when its
-//! schema gets such a field.
+//! The name refers to the field, as it has in every release. Without this finding, a flow would silently change its
+//! meaning when its schema gains such a field.
 
 use super::rules::HIDDEN_VARIABLE;
 use super::scope::Scope;

@@ -11,24 +11,24 @@ use syn::{BinOp, Expr, ExprMethodCall, Lit, UnOp};
 use super::scope::{Defined, Scope, Types};
 use crate::rust::RustType;
 
-/// What an expression makes.
+/// The inferred type of an expression.
 #[derive(Clone, Debug)]
 pub(super) enum Made {
-    /// A whole number without a type of its own.
+    /// An integer literal without a suffix.
     Whole,
-    /// A number with a point, without a type of its own.
+    /// A floating-point literal without a suffix.
     Point,
     /// `usize`, from `len()` and `count()`.
     Size,
     /// `None`.
     Nothing,
-    /// `Some(..)` of something.
+    /// `Some(..)`, with the type of its content if that is known.
     Something(Option<Box<Made>>),
     /// A type that fields can have.
     Rust(RustType),
 }
 
-/// Whether an expression of one type fits a place of another; nothing if that is not decided here.
+/// Whether an inferred type matches the expected type; `None` if that cannot be decided.
 pub(super) fn fits(made: &Made, wanted: &RustType) -> Option<bool> {
     if matches!(wanted, RustType::Union(_)) && matches!(made, Made::Nothing | Made::Something(_)) {
         return None;
@@ -52,7 +52,7 @@ pub(super) fn fits(made: &Made, wanted: &RustType) -> Option<bool> {
     }
 }
 
-/// Whether `Into` makes the wanted type of what an expression makes; nothing if that is not decided here.
+/// Whether `Into` converts an inferred type to the expected type; `None` if that cannot be decided.
 pub(super) fn converts(made: &Made, wanted: &RustType) -> Option<bool> {
     use RustType as R;
     let inside = |logical: &Logical| match logical {
@@ -71,7 +71,7 @@ pub(super) fn converts(made: &Made, wanted: &RustType) -> Option<bool> {
             Some(true)
         }
         (Made::Whole, R::Logical(logical)) => Some(inside(logical).is_some()),
-        // A union is made of each of its branches.
+        // Each branch of a union converts to the union.
         (Made::Rust(R::Union(_) | R::Option(..)), R::Union(_)) => fits(made, wanted),
         (_, R::Union(_)) => None,
         (Made::Rust(made), R::Option(inner, _)) if !matches!(made, R::Option(..)) => same(made, inner),
@@ -87,13 +87,13 @@ fn same(made: &RustType, wanted: &RustType) -> Option<bool> {
         | (R::Vec(made), R::Vec(wanted))
         | (R::Boxed(made), R::Boxed(wanted))
         | (R::Map(made), R::Map(wanted)) => same(made, wanted),
-        // A box is not told apart from what is in it.
+        // A box is not distinguished from its content.
         (R::Boxed(boxed), other) | (other, R::Boxed(boxed)) => same(boxed, other).filter(|is_same| !is_same),
         _ => Some(made == wanted),
     }
 }
 
-/// Whether two operands can be compared or calculated with; nothing if that is not decided here.
+/// Whether two operands have compatible types for comparison and arithmetic; `None` if that cannot be decided.
 pub(super) fn agree(left: &Made, right: &Made) -> Option<bool> {
     match (left, right) {
         (Made::Whole | Made::Size, Made::Whole | Made::Size) | (Made::Point, Made::Point) => Some(true),
@@ -104,7 +104,7 @@ pub(super) fn agree(left: &Made, right: &Made) -> Option<bool> {
     }
 }
 
-/// Types of the codec may be comparable with others.
+/// Whether a type comes from the codec, and may therefore be comparable with other types.
 fn is_open(rust: &RustType) -> bool {
     matches!(rust, RustType::Logical(_) | RustType::Bytes | RustType::Unit)
 }
@@ -115,7 +115,7 @@ impl Made {
         matches!(self, Self::Nothing | Self::Something(_) | Self::Rust(RustType::Option(..)))
     }
 
-    /// What it is where it is not null, if that is known.
+    /// The type inside an `Option`, if it is known.
     pub(super) fn not_null(&self) -> Option<Self> {
         match self {
             Self::Nothing => None,
@@ -138,7 +138,7 @@ impl Made {
         }
     }
 
-    /// How to make the wanted type of it.
+    /// A help text that converts an expression of this type to the expected type.
     pub(super) fn conversion(&self, text: &str, wanted: &RustType, name: &str) -> Option<String> {
         let is_literal = text.bytes().all(|byte| byte.is_ascii_digit());
         Some(match (self, wanted) {
@@ -158,15 +158,15 @@ impl Made {
     }
 }
 
-/// Finds types in one expression.
+/// Infers types within one expression.
 pub(super) struct Infer<'s> {
     pub(super) scope: &'s Scope<'s>,
-    /// Names that the expression itself introduces; they hide what the scope has.
+    /// The names that the expression itself binds. They shadow the names of the scope.
     pub(super) locals: BTreeSet<String>,
 }
 
 impl Infer<'_> {
-    /// What an expression makes, if that is plain.
+    /// The type of an expression, if it can be inferred.
     pub(super) fn made(&self, expression: &Expr) -> Option<Made> {
         self.within(expression, 24)
     }
@@ -252,7 +252,7 @@ impl Infer<'_> {
         fields.iter().find(|field| name == &field.ident).map(|field| Made::Rust(field.rust_type.clone()))
     }
 
-    /// Methods of the standard library whose name says what they make, whatever they are called on.
+    /// Infers the result of standard-library methods whose name determines their return type for any receiver.
     fn method(&self, call: &ExprMethodCall, depth: usize) -> Option<Made> {
         let receiver = || self.within(&call.receiver, depth);
         match call.method.to_string().as_str() {
@@ -335,7 +335,7 @@ fn is_number(rust: &RustType) -> bool {
     matches!(rust, RustType::I32 | RustType::I64 | RustType::F32 | RustType::F64)
 }
 
-/// `==`, `<` and their like.
+/// The comparison operators.
 pub(super) fn is_comparison(op: &BinOp) -> bool {
     matches!(op, BinOp::Eq(_) | BinOp::Ne(_) | BinOp::Lt(_) | BinOp::Le(_) | BinOp::Gt(_) | BinOp::Ge(_))
 }

@@ -10,7 +10,7 @@ use crate::expression::Expression;
 use crate::ir::{Payload, Stage};
 use crate::rust::RustType;
 
-/// What an expression is for.
+/// The purpose of an expression.
 #[derive(Clone, Copy)]
 pub(super) enum Purpose {
     /// The key of a `key_by`.
@@ -55,7 +55,7 @@ pub(super) fn check(
         }
     };
     if !suits {
-        // Where null is allowed, it is not the `Option` that is wrong.
+        // If null is allowed, the mismatch is in the type inside the `Option`.
         let takes_null = matches!(purpose, Purpose::NewKey(_) | Purpose::ForeignKey(_) | Purpose::Time);
         let wrong = made.not_null().filter(|_| takes_null).unwrap_or_else(|| made.clone());
         let finding = RESULT_TYPE
@@ -91,7 +91,8 @@ fn is_key(value: &Made, key: Payload, types: &Types<'_>) -> bool {
     match (key, types.payload(key)) {
         (Payload::String, _) => is_displayed(value, types),
         (_, Some(wanted)) => converts(value, &wanted) != Some(false),
-        // Only an Avro record can be wrapped as one of several schemas; no plain value is a message or an object.
+        // Only an Avro record can be wrapped as one of several schemas. A primitive value is never a message or an
+        // object.
         (Payload::OneOf(_), None) => matches!(value, Made::Rust(RustType::Named(_))),
         (_, None) => types.has_no_fields(key),
     }

@@ -3,7 +3,7 @@
 use crate::diagnostic::Severity;
 use crate::rule::Rule;
 
-/// A manifest whose one filter is this expression.
+/// An example manifest with this filter expression.
 macro_rules! filter {
     ($expression:literal) => {
         concat!(
@@ -23,7 +23,7 @@ macro_rules! filter {
     };
 }
 
-/// A manifest that maps the field `amount` of a payment by this expression.
+/// An example manifest that computes the field `amount` of a payment with this expression.
 macro_rules! map {
     ($expression:literal) => {
         concat!(
@@ -46,7 +46,7 @@ macro_rules! map {
     };
 }
 
-/// A manifest that makes a whole number of the clicks on each page.
+/// An example manifest that aggregates the clicks on each page to an integer.
 macro_rules! aggregate {
     ($expression:literal) => {
         concat!(
@@ -65,7 +65,7 @@ macro_rules! aggregate {
     };
 }
 
-/// A manifest that makes a whole number of the clicks of each session.
+/// An example manifest that aggregates the clicks of each session to an integer.
 macro_rules! sessions {
     ($expression:literal) => {
         concat!(
@@ -201,7 +201,7 @@ pub(super) const FOLD_SESSIONS: Rule = Rule {
     fix: sessions!("fold(before.unwrap_or(0) + event.len() as i64, merge = before + other)"),
 };
 
-/// A manifest that counts orders by a new key.
+/// An example manifest that counts orders by a new key.
 macro_rules! key_by {
     ($key:literal) => {
         concat!(
@@ -220,7 +220,7 @@ macro_rules! key_by {
     };
 }
 
-/// A manifest that filters settings, whose schema has a field `key`.
+/// An example manifest that filters settings, whose schema has a field `key`.
 macro_rules! settings {
     ($expression:literal) => {
         concat!(

@@ -9,16 +9,16 @@ use crate::ir::{Payload, RecordContext, Setting, Topology};
 use crate::rust::{NullPlace, RustField, RustType, RustTypes, record};
 use crate::source::Location;
 
-/// The types of the events crate by the paths that expressions can write.
+/// The types of the events crate, by the paths under which expressions name them.
 pub(super) struct Types<'t> {
     pub(super) topology: &'t Topology,
     pub(super) rust: &'t RustTypes,
     by_path: BTreeMap<String, Defined>,
-    /// The first enum that has a variant of this name.
+    /// For each variant name, the first enum that has it.
     by_variant: BTreeMap<&'t str, String>,
 }
 
-/// A type that generation defines.
+/// A generated type.
 #[derive(Clone, Copy)]
 pub(super) enum Defined {
     Record(TypeId),
@@ -28,36 +28,36 @@ pub(super) enum Defined {
 
 /// A field of the value, which is a variable of the expression.
 pub(super) struct Variable {
-    /// Its type, if that is known here.
+    /// Its type, if it is known.
     pub(super) rust_type: Option<RustType>,
     /// Where the schema declares it.
     pub(super) location: Option<Location>,
 }
 
-/// What one expression sees.
+/// The names that are in scope in one expression.
 #[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub(super) struct Scope<'s> {
     pub(super) types: &'s Types<'s>,
     pub(super) event: Payload,
     pub(super) key: Payload,
-    /// The record that the event is.
+    /// The record type of `event`.
     pub(super) record: Option<TypeId>,
-    /// More names whose types are the compiler's business: `window`, `before` and `other`, or `state` and `stage`.
+    /// Further names, whose types only the compiler knows: `window`, `before` and `other`, or `state` and `stage`.
     pub(super) also: &'s [&'static str],
-    /// Whether it is about many records of a key, so that there is no event.
+    /// Whether the expression covers all records of a key, so that `event` is not in scope.
     pub(super) is_of_all: bool,
-    /// The record that the event is joined with, and whether there may be none.
+    /// The type of the joined record, and whether it is optional.
     pub(super) other: Option<(Payload, bool)>,
-    /// Whether there may be no event.
+    /// Whether `event` is optional.
     pub(super) is_optional: bool,
-    /// Whether it can change what it sees.
+    /// Whether the expression may assign to variables.
     pub(super) may_assign: bool,
-    /// Whether it is about the record that was read, whose headers it can ask for.
+    /// Whether the expression can read the headers of the consumed record.
     pub(super) has_headers: bool,
     /// Whether it can use the event time and the window of the record.
     pub(super) context: RecordContext,
-    /// The functions that the processor has of its own.
+    /// The processor's user-defined functions.
     pub(super) functions: Option<&'s BTreeSet<String>>,
     /// The fields of the variable `settings`.
     pub(super) settings: &'s [Setting],
@@ -90,7 +90,7 @@ impl<'t> Types<'t> {
         self.by_path.get(&path.join("::")).copied()
     }
 
-    /// The type of a payload, if it is known here.
+    /// The type of a payload, if it is known.
     pub(super) fn payload(&self, payload: Payload) -> Option<RustType> {
         Some(match payload {
             Payload::Nothing => RustType::Unit,
@@ -103,7 +103,7 @@ impl<'t> Types<'t> {
         })
     }
 
-    /// Whether a payload is of a schema whose values have no named fields.
+    /// Whether a payload has a schema without named fields.
     pub(super) fn has_no_fields(&self, payload: Payload) -> bool {
         matches!(payload, Payload::Schema(schema) if record::fields(&self.topology[schema], &self.topology.avro).is_none())
     }
@@ -113,19 +113,19 @@ impl<'t> Types<'t> {
         self.by_variant.get(variant).map(String::as_str)
     }
 
-    /// The name of a record or enum as messages call it.
+    /// The name of a record or enum in messages.
     pub(super) fn name(&self, id: TypeId) -> String {
         self.rust.display(&RustType::Named(id))
     }
 }
 
 impl<'s> Scope<'s> {
-    /// The fields of the value; none if it is no record.
+    /// The fields of the value; empty if it is not a record.
     pub(super) fn fields(&self) -> &'s [RustField] {
         self.record.map_or(&[], |record| self.types.rust.fields(record))
     }
 
-    /// Whether the type of the value or of the key is not known here. Without a value, the names are known all the same.
+    /// Whether the type of the value or of the key is unknown. A scope without a value is never opaque.
     pub(super) fn is_opaque(&self) -> bool {
         let is_known = |payload| self.payload(payload).is_some();
         let is_key_known = self.is_of_all || is_known(self.key);
@@ -143,11 +143,11 @@ impl<'s> Scope<'s> {
         }
         let (Payload::Schema(schema), false) = (self.event, self.is_optional) else { return None };
         let fields = record::fields(&topology[schema], &topology.avro)?.into_iter();
-        // Of a `oneof`, expressions see the `oneof` itself.
+        // For a member of a `oneof`, expressions see only the `oneof` itself.
         let seen = fields.filter(|field| field.one_of.as_ref().is_none_or(|one_of| *one_of == field.name));
         let mut named = seen.filter(|field| snake_case(&field.name) == name);
         let field = named.next()?;
-        // Of two fields with one Rust name, the generator decides which gets a number.
+        // If two fields have the same Rust name, the generator renames one of them, so the type is unknown.
         Some(Variable { rust_type: field.rust_type.filter(|_| named.next().is_none()), location: field.location })
     }
 
@@ -168,7 +168,7 @@ impl<'s> Scope<'s> {
         }
     }
 
-    /// Whether a name stands for something.
+    /// Whether a name is in scope.
     pub(super) fn has(&self, name: &str) -> bool {
         let is_there = name == "key"
             || self.also.contains(&name)

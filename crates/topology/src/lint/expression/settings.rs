@@ -11,7 +11,7 @@ use crate::ir::{Setting, SettingKind};
 use crate::rust::RustType;
 
 impl Infer<'_> {
-    /// The type of `settings.name`, if it is one that record fields have too.
+    /// The type of `settings.name`, if record fields can have that type too.
     pub(super) fn setting(&self, access: &ExprField) -> Option<Made> {
         let name = self.setting_name(access)?;
         Some(Made::Rust(match self.scope.settings.iter().find(|setting| *name == setting.field())?.kind {
@@ -38,7 +38,7 @@ impl Infer<'_> {
         })
     }
 
-    /// The `name` in `settings.name`, unless a record field or a local variable hides the settings.
+    /// The `name` in `settings.name`, unless a record field or a local variable shadows `settings`.
     fn setting_name<'e>(&self, access: &'e ExprField) -> Option<&'e Ident> {
         let (Expr::Path(base), Member::Named(name)) = (&*access.base, &access.member) else { return None };
         let is_settings = base.path.is_ident(Setting::VARIABLE)

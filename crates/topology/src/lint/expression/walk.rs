@@ -18,7 +18,7 @@ use crate::rust::{RustField, RustType};
 use crate::source::Location;
 use crate::verbatim::Verbatim;
 
-/// Checks an expression. What it makes, if that is plain.
+/// Checks an expression. Returns its type, if that can be inferred.
 pub(super) fn check(
     syntax: &Expr,
     expression: &Expression,
@@ -38,20 +38,20 @@ pub(super) fn check(
     }
     let made = walk.infer.made(syntax);
     if !expression.verbatim.as_ref().is_some_and(Verbatim::is_unbroken) {
-        // A fix would have to be folded and escaped as the scalar is.
+        // A fix would have to reproduce the folding and escapes of the YAML scalar.
         findings[first..].iter_mut().for_each(|finding| finding.fix = None);
     }
     made
 }
 
-/// The names that an expression itself introduces.
+/// The names that an expression itself binds.
 pub(super) fn locals(syntax: &Expr) -> BTreeSet<String> {
     let mut locals = Locals::default();
     locals.visit_expr(syntax);
     locals.names
 }
 
-/// What an expression itself introduces.
+/// Collects the names and items that an expression itself declares.
 #[derive(Default)]
 struct Locals {
     names: BTreeSet<String>,
@@ -72,7 +72,7 @@ impl<'ast> Visit<'ast> for Locals {
 struct Walk<'w> {
     infer: Infer<'w>,
     expression: &'w Expression,
-    /// Functions and constants of its own can have any name.
+    /// Whether the expression declares functions or constants, which can have any name.
     has_items: bool,
     findings: &'w mut Vec<Diagnostic>,
 }
@@ -158,7 +158,7 @@ impl Walk<'_> {
         self.expression.locate(node.span().byte_range())
     }
 
-    /// A name that stands alone.
+    /// Checks an identifier that is used as a value.
     fn name(&mut self, ident: &syn::Ident) {
         let name = ident.to_string();
         let scope = self.infer.scope;
@@ -226,7 +226,7 @@ impl Walk<'_> {
         });
     }
 
-    /// A name that is called: a variable is no function, though a function can have its name.
+    /// Checks an identifier that is called. A variable is not callable, but a function can have the same name.
     fn called(&mut self, ident: &syn::Ident) {
         let (name, scope) = (ident.to_string(), self.infer.scope);
         let is_function = scope.functions.is_some_and(|functions| functions.contains(&name))
@@ -240,7 +240,8 @@ impl Walk<'_> {
         }
     }
 
-    /// A name that is the whole result of an aggregate: a function is no result, though a field can have its name.
+    /// Checks an identifier that is the whole result of an aggregate. A function is not a value, but a field can have
+    /// the same name.
     fn uncalled(&mut self, ident: &syn::Ident) {
         let (name, scope) = (ident.to_string(), self.infer.scope);
         let is_variable = name == "key" || scope.also.contains(&name.as_str());
@@ -253,7 +254,8 @@ impl Walk<'_> {
         }
     }
 
-    /// A capital name alone, such as `Paid`; it may be a type or a constant, unless an enum has it.
+    /// Checks a capitalized identifier such as `Paid`. It may be a type or a constant, so it is reported only if an
+    /// enum has such a variant.
     fn bare_variant(&mut self, ident: &syn::Ident, name: &str) {
         let types = self.infer.scope.types;
         let is_prelude = ["None", "Some", "Ok", "Err"].contains(&name);
@@ -266,7 +268,7 @@ impl Walk<'_> {
         self.findings.push(finding);
     }
 
-    /// `Status::Paid`: whether the enum has it.
+    /// Checks that the enum in a path such as `Status::Paid` has that variant.
     fn variant(&mut self, path: &syn::Path) {
         let types = self.infer.scope.types;
         let enclosing = path.segments.iter().take(path.segments.len().saturating_sub(1));
@@ -389,7 +391,7 @@ fn unavailable(name: &str) -> Option<[&'static str; 3]> {
     })
 }
 
-/// What to write on the right instead, and whether that is certain.
+/// A replacement for the right operand, and whether it is certainly correct.
 fn mend(left: &Made, right: &Made, written: &Expr, types: &super::Types<'_>) -> Option<(String, bool)> {
     let Expr::Lit(syn::ExprLit { lit, .. }) = written else { return None };
     match (left, right, lit) {

@@ -9,7 +9,7 @@ use crate::lint::boundary::{Crossing, TeamFiles, crossings};
 use crate::source::Location;
 
 impl Policies {
-    /// Reports each place that crosses a boundary once, with the highest severity that any policy gives it.
+    /// Reports each boundary crossing once, with the highest severity that any policy gives it.
     pub(in crate::lint) fn check_boundaries(&mut self, topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let crossings = crossings(topology);
         if crossings.is_empty() {
@@ -24,7 +24,7 @@ impl Policies {
                 let Some(violation) = violation(policy, &crossing) else { continue };
                 match self.unless_exempt((index, policy), violation) {
                     Some(finding) => found.push(finding),
-                    // A team cannot exempt itself with a policy of its own.
+                    // A team cannot exempt itself with its own policy.
                     None => is_exempt |= !teams.contains(policy.name.location.file),
                 }
             }

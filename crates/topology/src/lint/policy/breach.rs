@@ -13,7 +13,7 @@ use crate::source::Location;
 pub(super) struct Breach {
     /// The declaration, such as ``topic `orders` ``, and the location of its name.
     pub(super) subject: (String, Location),
-    /// What is wrong, as a predicate of the subject.
+    /// The violation, as the predicate of a sentence.
     pub(super) what: String,
     /// The offending value.
     pub(super) location: Location,

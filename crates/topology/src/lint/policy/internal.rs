@@ -1,7 +1,8 @@
 //! Evaluates the topic rules of a policy for the internal topics of services.
 //!
-//! An internal topic holds copies of the records that its service reads, so `matching` selects it by its own name or by that of a
-//! source. A policy without `internal` only warns about a longer retention, because such a policy has always passed.
+//! An internal topic holds copies of the records that its service reads, so `matching` selects it by its own name or by
+//! the name of a source topic. A policy without `internal` only warns about a longer retention, because earlier
+//! releases accepted such a manifest.
 
 use super::Violation;
 use super::breach::{Breach, number, range, time};
@@ -99,7 +100,7 @@ fn breach(topology: &Topology, (service, topic): (&Service, &InternalTopic), rul
     Some(Breach { subject: (subject, service.declared), what, location, remedy })
 }
 
-/// What is wrong with the retention, and the remedy.
+/// The violation of the retention bounds, and its remedy.
 fn retention(topic: &InternalTopic, bounds: Bounds) -> Option<(String, String)> {
     let millis = config(topic, "retention.ms").unwrap_or(Bounds::UNLIMITED);
     if bounds.contains(millis) {

@@ -1,6 +1,8 @@
-//! Applies the policies of an environment to the other environments that share a topic with it through `prefixed: false`.
+//! Applies the policies of an environment to the other environments that share a topic with it through `prefixed:
+//! false`.
 //!
-//! There is one such topic on the cluster, so the values and ACLs that any of them applies are those of all.
+//! The cluster has only one such topic, so the values and ACLs that any of these environments applies affect all of
+//! them.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +12,7 @@ use crate::lint::environments::{share_cluster, suffix};
 
 /// The violations of a policy that applies in none of the current environments.
 pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation> {
-    // The protection by one environment stops all from deleting the topic.
+    // If one environment protects the topic, no environment can delete it.
     let constraints = policy.topics.iter().flat_map(|rules| &rules.constraints);
     let protections = constraints.filter(|it| matches!(it.value, Constraint::Requires(Required::Protected)));
     let protections: BTreeSet<_> = protections.map(|constraint| constraint.location).collect();
@@ -21,7 +23,8 @@ pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation>
             if shared.is_empty() {
                 continue;
             }
-            // With the message that `other` would get, a value that both have is one finding.
+            // This uses the message that `other` would get, so that a value common to both environments gives one
+            // finding.
             let mut all = all_violations(topology, policy, &suffix(&[format!("`{}`", other.name)]));
             all.retain(|violation| !protections.contains(&violation.rule));
             for mut violation in all.into_iter().filter(|it| it.exempt_as.iter().any(|one| shared.contains(one))) {
@@ -38,8 +41,8 @@ pub(super) fn violations(topology: &Topology, policy: &Policy) -> Vec<Violation>
     found
 }
 
-/// The managed topics that both environments have without a prefix. Two that both lack a prefix share none here: their equal
-/// `bootstrap_servers` may be a variable with different values.
+/// The managed topics that are unprefixed in both environments. Two environments without any prefix count as sharing
+/// nothing, because their equal `bootstrap_servers` may be a variable with different values.
 fn shared_topics(topology: &Topology, own: &Environment, other: &Environment) -> BTreeSet<Declaration> {
     let namespaces = [&own.overrides.namespace, &other.overrides.namespace];
     if !share_cluster(own, other) || namespaces.iter().all(|namespace| namespace.prefix.is_none()) {

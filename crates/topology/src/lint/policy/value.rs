@@ -11,7 +11,7 @@ use crate::ir::{
 use crate::lint::environments::suffix;
 use crate::source::Location;
 
-/// A value with the place that sets it; `None` if the manifest leaves it unset.
+/// A value with the location that sets it; `None` if the manifest leaves it unset.
 type Found = Option<(String, Location)>;
 
 /// The findings of one rule for one declaration. `scope` names the environments of the policy.
@@ -78,8 +78,8 @@ fn of_service(topology: &Topology, service: &Service, property: &Property) -> Op
     })
 }
 
-/// What is wrong with an application setting, and where, each with the quoted names of its environments. The value may be a
-/// secret, so no message repeats it.
+/// The violations of an application setting, each with its location and the quoted names of its environments. The value
+/// may be a secret, so no message includes it.
 fn settings(
     topology: &Topology,
     policy: &Policy,

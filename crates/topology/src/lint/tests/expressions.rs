@@ -1,4 +1,4 @@
-//! What lint says of the expressions of stages, and that none of them is too much for it.
+//! Tests of the findings about expressions, and that no expression crashes lint.
 
 use std::fmt::Write as _;
 
@@ -21,7 +21,7 @@ fn process(expression: &str) -> String {
     )
 }
 
-/// What lint says about each of these filters, the label of the first place included.
+/// The findings for each of these filters, with their primary labels.
 fn filters(expressions: &[&str]) -> String {
     let mut out = String::new();
     for expression in expressions {

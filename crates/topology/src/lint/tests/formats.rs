@@ -1,4 +1,4 @@
-//! What lint says of Protobuf and JSON Schema: maps into their types, and parts that have no type in Rust.
+//! Tests for Protobuf and JSON Schema: maps into their types, and parts that have no Rust type.
 
 use std::fmt::Write as _;
 

@@ -1,4 +1,4 @@
-//! Claims about the order in which stream-table joins process records of one event time.
+//! Tests of the order in which stream-table joins process records with equal event times.
 
 use super::codes;
 

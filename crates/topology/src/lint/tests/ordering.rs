@@ -1,11 +1,12 @@
-//! Topics between two processors, and the delay of stages behind a grace period.
+//! Tests of topics between two processors, and of the delay downstream of a grace period.
 
 use std::time::Duration;
 
 use super::found;
 use crate::testing::load_section;
 
-/// The help for a processor that windows `middle` with these settings, which `first` writes from four partitions.
+/// The help for a processor that windows the topic `middle` with these settings, while `first` writes that topic from
+/// four partitions.
 fn help(partitions: u32, first: &str, window: &str) -> Option<String> {
     let manifest = format!(
         "topics:\n  a: {{ key: string, value: long, partitions: 4 }}\n  b: {{ key: string, value: long, partitions: 4 }}\n  \

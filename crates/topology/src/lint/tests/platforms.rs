@@ -1,4 +1,4 @@
-//! Settings that brokers reject together, and logins that ACLs do not apply to.
+//! Tests of settings that brokers reject together, and of authentication to which ACLs do not apply.
 
 use super::{clicks, codes};
 

@@ -1,4 +1,4 @@
-//! Claims about stages that read updates.
+//! Tests of stages that read updates.
 
 use super::{codes, narrate};
 

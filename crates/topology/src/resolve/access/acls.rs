@@ -1,7 +1,7 @@
-//! `acls` of `access`: any Kafka ACL, written out.
+//! Resolves `access.acls`, which can express any Kafka ACL.
 //!
-//! An entry expands to one binding for each of its operations, resource names and hosts. Names are not looked up among the
-//! manifest's topics, because an ACL may be about topics that another team declares.
+//! An entry expands to one binding for each of its operations, resource names and hosts. Names are not looked up among
+//! the manifest's topics, because an ACL may cover topics that another team declares.
 
 use super::super::fields::{Field, Fields, Shortened, either};
 use crate::diagnostic::Diagnostic;
@@ -124,12 +124,12 @@ fn each<'t, T>(
         Kind::Sequence(items) if !items.is_empty() => items.iter().map(|value| Field { value, ..*field }).collect(),
         _ => vec![*field],
     };
-    // Every item is read before the first mistake ends the entry, so that all mistakes are reported.
+    // All items are read even after an error, so that every error is reported.
     let values: Vec<Option<T>> = items.iter().map(|item| read(item, findings)).collect();
     values.into_iter().collect()
 }
 
-/// The one key of `choices` that an entry must have, with its meaning.
+/// Finds the key among `choices`, of which an entry must have exactly one. Returns its field and its meaning.
 fn one_of<'t, T: Copy>(fields: &Fields<'t>, choices: &[(&str, T)], findings: &mut Findings) -> Option<(Field<'t>, T)> {
     let present: Vec<_> = choices.iter().filter_map(|(key, meaning)| Some((fields.get(key)?, *meaning))).collect();
     let keys = || either(&choices.iter().map(|(key, _)| *key).collect::<Vec<_>>());

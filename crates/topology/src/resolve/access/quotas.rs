@@ -12,10 +12,10 @@ use crate::name::UserName;
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
-/// Stands for each one that has no quota of its own.
+/// The default entity, which applies to every user or client id without its own quota.
 const EACH: &str = "*";
 
-/// Far above what a cluster can do; a typing error of several zeros is caught.
+/// Far above the capacity of any cluster, but low enough to catch several extra zeros.
 const MOST: f64 = 1e6;
 
 pub(super) fn resolve(lists: &[Field<'_>], findings: &mut Findings) -> Vec<Spanned<Quota>> {
@@ -62,7 +62,7 @@ fn quota(item: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Quota>> {
     (!limits.is_empty()).then(|| Spanned::new(Quota { clients: Clients(clients), limits }, key.location()))
 }
 
-/// Adds a name, or none where each one is meant.
+/// Adds a user or a client id to the quota entity, without a name for the default entity.
 fn whom(
     field: &Field<'_>,
     kind: Trait,
@@ -93,7 +93,7 @@ fn limit(usage: Usage, field: &Field<'_>, findings: &mut Findings) -> Option<Lim
     Limit::try_from(number).ok()
 }
 
-/// How many bytes a second.
+/// Reads a rate in bytes per second.
 fn bytes(field: &Field<'_>, findings: &mut Findings) -> Option<f64> {
     let text = field.text("a size such as `10MiB`", findings)?;
     let message = |what: String| {

@@ -9,7 +9,7 @@ use crate::ir::{PasswordSource, ScramMechanism, User};
 use crate::source::{Sources, Spanned};
 use crate::syntax::Kind;
 
-/// What Kafka takes.
+/// The iteration counts that Kafka accepts.
 const ITERATIONS: std::ops::RangeInclusive<u32> = 4096..=16384;
 
 pub(super) fn user(entry: &Field<'_>, sources: &Sources, findings: &mut Findings) -> Option<User> {
@@ -36,7 +36,7 @@ pub(super) fn user(entry: &Field<'_>, sources: &Sources, findings: &mut Findings
     })
 }
 
-/// One word or several.
+/// Reads one mechanism or a list.
 fn mechanisms(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<ScramMechanism>> {
     let words = field.one_or_many();
     if words.is_empty() {

@@ -1,4 +1,4 @@
-//! The Avro files of a manifest: read together, so that a name of one can be used in another.
+//! Parses the Avro files of a manifest together, so that one file can use the names that another defines.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,9 +16,9 @@ use crate::source::FileId;
 /// The types of all Avro files.
 pub(super) struct Avro {
     pub(super) schemas: avro::Schemas,
-    /// The file of each place.
+    /// The source files, indexed by the file number in a position.
     pub(super) files: Vec<FileId>,
-    /// What the files that can be used stand for.
+    /// The root type of each usable file.
     roots: BTreeMap<FileId, Type>,
     /// The files whose types a file uses directly.
     uses: BTreeMap<FileId, BTreeSet<FileId>>,
@@ -33,7 +33,7 @@ pub(super) fn parse(drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings
             files.push(draft.source);
         }
     }
-    // What they import comes after them.
+    // Imported files come after the files of the entries.
     files.extend(
         texts
             .files
@@ -86,7 +86,7 @@ fn uses(schemas: &avro::Schemas, files: &[FileId]) -> BTreeMap<FileId, BTreeSet<
 }
 
 impl Avro {
-    /// The type that a file is; `None` if it is none with a name, or cannot be used.
+    /// The root type of a file; `None` if it is unnamed or the file is unusable.
     pub(super) fn root(&self, file: FileId) -> Option<TypeId> {
         match self.roots.get(&file)? {
             Type::Named(root) => Some(*root),
@@ -94,8 +94,7 @@ impl Avro {
         }
     }
 
-    /// The type that the records of a schema are: the one that the manifest names, or the only one that the file stands
-    /// for.
+    /// The record type of a schema: the type that the manifest selects, or else the root of the file.
     pub(super) fn record(&self, draft: &Draft<'_>, findings: &mut Findings) -> Option<TypeId> {
         let root = self.roots.get(&draft.source)?;
         let branches = if let Type::Union(branches) = root { branches.as_slice() } else { &[] };
@@ -123,15 +122,15 @@ impl Avro {
         Some(record)
     }
 
-    /// The types that a file defines, by their full names. A copy of another file's type is known by the list it is in.
+    /// The types that a file defines, by their full names. A copy of another file's type is recognized by being in
+    /// `listed`.
     fn defined(&self, file: FileId, listed: &[Type]) -> BTreeMap<String, TypeId> {
         let is_in_file = |id: &TypeId| self.files.get(self.schemas.get(*id).place.file) == Some(&file);
         let found = self.schemas.iter().map(|(id, _)| id).filter(is_in_file).chain(listed.iter().filter_map(named));
         found.map(|id| (self.schemas.get(id).name.to_string(), id)).collect()
     }
 
-    /// The files whose types a file uses, directly or through others, each after those that it uses itself; `None`
-    /// where two files use each other.
+    /// The files whose types a file uses, directly or transitively, in dependency order; `None` if there is a cycle.
     pub(super) fn closure(&self, file: FileId) -> Option<Vec<FileId>> {
         let of = |file: FileId| self.uses.get(&file).into_iter().flatten();
         let mut found = Vec::new();
@@ -141,7 +140,7 @@ impl Avro {
             let current = *current;
             match next.next() {
                 Some(other) if seen.insert(*other) => open.push((*other, of(*other))),
-                // Either it is there already, or it is what is being looked at.
+                // A visited file is either finished or on the current path, which is a cycle.
                 Some(other) if !found.contains(other) => return None,
                 Some(_) => {}
                 None => {
@@ -155,15 +154,15 @@ impl Avro {
         Some(found)
     }
 
-    /// A file as something that others refer to.
+    /// A file as a schema reference.
     pub(super) fn referenced(&self, file: FileId, texts: &Texts) -> Option<Referenced> {
         let name = &self.schemas.get(self.root(file)?).name;
         let text = texts.files.get(&file)?.text.clone();
         Some(Referenced { name: name.to_string().into(), subject: "".into(), version: 0, text })
     }
 
-    /// Reports types that an entry with a list of references uses and does not list, and listed names that are not
-    /// defined where they should be.
+    /// For each entry with explicit `references`, reports used types that are not listed, and listed names that their
+    /// files do not define.
     pub(super) fn check_listed(&self, drafts: &[Draft<'_>], texts: &Texts, findings: &mut Findings) {
         for draft in drafts.iter().filter(|draft| draft.format == Format::Avro && !draft.references.is_empty()) {
             let listed = &texts.files[&draft.source].references;

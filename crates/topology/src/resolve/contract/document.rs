@@ -15,13 +15,13 @@ use crate::findings::Findings;
 use crate::ir::{Reference, Schema, SchemaKind};
 use crate::source::{FileId, Location};
 
-/// A schema with its references, and the file of each.
+/// A schema with its references, and their source files.
 struct Whole {
     source: Source,
     files: Vec<FileId>,
 }
 
-/// The schema of an entry, unless a finding says why there is none.
+/// The schema of an entry; `None` after an error has been reported.
 pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mut Findings) -> Option<Schema> {
     let record = if draft.format == Format::Avro { Some(avro.record(&draft, findings)?) } else { None };
     let whole = match record {
@@ -31,7 +31,7 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
     let notation = |file: &FileId| texts.files.get(file).map_or(Notation::Json, |file| Notation::of_path(&file.path));
     let notations: Vec<Notation> = whole.files.iter().map(notation).collect();
     let parsed = Document::parse_notations(&whole.source, &notations, Strictness::Strict);
-    // What is wrong with an Avro text has been said of all Avro files together.
+    // Avro errors have already been reported, when all Avro files were parsed together.
     if draft.format != Format::Avro || parsed.document.is_none() {
         let places = if whole.files.is_empty() { vec![draft.source] } else { whole.files.clone() };
         for finding in parsed.findings {
@@ -72,8 +72,8 @@ fn avro_text(draft: &Draft<'_>, record: TypeId, texts: &Texts, avro: &Avro) -> O
             return Some(Whole { source: Source { format: Format::Avro, text, references }, files });
         }
     }
-    // Files that use each other have no order, and one type of several is no file: what it is made of is written into one
-    // text.
+    // Files that use each other have no dependency order, and one type of a list has no file of its own. In both cases
+    // the types are inlined into one schema.
     let text = avro.schemas.self_contained(&Type::Named(record));
     Some(Whole { source: Source::new(Format::Avro, text), files: Vec::new() })
 }
@@ -110,7 +110,7 @@ fn ambiguous(first: &Reference, second: &Reference) -> Diagnostic {
         .help("write both import paths relative to the same directory")
 }
 
-/// The message of a Protobuf file that records are.
+/// Selects the record's message type in a Protobuf file.
 fn message(draft: &Draft<'_>, document: &protobuf::Document, findings: &mut Findings) -> Option<SchemaKind> {
     let messages = messages(document);
     let found = match &draft.record {
@@ -156,7 +156,7 @@ fn messages(document: &protobuf::Document) -> Vec<(String, Vec<u32>)> {
     found
 }
 
-/// A finding of the engine as one of this crate; `files` are those of its places.
+/// Converts a finding of the `schema` crate. `files` maps its file numbers to source files.
 pub(super) fn diagnostic(finding: schema::Finding, files: &[FileId]) -> Diagnostic {
     let location = |place: schema::Place| {
         let (file, span) = match files.get(place.file) {

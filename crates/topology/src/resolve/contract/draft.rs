@@ -21,7 +21,7 @@ pub(super) struct Draft<'t> {
     pub(super) file: Spanned<String>,
     pub(super) source: FileId,
     pub(super) format: Format,
-    /// Which of the file's types records are.
+    /// The selected record type among the file's types.
     pub(super) record: Option<Spanned<String>>,
     /// The mapping of names to schemas.
     pub(super) references: Vec<Field<'t>>,
@@ -67,7 +67,7 @@ pub(super) fn read<'t>(entry: &Field<'t>, files: &mut Files<'_, '_>, findings: &
     Some(draft)
 }
 
-/// `type`, or for Protobuf also `message`.
+/// Reads `type`, or for Protobuf also `message`.
 fn record(fields: &Fields<'_>, format: Format, findings: &mut Findings) -> Option<Spanned<String>> {
     let (field, message) = (fields.get("type"), fields.get("message"));
     let misplaced = match (&field, &message) {
@@ -92,12 +92,12 @@ fn record(fields: &Fields<'_>, format: Format, findings: &mut Findings) -> Optio
     if format == Format::Json {
         return None;
     }
-    // What is misplaced still says what is meant.
+    // The misplaced key still shows which type is meant.
     let text = field.or(message)?.text("the full name of a type", findings)?;
     Some(Spanned::new(text.value.to_owned(), text.location))
 }
 
-/// A name of `record` that the file does not define; `names` are those that it does.
+/// Reports a selected type that the file does not define. `names` are the types that it defines.
 pub(super) fn unknown_type(draft: &Draft<'_>, what: &str, names: &[String], findings: &mut Findings) {
     let Some(wanted) = &draft.record else { return };
     let text = format!("file `{}` has no {what} `{}`", draft.file, Shortened(&wanted.value));

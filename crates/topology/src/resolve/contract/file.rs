@@ -16,7 +16,7 @@ use crate::source::{FileId, Spanned};
 /// The files that have been read, by path.
 pub(super) struct Files<'f, 'p> {
     pub(super) project: &'f mut Project<'p>,
-    /// What was read; nothing where a finding says why not.
+    /// The file at each path; `None` if an error has been reported for it.
     known: IndexMap<String, Option<FileId>>,
 }
 
@@ -30,24 +30,25 @@ impl<'f, 'p> Files<'f, 'p> {
         &self.project.sources.get(file).text
     }
 
-    /// A file that the manifest names.
+    /// Reads a file that the manifest names.
     pub(super) fn named(&mut self, path: &str, field: &Field<'_>, findings: &mut Findings) -> Option<FileId> {
         if let Some(known) = self.known.get(path) {
             return *known;
         }
         let read = read_named(self.project, path, field, findings);
-        // Every entry that names a broken file is told, but a finding of the same words comes once.
+        // A failure is not cached, so that every entry which names a broken file gets a finding. Identical findings are
+        // merged.
         if read.is_some() {
             self.known.insert(path.to_owned(), read);
         }
         read
     }
 
-    /// A file that another imports; `Ok(None)` if there is none of this path, or if it is broken and has been reported.
+    /// Reads an imported file; `Ok(None)` if it does not exist, or if it is broken and has been reported.
     ///
     /// # Errors
     ///
-    /// With the words of the system, if the file is there and cannot be read.
+    /// The operating system's message, if the file exists but cannot be read.
     pub(super) fn imported(&mut self, path: &str, findings: &mut Findings) -> Result<Option<FileId>, String> {
         if let Some(known) = self.known.get(path) {
             return Ok(*known);
@@ -107,7 +108,7 @@ pub(in crate::resolve) fn read_named(
     Some(source)
 }
 
-/// A path relative to the file that names it, as a path relative to the manifest. It must stay in the project.
+/// Converts a path relative to the declaring file to a path relative to the manifest. It must stay in the project.
 pub(in crate::resolve) fn path(
     file: &Spanned<&str>,
     field: &Field<'_>,
@@ -149,7 +150,7 @@ pub(super) fn inside(path: &str) -> Option<String> {
     (!leaves && !parts.is_empty()).then(|| parts.join("/"))
 }
 
-/// The format that an extension stands for.
+/// The format that a file extension implies.
 pub(super) fn format_of(path: &str) -> Option<Format> {
     let name = path.rsplit('/').next().unwrap_or(path);
     match name.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase()).as_deref() {

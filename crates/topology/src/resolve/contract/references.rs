@@ -17,16 +17,16 @@ use crate::findings::Findings;
 use crate::ir::{Reference, SchemaFile};
 use crate::source::{FileId, Location};
 
-/// How many files a manifest's schemas may import, all in all.
+/// The maximum total number of files that a manifest's schemas may import.
 const IMPORTED_FILES: usize = 10_000;
 
-/// Every schema file, and which of them cannot be understood because something that they refer to is missing.
+/// Every schema file, and which of them are incomplete because a reference is missing.
 pub(super) struct Texts {
     pub(super) files: BTreeMap<FileId, SchemaFile>,
     pub(super) incomplete: BTreeSet<FileId>,
 }
 
-/// Finds what every file refers to, and reads what no entry names.
+/// Resolves the references of every file, and reads the imported files that no entry names.
 pub(super) fn link<'t>(
     drafts: &[Draft<'t>],
     positions: &Declared<'t, usize>,
@@ -126,10 +126,11 @@ impl<'t> Linker<'_, 't> {
             }
             let location = Location { file: from, span: import.span };
             match self.find(&file, &import, files, findings) {
-                // Avro's names work across files in any order, so that the file is read is all that an import asks.
+                // Avro names resolve across files in any order, so an IDL import only requires that the file is read.
                 Ok(Some(_)) if is_idl => {}
                 Ok(Some(target)) => self.refer(from, Reference { name: import.name, file: target, location }),
-                // The engine has the well-known files, and knows the schemas inside of a JSON Schema.
+                // The `schema` crate includes the well-known Protobuf files, and resolves the subschemas of a JSON
+                // Schema.
                 Ok(None) if file.format == Format::Json || is_built_in(&import.name) => {}
                 Ok(None) => {
                     findings.push(not_found(&file, &import, location));
@@ -143,7 +144,7 @@ impl<'t> Linker<'_, 't> {
         }
     }
 
-    /// The file that an import means: by its `$id`, or from the folder of the file upwards.
+    /// Finds the file of an import: by its `$id`, or by searching upwards from the directory of the importing file.
     fn find(
         &mut self,
         from: &SchemaFile,
@@ -159,7 +160,7 @@ impl<'t> Linker<'_, 't> {
                 return Ok(Some(*found));
             }
         }
-        // Tools that know no registry write the name of a file beside it so.
+        // Tools without a registry use `file://` for a neighbouring file.
         let name = import.name.strip_prefix("file://").filter(|_| from.format == Format::Json).unwrap_or(&import.name);
         for path in candidates(&from.path, name) {
             if let Some(found) = files.imported(&path, findings)? {
@@ -177,7 +178,7 @@ impl<'t> Linker<'_, 't> {
     }
 }
 
-/// The paths that an import may mean: relative to the folder of the file, then to each folder above it.
+/// The candidate paths of an import: relative to the importing file's directory, then to each parent directory.
 fn candidates(from: &str, name: &str) -> Vec<String> {
     let mut folder = from;
     let mut paths = Vec::new();
@@ -190,7 +191,7 @@ fn candidates(from: &str, name: &str) -> Vec<String> {
     paths
 }
 
-/// A relative URI as one beside another.
+/// Resolves a relative URI against a base.
 fn beside(base: &str, name: &str) -> Option<String> {
     let (folder, _) = base.rsplit_once('/')?;
     let name = name.strip_prefix("./").unwrap_or(name);
@@ -211,12 +212,12 @@ fn is_built_in(name: &str) -> bool {
     name.starts_with("google/") || name.starts_with("confluent/")
 }
 
-/// Takes away references that lead back to where they come from, and reports them.
+/// Reports and removes the references that close a cycle.
 fn break_circles(texts: &mut Texts, findings: &mut Findings) {
     let mut done: BTreeSet<FileId> = BTreeSet::new();
     let starts: Vec<FileId> = texts.files.keys().copied().collect();
     for start in starts {
-        // Each file that is open, with the position of the reference that is followed next.
+        // The stack of the depth-first search: each file with the index of its next reference.
         let mut open: Vec<(FileId, usize)> = vec![(start, 0)];
         while let Some((file, next)) = open.last().copied() {
             let Some(reference) = texts.files[&file].references.get(next).cloned() else {
@@ -243,8 +244,7 @@ fn break_circles(texts: &mut Texts, findings: &mut Findings) {
 }
 
 impl Texts {
-    /// A file's references, directly or through others, each after those that it refers to itself; `None` if one of
-    /// them is incomplete.
+    /// The direct and transitive references of a file, in dependency order; `None` if any of them is incomplete.
     pub(super) fn closure(&self, file: FileId) -> Option<Vec<&Reference>> {
         let mut found = Vec::new();
         let mut seen = BTreeSet::from([file]);

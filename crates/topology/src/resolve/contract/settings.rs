@@ -63,7 +63,7 @@ fn metadata(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Metada
     Some(Spanned::new(metadata, field.key.location()))
 }
 
-/// The entries of a mapping that need not be there.
+/// The entries of an optional mapping.
 pub(super) fn entries<'t>(field: Option<Field<'t>>, findings: &mut Findings) -> Vec<Field<'t>> {
     field.and_then(|field| field.named_entries(findings)).unwrap_or_default()
 }

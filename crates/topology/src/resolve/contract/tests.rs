@@ -1,4 +1,4 @@
-//! Claims about schemas of the three formats, what they refer to, and their subjects.
+//! Tests of schemas in all three formats, their references and their subjects.
 
 use schema::compatibility::{Level, Policy};
 

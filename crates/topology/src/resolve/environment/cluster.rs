@@ -13,16 +13,16 @@ use crate::ir::{Cluster, Coordination, EmbeddedCluster, ExternalCluster, KafkaCl
 use crate::source::Spanned;
 use crate::syntax::{Kind, Value};
 
-/// The Kafka that runs where a manifest does not say which.
+/// The default Kafka version.
 const DEFAULT_VERSION: &str = "4.3.1";
-/// How many brokers the embedded cluster answers as at most: each is a port, and no check needs more.
+/// The maximum number of embedded brokers. Each needs a port, and no check needs more.
 const MOST_EMBEDDED_BROKERS: u32 = 100;
-/// How many brokers Apache Kafka can have here: as many as have their ports and fit one machine.
+/// The maximum number of local Apache Kafka brokers, limited by the reserved ports and by one machine's resources.
 const MOST_LOCAL_BROKERS: u32 = 9;
-/// How many brokers any other cluster can have. Far above Kafka's practice; a typing error of two zeros is caught.
+/// The maximum number of brokers in any other cluster. It is far above usual sizes, but catches two extra zeros.
 const MOST_BROKERS: u32 = 1000;
 
-/// The keys of a cluster without `provider` that say that it is not the embedded one.
+/// The keys that imply another provider than `embedded` for a cluster without `provider`.
 const OF_OTHERS: [(&str, &str); 4] =
     [("version", "kafka"), ("coordination", "kafka"), ("bootstrap_servers", "external"), ("security", "external")];
 
@@ -60,7 +60,7 @@ pub(super) fn resolve(
     }
 }
 
-/// A cluster without `provider` is the embedded one, unless a key says that another was meant.
+/// A cluster without `provider` is embedded, unless one of its keys belongs to another provider.
 fn unprovided(field: &Field<'_>, findings: &mut Findings) -> Option<Cluster> {
     let fields = Fields::read(&CLUSTER, field.subject.name, field.key, field.value, findings)?;
     if let Some((_, provider)) = OF_OTHERS.iter().find(|(key, _)| fields.get(key).is_some()) {

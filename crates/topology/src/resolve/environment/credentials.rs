@@ -16,7 +16,7 @@ pub(super) const CERTIFICATE: [&str; 3] = ["cert_file", "key_file", "key_passwor
 /// The keys that only an `endpoint` uses.
 const OIDC: [&str; 4] = ["client_id", "client_secret", "scope", "audience"];
 
-/// The credentials of one server, as far as they have been read.
+/// Collects the credentials of one server.
 pub(super) struct CredentialsReader<'a> {
     /// The directory of the file that is being read, relative to the manifest.
     directory: &'a str,
@@ -135,7 +135,7 @@ fn oidc(endpoint: &Field<'_>, fields: &Fields<'_>, findings: &mut Findings) -> O
     Some(OidcClient { endpoint: url, client_id: client_id?, client_secret: client_secret?, scope, audience })
 }
 
-/// The warning for a login in a URL that has other credentials.
+/// The warning for a user name and password in a URL, if other credentials are used instead.
 pub(super) fn unused_login(url: &Field<'_>, others: &str) -> Diagnostic {
     let finding = Diagnostic::warning("cluster::written-password", "the manifest contains a password in plain text");
     url.point(finding, "visible to anyone who can read this file")

@@ -12,7 +12,7 @@ use crate::source::Spanned;
 use crate::syntax::Kind;
 use crate::template::Template;
 
-/// The registry; ours in place of one that is broken, so that no check asks why there is none.
+/// Reads the registry. A broken registry is replaced by the local one, so that no check reports it as missing.
 pub(super) fn resolve(field: &Field<'_>, reader: &mut CredentialsReader<'_>, findings: &mut Findings) -> Registry {
     match field.value.kind() {
         Kind::Scalar(scalar) if scalar.text == "none" => return Registry::Absent,
@@ -27,8 +27,8 @@ pub(super) fn resolve(field: &Field<'_>, reader: &mut CredentialsReader<'_>, fin
     fields.and_then(|fields| external_registry(&fields, reader, findings)).unwrap_or(Registry::Local)
 }
 
-/// Our registry keeps its schemas in the cluster and cannot authenticate itself there. What stands for a registry that
-/// is broken has been reported.
+/// The local registry stores its schemas in the cluster, and cannot authenticate there. The replacement for a broken
+/// registry is not reported again.
 pub(super) fn check_local(field: &Field<'_>, cluster: &ExternalCluster, findings: &mut Findings) {
     let is_written = matches!(field.value.kind(), Kind::Scalar(scalar) if scalar.text == "local");
     if !is_written || cluster.security.protocol == SecurityProtocol::Plaintext {
@@ -95,7 +95,7 @@ fn external_registry(
     Some(Registry::External { url, credentials })
 }
 
-/// A string that is not percent-encoded as a whole is taken literally, as it is in a variable.
+/// A string that is not valid percent-encoding is taken literally, as the value of a variable is.
 fn decoded(text: &str) -> String {
     let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
     match percent_encoding::percent_decode_str(text).decode_utf8() {

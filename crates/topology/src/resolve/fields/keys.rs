@@ -7,7 +7,7 @@ use crate::findings::Findings;
 use crate::grammar::{INCLUDED, MANIFEST, Shape};
 use crate::syntax::Value;
 
-/// What people know from elsewhere: a key, the noun of the shape that they look for it in, and what is written there instead.
+/// Keys that users expect from other tools: the noun of the shape, the key, and the help that names the alternative.
 const ELSEWHERE: [(&str, &str, &str); 9] = [
     ("the error handling of", "dead_letter", DEAD_LETTER_RETENTION),
     ("the error handling of", "retention", DEAD_LETTER_RETENTION),
@@ -41,7 +41,8 @@ const OTHER_LANGUAGE: &str =
 
 const OTHER_PROCESSOR: &str = "declare a stream processor that is not generated under `consumers`, with `produces`";
 
-/// What people set elsewhere and what is always so here: a key, the noun of its shape, and why nothing is to be set.
+/// Keys that other tools need for behaviour that is always on here: the noun of the shape, the key, and the
+/// explanation.
 const NEEDLESS: [(&str, &str, &str); 1] = [(
     "aggregate",
     "snapshot",

@@ -15,7 +15,7 @@ use crate::source::{Location, Spanned};
 use crate::syntax::{Items, Kind, look_alike};
 
 impl<'t> Field<'t> {
-    /// Where to point for the value: at the key if the value is empty or spans lines.
+    /// The location for findings about the value: the key if the value is empty or spans lines.
     pub(in crate::resolve) fn location(&self) -> Location {
         match self.value.kind() {
             Kind::Scalar(_) => self.value.location(),
@@ -24,17 +24,17 @@ impl<'t> Field<'t> {
         }
     }
 
-    /// Whether the value is a mapping. Nothing is an empty mapping.
+    /// Whether the value is a mapping. `null` is an empty mapping.
     pub(in crate::resolve) fn is_mapping(&self) -> bool {
         matches!(self.value.kind(), Kind::Mapping(_) | Kind::Null)
     }
 
-    /// The key as a name of the manifest.
+    /// The text of the key.
     pub(in crate::resolve) fn key_name(&self) -> &'t str {
         self.key.text()
     }
 
-    /// Any scalar but `null`, where nothing fills in variables.
+    /// Reads any scalar except `null`, in a position that does not support variables.
     pub(in crate::resolve) fn text(&self, expected: &str, findings: &mut Findings) -> Option<Spanned<&'t str>> {
         let text = self.verbatim(expected, findings)?;
         self.has_no_variable(text.value, findings).then_some(text)
@@ -58,7 +58,7 @@ impl<'t> Field<'t> {
         false
     }
 
-    /// Any scalar but `null`, as it is written.
+    /// Reads any scalar except `null`, as it is written.
     pub(in crate::resolve) fn verbatim(&self, expected: &str, findings: &mut Findings) -> Option<Spanned<&'t str>> {
         match self.value.kind() {
             Kind::Scalar(scalar) => Some(Spanned::new(&*scalar.text, self.location())),
@@ -71,7 +71,7 @@ impl<'t> Field<'t> {
         self.verbatim("a string", findings).map(|text| text.value.trim_end().to_owned())
     }
 
-    /// A whole number in a range.
+    /// Reads an integer in a range.
     pub(in crate::resolve) fn number(
         &self,
         range: RangeInclusive<u32>,
@@ -97,11 +97,11 @@ impl<'t> Field<'t> {
         number.map(|number| Spanned::new(number, self.location()))
     }
 
-    /// A number in a range, which may have a fraction.
+    /// Reads a number in a range, which may have a fraction.
     pub(in crate::resolve) fn decimal(&self, range: RangeInclusive<f64>, findings: &mut Findings) -> Option<f64> {
         let text = self.text("a number", findings)?.value;
         let is_plain = matches!(self.value.kind(), Kind::Scalar(scalar) if scalar.is_plain);
-        // Rust's own parser takes more, such as `inf`.
+        // Rust's parser also accepts values such as `inf`.
         let is_decimal = is_plain && text.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'.' | b'-'));
         let Some(number) = text.parse::<f64>().ok().filter(|_| is_decimal) else {
             return self.mismatch("a number", findings);
@@ -122,13 +122,13 @@ impl<'t> Field<'t> {
         finding.help(format!("write a number from {least} to {most}"))
     }
 
-    /// A number of things, from 1 to `most`.
+    /// Reads a count from 1 to `most`.
     pub(in crate::resolve) fn count(&self, most: u32, findings: &mut Findings) -> Option<Spanned<NonZeroU32>> {
         let number = self.number(1..=most, findings)?;
         NonZeroU32::new(number.value).map(|value| Spanned::new(value, number.location))
     }
 
-    /// A plain `true` or `false`.
+    /// Reads an unquoted `true` or `false`.
     pub(in crate::resolve) fn flag(&self, findings: &mut Findings) -> Option<bool> {
         match self.value.kind() {
             Kind::Scalar(scalar) if scalar.is_plain && matches!(&*scalar.text, "true" | "True" | "TRUE") => Some(true),
@@ -146,7 +146,7 @@ impl<'t> Field<'t> {
         }
     }
 
-    /// One word of a fixed set.
+    /// Reads an enumerated value.
     pub(in crate::resolve) fn word<W: Word>(&self, findings: &mut Findings) -> Option<Spanned<W>> {
         let text = self.text(W::NOUN, findings)?;
         let found = W::WORDS.iter().find(|(word, _)| *word == text.value);
@@ -182,7 +182,7 @@ impl<'t> Field<'t> {
         None
     }
 
-    /// A name with its rule.
+    /// Reads a name, and validates it.
     pub(in crate::resolve) fn name<N>(&self, noun: &'static str, findings: &mut Findings) -> Option<Spanned<N>>
     where
         N: FromStr<Err = NameError>,
@@ -192,7 +192,7 @@ impl<'t> Field<'t> {
         Some(Spanned::new(name, text.location))
     }
 
-    /// The entries of a mapping whose keys are names; nothing is an empty mapping.
+    /// The entries of a mapping whose keys are names. `null` is an empty mapping.
     pub(in crate::resolve) fn named_entries(&self, findings: &mut Findings) -> Option<Vec<Field<'t>>> {
         let subject = self.subject;
         match self.value.kind() {
@@ -218,19 +218,19 @@ impl<'t> Field<'t> {
         }
     }
 
-    /// Reports that the value is something else than `expected`; there is nothing to return then.
+    /// Reports that the value is not `expected`, and returns `None`.
     pub(in crate::resolve) fn mismatch<T>(&self, expected: &str, findings: &mut Findings) -> Option<T> {
         self.report_mismatch(expected, findings);
         None
     }
 
-    /// Reports that the value is something else than `expected`.
+    /// Reports that the value is not `expected`.
     pub(in crate::resolve) fn report_mismatch(&self, expected: &str, findings: &mut Findings) {
         let what = format!("`{}` of {}", Shortened(self.key_name()), self.subject);
         self.report_as(&what, expected, findings);
     }
 
-    /// Reports that the value, which the message calls `what`, is something else than `expected`.
+    /// Reports that the value, which the message calls `what`, is not `expected`.
     pub(super) fn report_as(&self, what: &dyn fmt::Display, expected: &str, findings: &mut Findings) {
         if let Kind::Scalar(scalar) = self.value.kind()
             && let Some(finding) = look_alike::within(scalar, self.value.location())

@@ -21,12 +21,12 @@ use crate::source::Spanned;
 use crate::syntax::Kind;
 
 const SHAPES: [&str; 4] = ["tumbling", "hopping", "sliding", "session"];
-/// What all records of an aggregate have in common.
+/// The variables that are the same for all records of an aggregate.
 const SHARED: [&str; 2] = ["key", "window"];
 
-/// What is written as a function over records.
+/// A call of an aggregate function.
 struct Call<'e> {
-    /// The stage before its name.
+    /// The input stage that precedes the function name.
     stage: Option<&'e Ident>,
     name: &'e Ident,
     arguments: &'e Punctuated<Expr, Token![,]>,
@@ -41,7 +41,7 @@ pub(super) fn resolve<'t>(
 ) -> Option<Aggregate> {
     const EXPECTED: &str = "a function such as `count()`, or a mapping of fields to functions";
     let window = fields.get("window");
-    // A broken window is no reason to be silent about the rest.
+    // The other keys are checked even if the window is broken.
     let window = window.map(|field| self::window(&field, findings));
     let into = mapping::into(fields, contracts, findings);
     let members: Vec<String> = members.iter().map(|member| member.value.text().replace('-', "_")).collect();
@@ -67,8 +67,7 @@ fn nullable_fields(into: Payload, contracts: &Contracts<'_>) -> Box<[String]> {
     fields.filter(|field| field.is_nullable).map(|field| field.name).collect()
 }
 
-/// A function over all records, or an expression over what they have in common. Whether that is Rust is the business of
-/// `lint`.
+/// Reads an aggregate function, or an expression over `key` and `window`. `lint` checks its Rust syntax.
 fn outcome(field: &Field<'_>, members: &[String], findings: &mut Findings) -> Option<Outcome> {
     let expression = mapping::expression(field, findings)?;
     let Ok(syntax) = expression.parse() else { return Some(Outcome::Shared(expression)) };
@@ -92,7 +91,8 @@ fn outcome(field: &Field<'_>, members: &[String], findings: &mut Findings) -> Op
 }
 
 impl<'e> Call<'e> {
-    /// `sum(amount)`, or in a cogroup `orders.sum(amount)`. None for what makes a value, as `Some(key)` and `key.len()` do.
+    /// Recognizes `sum(amount)`, or in a cogroup `orders.sum(amount)`. Returns `None` for other expressions, such as
+    /// `Some(key)` and `key.len()`.
     fn of(syntax: &'e Expr, members: &[String]) -> Option<Self> {
         let name = |path: &'e Expr| if let Expr::Path(path) = path { path.path.get_ident() } else { None };
         match syntax {
@@ -196,7 +196,7 @@ fn offset(field: &Field<'_>, (name, shape): (&str, WindowShape), findings: &mut 
         return None;
     };
     let negative = field.value.text().strip_prefix('-').and_then(|text| unit::duration(text).ok());
-    // Whole intervals change no window.
+    // The offset is reduced modulo the advance interval.
     let offset = match negative {
         Some(earlier) => every.as_millis() - earlier.as_millis().checked_rem(every.as_millis())?,
         None => time::length(field, findings)?.as_millis(),

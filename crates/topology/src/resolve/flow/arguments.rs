@@ -16,7 +16,7 @@ use crate::source::Location;
 
 const ARGUMENTS: &str = "flow::function-arguments";
 
-/// The outcome of a call, which is `expression`, over the input at position `input`.
+/// Resolves the arguments of the call in `expression`, which aggregates the input at index `input`.
 pub(super) fn resolve(
     (function, input): (Function, usize),
     arguments: &Punctuated<Expr, Token![,]>,
@@ -68,7 +68,7 @@ fn names(function: Function) -> &'static [&'static str] {
     }
 }
 
-/// An argument with a name, which Rust's syntax has as an assignment.
+/// Recognizes a named argument, which Rust parses as an assignment.
 fn named(argument: &Expr) -> Option<(&Ident, &Expr)> {
     let Expr::Assign(assign) = argument else { return None };
     let Expr::Path(name) = &*assign.left else { return None };

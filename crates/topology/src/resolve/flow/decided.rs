@@ -74,7 +74,7 @@ fn flow<'t>(fields: &Fields<'t>, scope: &Scope<'_, 't>, findings: &mut Findings)
     ])
 }
 
-/// Which old events read as others: `{ OLD: NEW }`.
+/// Reads the upcasts of legacy events: `{ OLD: NEW }`.
 fn upcasts<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findings: &mut Findings) -> Option<Vec<Upcast>> {
     let Some(field) = fields.get("upcast") else { return Some(Vec::new()) };
     let entries = field.named_entries(findings)?;
@@ -89,7 +89,7 @@ fn upcasts<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findings: &mut Fi
     upcasts.into_iter().collect()
 }
 
-/// The topic that a key names, and where the key is.
+/// The topic that a key names, and the location of the key.
 fn topic<'t>(
     fields: &Fields<'t>,
     key: &str,

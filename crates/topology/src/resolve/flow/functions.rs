@@ -17,7 +17,7 @@ use crate::ir::Functions;
 use crate::limit;
 use crate::source::Location;
 
-/// The most files that are followed from one `functions` file.
+/// The maximum number of files that are followed from one `functions` file.
 const MAX_FILES: usize = 256;
 
 pub(super) fn resolve(field: &Field<'_>, project: &mut Project<'_>, findings: &mut Findings) -> Option<Functions> {
@@ -82,7 +82,7 @@ fn reads_settings(tokens: TokenStream) -> bool {
     has_other_files || (words.contains(&"current") && words.iter().any(|word| word.ends_with("Settings")))
 }
 
-/// The types `X` of all `impl Aggregate for X`; none where a file may have more of them than can be seen.
+/// The types `X` of all `impl Aggregate for X`; `None` if the file may have implementations that cannot be seen.
 fn aggregates(tokens: TokenStream) -> Option<BTreeSet<String>> {
     let mut words = Vec::new();
     flatten(tokens, &mut words);
@@ -103,7 +103,7 @@ fn aggregates(tokens: TokenStream) -> Option<BTreeSet<String>> {
     found.is_disjoint(&renamed).then_some(found)
 }
 
-/// The words and signs of a file, one after the other.
+/// Flattens a file to its identifiers and punctuation.
 fn flatten(tokens: TokenStream, words: &mut Vec<String>) {
     for token in tokens {
         match token {
@@ -117,7 +117,7 @@ fn flatten(tokens: TokenStream, words: &mut Vec<String>) {
     }
 }
 
-/// The names of the functions of a module that others can call.
+/// The names of a module's public functions.
 fn public(tokens: TokenStream) -> BTreeSet<String> {
     let is = |ident: Option<&Ident>, word: &str| ident.is_some_and(|ident| ident == word);
     let mut names = BTreeSet::new();
@@ -131,7 +131,7 @@ fn public(tokens: TokenStream) -> BTreeSet<String> {
                 is_public |= ident == "pub";
                 last = Some(ident);
             }
-            // The end of an item; `pub(crate)` and `const fn` have none in between.
+            // The end of an item. Neither `pub(crate)` nor `const fn` contains one.
             TokenTree::Punct(punct) if punct.as_char() == ';' => (is_public, last) = (false, None),
             TokenTree::Group(group) if group.delimiter() == Delimiter::Brace => {
                 (is_public, last) = (false, None);

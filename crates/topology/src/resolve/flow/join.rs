@@ -12,7 +12,7 @@ use crate::ir::{Join, JoinKind, Within};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
-/// Reads what a join makes of two records, and which belong together.
+/// Reads the join's type, window and output mapping.
 pub(super) fn resolve<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findings: &mut Findings) -> Option<Join> {
     let kind = fields.get("kind").map(|field| field.word(findings));
     let kind = kind.flatten().unwrap_or(Spanned::new(JoinKind::Inner, fields.place));
@@ -30,11 +30,11 @@ pub(super) fn resolve<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findin
         None => None,
         Some(on) => Some(on?),
     };
-    // Whether the other stage is a global table shows when it is there.
+    // `is_global` is set later, once the other stage is resolved.
     Some(Join { kind, on, is_global: false, within, grace, mapping, into })
 }
 
-/// One duration for both directions, or each by itself.
+/// Reads one duration for both directions, or a mapping with one for each.
 fn within(field: &Field<'_>, findings: &mut Findings) -> Option<Within> {
     if let Kind::Scalar(_) = field.value.kind() {
         let both = time::duration(field, findings)?;

@@ -15,16 +15,16 @@ use crate::rust::record::{self, RecordField};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
-/// Words for plain data.
+/// The primitive types.
 const PLAIN: [(&str, Payload); 4] =
     [("string", Payload::String), ("bytes", Payload::Bytes), ("int", Payload::Int), ("long", Payload::Long)];
 
-/// The record that a stage makes.
+/// The output record of a stage.
 struct Target<'c> {
     schema: &'c Schema,
     /// Where the record is declared.
     place: Location,
-    /// What it is made of; none if its values have no named fields.
+    /// Its fields; `None` if its values have no named fields.
     fields: Option<IndexMap<String, RecordField>>,
 }
 
@@ -63,7 +63,7 @@ pub(super) fn headers(field: &Field<'_>, findings: &mut Findings) -> Vec<FieldMa
     entries.iter().filter_map(header).collect()
 }
 
-/// What a stage makes: `into`, a schema or a word for plain data.
+/// Reads `into`, the output type of a stage: a schema or a primitive type.
 pub(super) fn into<'t>(
     fields: &Fields<'t>,
     contracts: &Contracts<'t>,
@@ -96,7 +96,7 @@ pub(super) fn state<'t>(
     payload(&field, contracts, findings)
 }
 
-/// A schema or a word for plain data.
+/// Reads a schema name or a primitive type.
 pub(super) fn payload<'t>(
     field: &Field<'t>,
     contracts: &Contracts<'t>,
@@ -123,11 +123,11 @@ pub(super) fn key<'t>(
     Some((Mapping::Expression(expression(operation, findings)?), Spanned::new(Payload::String, operation.location())))
 }
 
-/// A `key_by: key` without `into` keeps keys that have no string form: bytes, and those with a schema. `read` are the key and the
-/// value of the stage that it reads.
+/// A `key_by: key` without `into` keeps the key type if it has no string form: bytes, or a schema. `key` and `value`
+/// are the types of its input stage.
 pub(super) fn keep_key_type(operation: &mut Operation, (key, value): (Payload, Payload), contracts: &Contracts<'_>) {
     let Operation::KeyBy { key: Mapping::Expression(expression), into } = operation else { return };
-    // A `key_by` has its default `into` at the expression.
+    // The default `into` of a `key_by` has the location of the expression.
     let is_default = into.location == expression.location;
     if !is_default
         || expression.text != "key"
@@ -144,7 +144,7 @@ pub(super) fn keep_key_type(operation: &mut Operation, (key, value): (Payload, P
     }
 }
 
-/// Reads what is written for each field of the record that a stage makes.
+/// Reads the entry for each field of a stage's output record.
 pub(super) fn by_field<'t, T>(
     operation: &Field<'t>,
     into: &Spanned<Payload>,
@@ -178,7 +178,7 @@ pub(super) fn by_field<'t, T>(
     Some(found)
 }
 
-/// A Rust expression. Its syntax is the business of `lint`.
+/// Reads a Rust expression. `lint` checks its syntax.
 pub(super) fn expression(field: &Field<'_>, findings: &mut Findings) -> Option<Expression> {
     const EXPECTED: &str = "a Rust expression";
     let Kind::Scalar(scalar) = field.value.kind() else {
@@ -219,7 +219,7 @@ impl<'c> Target<'c> {
         Some(Self { schema, place, fields })
     }
 
-    /// Reports a map of fields into values that have none.
+    /// Reports a field-by-field map into a type without fields.
     fn check_fields(&self, named: Location, findings: &mut Findings) -> Option<()> {
         if self.fields.is_some() {
             return Some(());
@@ -270,7 +270,7 @@ impl<'c> Target<'c> {
         }
     }
 
-    /// Reports two fields of which a record has one.
+    /// Reports two mapped fields of the same `oneof`.
     fn check_one_ofs(&self, entries: &[Field<'_>], findings: &mut Findings) {
         let mut made: IndexMap<&str, &Field<'_>> = IndexMap::new();
         for entry in entries {

@@ -12,28 +12,28 @@ use crate::ir::{Operation, Stage, StageId, Topic};
 use crate::source::Spanned;
 use crate::syntax::Value;
 
-/// The stages by name. One that is broken is there without a draft.
+/// The stages by name. A broken stage has no draft.
 pub(super) type Drafts<'t> = IndexMap<&'t str, (Value<'t>, Option<Draft<'t>>)>;
 
-/// Where a draft is on its way into the flow.
+/// The state of a draft in the depth-first search.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     Waiting,
-    /// On the path that is being followed.
+    /// On the current path.
     Followed,
     Placed(StageId),
-    /// It, or something that it reads, is broken.
+    /// The stage or one of its inputs is broken.
     Out,
 }
 
-/// A stage on the path that is being followed.
+/// A stage on the current path.
 struct Step {
     stage: usize,
-    /// The stages that it reads and that have not been followed from here, the first one last.
+    /// Its unvisited inputs, in reverse order.
     left: Vec<usize>,
 }
 
-/// Puts every stage after those that it reads.
+/// Sorts every stage after its inputs.
 pub(super) struct Order<'s, 't> {
     drafts: &'s Drafts<'t>,
     scope: &'s Scope<'s, 't>,
@@ -55,7 +55,7 @@ impl<'s, 't> Order<'s, 't> {
         self.stages
     }
 
-    /// Decides a stage after everything that it reads, by a walk that hostile depth cannot make overflow.
+    /// Visits a stage after all its inputs. The search is iterative, so that a deep flow cannot overflow the stack.
     fn follow(&mut self, start: usize) {
         if self.states[start] != State::Waiting {
             return;
@@ -80,7 +80,7 @@ impl<'s, 't> Order<'s, 't> {
         }
     }
 
-    /// Begins to follow a stage: what it reads, with a finding for each name that is none.
+    /// Starts visiting a stage: resolves its inputs, and reports each unknown name.
     fn enter(&mut self, stage: usize) -> Step {
         self.states[stage] = State::Followed;
         let draft = self.drafts.get_index(stage).and_then(|(_, (_, draft))| draft.as_ref());
@@ -100,7 +100,7 @@ impl<'s, 't> Order<'s, 't> {
         found
     }
 
-    /// Adds a stage to the flow, if it and everything that it reads are sound.
+    /// Adds a stage to the flow, if it and all its inputs are valid.
     fn place(&mut self, index: usize) -> State {
         let Some(stage) = self.stage(index) else { return State::Out };
         self.stages.push(stage);
@@ -134,7 +134,7 @@ impl<'s, 't> Order<'s, 't> {
             (Operation::Aggregate(aggregate), Some((key, _))) => (key, aggregate.into.value),
             (Operation::Enrich(enrich), Some((key, _))) => (key, enrich.into.value),
             (Operation::Join(join), Some((key, _))) => (key, join.into.value),
-            // They are those that the aggregate has read.
+            // Late records have the types of the aggregate's input.
             (Operation::Late, Some(passed)) => {
                 let read = self.stages[inputs.first()?.value.0].inputs.first();
                 read.map_or(passed, |read| (self.stages[read.value.0].key, self.stages[read.value.0].value))
@@ -163,7 +163,7 @@ impl<'s, 't> Order<'s, 't> {
         Some(Stage { name, declared: draft.declared, was, inputs, operation, time, headers, key, value })
     }
 
-    /// Reports stages whose records cannot be merged, because they are not of one kind.
+    /// Reports a `merge` of stages with different key or value types.
     fn check_alike(&mut self, draft: &Draft<'t>, inputs: &[Spanned<StageId>]) -> Option<()> {
         let first = &self.stages[inputs.first()?.value.0];
         let other = inputs.iter().find(|input| {
@@ -184,7 +184,7 @@ impl<'s, 't> Order<'s, 't> {
         None
     }
 
-    /// The stage that an input of a draft names, if it has been placed and passes anything on.
+    /// The stage that an input of a draft names, if it is in the flow and emits records.
     fn input(&mut self, draft: &Draft<'t>, input: &Field<'t>) -> Option<Spanned<StageId>> {
         let State::Placed(id) = self.states[self.drafts.get_index_of(input.value.text())?] else {
             return None;
@@ -200,7 +200,7 @@ impl<'s, 't> Order<'s, 't> {
         Some(Spanned::new(id, input.location()))
     }
 
-    /// Reports stages of which each reads the next, and the last the first.
+    /// Reports a cycle of stages.
     fn report_cycle(&mut self, circle: &[usize]) {
         const SHOWN: usize = 6;
         let stages: Vec<_> = circle.iter().filter_map(|index| self.drafts.get_index(*index)).collect();

@@ -36,7 +36,7 @@ const OPERATIONS: [&str; 20] = [
     "process",
     "sink",
 ];
-/// Keys that go with some operations only.
+/// The keys that apply only to some operations.
 const COMPANIONS: [(&str, &[&str]); 13] = [
     ("history", &["table", "to_table"]),
     ("time", &["source", "table"]),
@@ -54,10 +54,10 @@ const COMPANIONS: [(&str, &[&str]); 13] = [
 ];
 /// Operations that read a topic.
 const SOURCES: [&str; 3] = ["source", "table", "global"];
-/// Keys that name the stages to read, in the place of `from`.
+/// The keys that name input stages in place of `from`.
 const NAMING: [&str; 6] = ["to_table", "to_stream", "else", "merge", "late", "cogroup"];
 
-/// A stage whose inputs have not been followed.
+/// A stage whose inputs are not yet resolved.
 pub(super) struct Draft<'t> {
     pub(super) name: StageName,
     pub(super) declared: Location,
@@ -74,7 +74,7 @@ pub(super) fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut
     let name = name("stage", entry.key.text(), declared, findings);
     let fields = Fields::of_named(&STAGE, entry.key, entry.value, findings)?;
     let mut operations: Vec<_> = OPERATIONS.iter().filter_map(|key| fields.get(key)).collect();
-    // The `map` of a join says what it makes of both records.
+    // The `map` of a join is its output mapping, not a second operation.
     if fields.get("join").is_some() {
         operations.retain(|operation| operation.key_name() != "map");
     }
@@ -114,7 +114,7 @@ fn inputs<'t>(fields: &Fields<'t>, reader: Field<'t>, findings: &mut Findings) -
     }
 }
 
-/// What a stage does. `members` are the stages of a `cogroup`.
+/// Reads the operation of a stage. `members` are the stages of a `cogroup`.
 fn operation<'t>(
     fields: &Fields<'t>,
     (operation, members): (&Field<'t>, &[Field<'t>]),
@@ -182,7 +182,7 @@ fn report_operations(fields: &Fields<'_>, operations: &[Field<'_>], findings: &m
     const NOTE: &str =
         "A stage is a `source`, or reads other stages (`from`, or `merge` for several) and applies one operation.";
     if operations.is_empty() {
-        // A key that is reported as unknown may be the operation, misspelt.
+        // An unknown key may be the misspelt operation.
         let mut may_be_one = |key: &str| {
             let nearest = findings.nearest(key, STAGE.names());
             nearest.is_none_or(|nearest| OPERATIONS.contains(&nearest))

@@ -22,7 +22,7 @@ use crate::syntax::{Kind, Value};
 const A_STEP: &str = "a record such as `{ in: TOPIC, key: KEY, value: VALUE }`, `{ wait: 10m }` or `crash`";
 const A_TIME: &str = "a time such as `90s` or `2026-01-01T00:01:30Z`";
 
-/// What happens without a record.
+/// The step `crash`.
 #[derive(Clone, Copy)]
 struct Crash;
 
@@ -31,14 +31,14 @@ impl Word for Crash {
     const WORDS: &'static [(&'static str, Self)] = &[("crash", Self)];
 }
 
-/// What the steps of a test depend on.
+/// The context of a test's steps.
 struct Setting {
     /// The latest time so far.
     clock: i64,
     partitions: Option<TestPartitions>,
 }
 
-/// What the tests of a processor can name.
+/// The declarations that the tests of a processor can name.
 pub(super) struct Subject<'s, 't> {
     pub(super) processor: &'t str,
     pub(super) flow: &'s [Stage],
@@ -89,7 +89,7 @@ impl<'t> Subject<'_, 't> {
     ) -> Option<Vec<Spanned<Step>>> {
         let items = field.items("a list of records and `crash` steps", findings)?;
         let mut setting = Setting { clock: Test::START, partitions };
-        // Each is read, so that all mistakes are reported.
+        // All steps are read, so that every error is reported.
         let steps: Vec<_> = items.iter().map(|item| self.step(field, item, &mut setting, findings)).collect();
         steps.into_iter().collect()
     }
@@ -141,7 +141,7 @@ impl<'t> Subject<'_, 't> {
         Some(GivenRecord { topic, partition: partition?, names_partition, at, key: key?, value: value?, headers })
     }
 
-    /// The key of a record, which it has exactly if its topic has keys.
+    /// Reads the key of a record, which must be present exactly if its topic has keys.
     #[expect(clippy::option_option, reason = "a key that is wrong is not one that a topic does not have")]
     fn key(&self, fields: &Fields<'t>, topic: TopicId, findings: &mut Findings) -> Option<Option<Datum>> {
         if self.scope.topics[topic.index()].key.value == Payload::Nothing && fields.get("key").is_none() {
@@ -225,7 +225,7 @@ impl<'t> Subject<'_, 't> {
         letters.into_iter().collect()
     }
 
-    /// The commands that an aggregate refuses.
+    /// Reads the commands that an aggregate is expected to reject.
     fn rejected(&self, field: &Field<'t>, findings: &mut Findings) -> Option<Vec<DeadLetter>> {
         let items = field.items("a list of commands", findings)?;
         let commands = self.commands().cloned().or_else(|| {
@@ -260,12 +260,12 @@ impl<'t> Subject<'_, 't> {
         Some(DeadLetter { record: self.expected_record(fields, topic.value, findings)?, topic, error })
     }
 
-    /// The topic of a record that comes in.
+    /// Reads the topic of an input record.
     fn read_topic(&self, field: &Field<'t>, findings: &mut Findings) -> Option<Spanned<TopicId>> {
         let topic = self.scope.declared.find(field, findings)?;
         let mut read: Vec<TopicId> =
             self.flow.iter().filter_map(|stage| Some(stage.operation.source()?.value)).collect();
-        // What has happened to an aggregate before.
+        // An aggregate's test can also give earlier events.
         read.extend(self.commands().and_then(|_| self.written().next()));
         if !read.contains(&topic.value) {
             findings.push(self.not_there("test::unread-topic", "read", field, &read));
@@ -274,7 +274,7 @@ impl<'t> Subject<'_, 't> {
         Some(topic)
     }
 
-    /// The finding about a topic that the processor does not have on this side.
+    /// The error for a topic that the processor does not read, or does not write.
     fn not_there(&self, code: &'static str, verb: &str, field: &Field<'t>, topics: &[TopicId]) -> Diagnostic {
         let mut names: Vec<&str> = topics.iter().map(|topic| self.scope.topics[topic.index()].name.as_str()).collect();
         names.dedup();
@@ -296,7 +296,7 @@ fn headers(fields: &Fields<'_>, findings: &mut Findings) -> Vec<(String, String)
     entries.iter().filter_map(header).collect()
 }
 
-/// A time since the beginning, or any moment.
+/// Reads a duration since the start of the test, or a timestamp.
 fn time(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<i64>> {
     let text = field.verbatim(A_TIME, findings)?;
     let since = unit::duration(text.value).ok().and_then(|time| Test::START.checked_add(millis(time)));
@@ -310,7 +310,7 @@ fn millis(time: Duration) -> i64 {
     i64::try_from(time.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Where to point for an item of a list: at its first key if it has any.
+/// The node at which findings about a list item point: its first key, if it has one.
 fn place(item: Value<'_>) -> Value<'_> {
     match item.kind() {
         Kind::Mapping(entries) => entries.iter().next().map_or(item, |(key, _)| key),
@@ -322,7 +322,7 @@ fn datum_of(field: &Field<'_>) -> Option<Datum> {
     datum(field.key, field.value)
 }
 
-/// A value as data; none if a finding is about it already.
+/// Converts a YAML value; `None` if an error has already been reported for it.
 fn datum(key: Value<'_>, value: Value<'_>) -> Option<Datum> {
     let kind = match value.kind() {
         Kind::Unusable => return None,

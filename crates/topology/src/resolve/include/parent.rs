@@ -1,7 +1,8 @@
 //! Decides which file controls an included file that several files name.
 //!
-//! The order of reading must not decide it, or a team could take over another team's file by including it first. An entry counts if the
-//! included file is in or below its own directory, or if there is no such entry. The parent is the nearest file above all entries that count.
+//! The reading order must not decide this, or a team could take over another team's file by including it first. An
+//! `include` entry counts if the included file is in or below the directory of the including file. If no entry
+//! qualifies, all entries count. The parent is the nearest common ancestor of the entries that count.
 
 use std::collections::BTreeMap;
 use std::iter::successors;
@@ -9,8 +10,8 @@ use std::iter::successors;
 use super::Included;
 use crate::source::{FileId, Location, Sources};
 
-/// Sets `named` of each file to the entry of `include` in its parent. `entries` has all that name each path, and every file is
-/// listed before those that include it.
+/// Sets `named` of each file to the `include` entry in its parent. `entries` has all entries that name each path.
+/// `files` lists every file before those that include it.
 pub(super) fn assign(files: &mut [Included<'_>], entries: &BTreeMap<String, Vec<Location>>, sources: &Sources) {
     let mut parents: BTreeMap<FileId, Location> = BTreeMap::new();
     for file in files.iter_mut().rev() {

@@ -13,7 +13,7 @@ use crate::files::{DirectoryEntry, ProjectFiles};
 const OPTIONS: MatchOptions =
     MatchOptions { case_sensitive: true, require_literal_separator: true, require_literal_leading_dot: true };
 
-/// The most directories that one pattern may search. Symbolic links can form a loop.
+/// The maximum number of directories that one pattern may search. Symbolic links can form a loop.
 const MOST_DIRECTORIES: usize = 100_000;
 
 pub(super) fn is_pattern(text: &str) -> bool {

@@ -97,7 +97,7 @@ fn limit(field: &Field<'_>, property: &Property, findings: &mut Findings) -> Opt
     Some((number, text.to_owned()))
 }
 
-/// One value or a list. `None` if any is a mistake, so that the rest does not cause violations.
+/// Reads one value or a list. Returns `None` if any value is invalid, so that the rest does not cause violations.
 fn values(field: &Field<'_>, property: &Property, findings: &mut Findings) -> Option<Vec<String>> {
     let items = match field.value.kind() {
         Kind::Sequence(_) => non_empty(field, "a list of values", findings),

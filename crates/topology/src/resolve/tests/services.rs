@@ -161,7 +161,7 @@ fn snapshots_of_flows() {
     insta::assert_snapshot!(out);
 }
 
-/// A processor with a count in front of a table, and these tests.
+/// A manifest with a processor that writes counts to a table, and with these tests.
 fn tested(tests: &str) -> String {
     format!(
         "{ORDERS}  counts: {{ key: string, value: long, cleanup: compact, partitions: 2 }}\nprocessors:\n  p:\n    flow:\n      \

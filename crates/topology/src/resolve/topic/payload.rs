@@ -21,7 +21,7 @@ pub(in crate::resolve) struct Payloads<'c, 't> {
 }
 
 impl<'t> Payloads<'_, 't> {
-    /// A word, a schema or a list of schemas.
+    /// Reads a primitive type, a schema or a list of schemas.
     pub(in crate::resolve) fn read(&mut self, field: &Field<'t>, findings: &mut Findings) -> Option<Spanned<Payload>> {
         match field.value.kind() {
             Kind::Sequence(items) => {
@@ -76,7 +76,7 @@ impl<'t> Payloads<'_, 't> {
         }
     }
 
-    /// The schema of a name; an Avro one must be a record.
+    /// Resolves a schema name. An Avro schema must be a record.
     fn record(
         &self,
         name: &str,

@@ -7,7 +7,7 @@ use crate::findings::Findings;
 use crate::grammar::topic::TRAFFIC;
 use crate::ir::Traffic;
 
-/// Kafka counts the bytes of a record in 32 bits with a sign.
+/// Kafka stores the size of a record as an `int32`.
 const LARGEST_RECORD: u32 = i32::MAX.unsigned_abs();
 const MOST_READERS: u32 = 1000;
 

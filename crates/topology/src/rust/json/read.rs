@@ -1,4 +1,4 @@
-//! Schemas to shapes.
+//! Converts JSON Schemas to shapes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,36 +9,37 @@ use crate::source::FileId;
 use schema::json::{Json, JsonKind, Member};
 use schema::json_schema::{Document, Node};
 
-/// How deep schemas nest before the rest is any JSON: reading them recurses.
+/// The nesting limit of the recursive reader. Deeper schemas become arbitrary JSON.
 const DEEPEST: usize = 128;
 
-/// How deep a type nests without a name in between: the compiler has a limit too.
+/// The nesting limit for unnamed types, because the compiler has a recursion limit too.
 const DEEPEST_TYPE: usize = 24;
 
-/// What is beyond.
+/// The reason that is given beyond those limits.
 const TOO_DEEP: &str = "the schema is nested too deeply, or refers only to itself";
 
-/// A part of a schema file: its module, its file where that has none, and where it begins.
+/// Identifies a part of a schema file: its module, its file index if it has no module, and its offset.
 type Key = (String, usize, u32);
 
 /// Reads schemas, each part of a file once.
 pub(super) struct Reader {
     modules: BTreeMap<FileId, String>,
     known: BTreeMap<Key, DefinitionId>,
-    /// What references have led to since the last definition: a schema of nothing but references and lists has no end.
+    /// The references that were followed since the last definition. A schema of only references and lists would recurse
+    /// forever.
     following: BTreeSet<Key>,
     pub(super) definitions: Vec<Definition>,
     pub(super) fallbacks: BTreeSet<Fallback>,
 }
 
-/// A schema on the way: where its parts are, and what a type made of it would be called.
+/// The schema that is being read, with its position and the name for a type derived from it.
 #[derive(Clone, Copy)]
 struct At<'a> {
     schema: &'a Schema,
     node: Node<'a>,
     wanted: &'a str,
     depth: usize,
-    /// The part of the depth since the last definition.
+    /// The depth since the last definition.
     unnamed: usize,
 }
 
@@ -55,7 +56,7 @@ impl<'a> At<'a> {
         self.node.get(keyword)?.as_str()
     }
 
-    /// The name of a type made of it: its title, or what its place is called.
+    /// The name for a derived type: the schema's title, or else a name from its position.
     fn name(self) -> &'a str {
         self.text("title").filter(|title| title.chars().any(|c| c.is_ascii_alphanumeric())).unwrap_or(self.wanted)
     }
@@ -72,7 +73,7 @@ impl Reader {
         }
     }
 
-    /// The type of a schema's records; a value that has no name of its own gets one.
+    /// The type of a schema's records. An unnamed shape is wrapped in a named type.
     pub(super) fn root(&mut self, schema: &Schema, document: &Document) -> DefinitionId {
         let at = At { schema, node: document.root(), wanted: schema.name.as_str(), depth: 0, unnamed: 0 };
         match self.shape(at) {
@@ -101,7 +102,7 @@ impl Reader {
         self.definitions.len() - 1
     }
 
-    /// A definition that may refer to itself: it is known before it is made.
+    /// Adds a definition that may be recursive, by registering it before its content is read.
     fn define(&mut self, at: At<'_>, make: impl FnOnce(&mut Self) -> Kind) -> Shape {
         let key = self.key(at);
         if let Some(id) = self.known.get(&key) {
@@ -115,7 +116,7 @@ impl Reader {
         Shape::Named(id)
     }
 
-    /// What a reference leads to.
+    /// The shape of a reference's target.
     fn referenced(&mut self, at: At<'_>) -> Shape {
         let key = self.key(at);
         if self.known.contains_key(&key) {
@@ -130,7 +131,7 @@ impl Reader {
         shape
     }
 
-    /// What a schema is; where it is any JSON for a reason, that is remembered with its place.
+    /// The shape of a schema. A fallback to arbitrary JSON is recorded with its reason and location.
     fn shape(&mut self, at: At<'_>) -> Shape {
         let shape = self.shape_of(at);
         if let Shape::Any(reason) = shape {
@@ -169,7 +170,7 @@ impl Reader {
         }
         for keyword in ["oneOf", "anyOf"] {
             if let Some(branches) = at.node.get(keyword).and_then(Json::as_array) {
-                // Branches that only say which members are needed say nothing about types.
+                // Branches that only list required properties do not affect the type.
                 let is_condition = |json: &Json| json.get("type").is_none() && json.get("required").is_some();
                 if !(has_members(at.node) && branches.iter().all(is_condition)) {
                     return self.branches(at, branches);
@@ -179,7 +180,7 @@ impl Reader {
         self.typed(at)
     }
 
-    /// Values that are listed: texts become an enum.
+    /// The shape of enumerated values. Strings become an enum.
     fn values(&mut self, at: At<'_>, values: &[&Json]) -> Shape {
         let texts: Vec<String> = values.iter().filter_map(|value| value.as_str().map(str::to_owned)).collect();
         let nulls = values.iter().filter(|value| value.kind == JsonKind::Null).count();
@@ -252,7 +253,7 @@ impl Reader {
         named
     }
 
-    /// What a branch is called.
+    /// The variant name of a branch.
     fn describe(&self, shape: &Shape) -> String {
         match shape {
             Shape::Any(_) => "Any".to_owned(),
@@ -328,7 +329,7 @@ impl Reader {
         Shape::List(Box::new(items))
     }
 
-    /// What members are that have no name in the schema, where it says something about them.
+    /// The shape of additional properties, if the schema constrains them.
     fn rest(&mut self, at: At<'_>, part: Node<'_>) -> Option<Shape> {
         if let Some(patterns) =
             part.get("patternProperties").filter(|json| members(json).is_some_and(|all| !all.is_empty()))
@@ -343,7 +344,7 @@ impl Reader {
         Some(self.shape(At { schema: at.schema, node, wanted: &wanted, depth: at.depth + 1, unnamed: 0 }))
     }
 
-    /// A struct of the members of all these parts.
+    /// A struct with the properties of all these parts.
     fn object(&mut self, at: At<'_>, parts: &[Node<'_>]) -> Shape {
         self.define(at, |reader| {
             let required: Vec<&str> = parts
@@ -404,7 +405,7 @@ fn optional(shape: Shape) -> Shape {
     if let Shape::Option(_) = shape { shape } else { Shape::Option(Box::new(shape)) }
 }
 
-/// The objects that a schema is all of; false if one is no plain object.
+/// Collects the objects that a schema combines with `allOf`. Returns `false` if any part is not a plain object.
 fn collect_objects<'a>(node: Node<'a>, found: &mut Vec<Node<'a>>, depth: usize) -> bool {
     if depth > DEEPEST {
         return false;

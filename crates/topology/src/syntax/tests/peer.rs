@@ -1,4 +1,4 @@
-//! What this reader and `serde_yaml` both read, they read alike.
+//! Tests that this parser agrees with `serde_yaml` on every input that both accept.
 
 use proptest::prelude::*;
 use serde_yaml::Value as Theirs;
@@ -7,7 +7,7 @@ use super::super::{Kind, Value, parse};
 use crate::findings::Findings;
 use crate::source::Sources;
 
-/// A piece of a line. Many of them together are no YAML; what matters is what the rest means.
+/// A fragment of a line. Many combinations are not valid YAML; only the valid ones are compared.
 fn piece() -> impl Strategy<Value = &'static str> {
     prop::sample::select(vec![
         "a",
@@ -108,7 +108,7 @@ fn in_their_words(ours: Value<'_>) -> Theirs {
     }
 }
 
-/// Checks one text, if both can read it.
+/// Compares the two parsers on one input, if both accept it.
 fn check(text: &str) -> Result<(), TestCaseError> {
     let mut sources = Sources::default();
     let mut findings = Findings::new();

@@ -189,7 +189,7 @@ fn after_a_random_edit_the_results_are_right_or_the_edit_is_refused() {
         let mut is_harmless = after.edit(random);
         is_harmless &= random.below(3) > 0 || after.edit(random);
 
-        // As the service does, this compares the identity of each store with its record.
+        // Like the service, this compares the identity of each store with the recorded identity.
         let (old, new) = (before.load(), after.load());
         let [recorded, own] = [&old, &new].map(|topology| topology.state_identities(&topology.services[0], None));
         let (mut is_refused, mut order) = (false, vec![0, 1]);

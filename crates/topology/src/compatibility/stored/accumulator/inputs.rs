@@ -29,7 +29,8 @@ enum Part {
 }
 
 impl Topology {
-    /// The types of what `count_distinct` hashes. A record counts wherever it occurs if a retraction depends on it.
+    /// The types of the inputs that `count_distinct` hashes. If a retraction depends on the hash, every record that
+    /// occurs in the expression is included.
     pub(super) fn hashed_inputs(
         &self,
         row: Payload,
@@ -50,7 +51,8 @@ impl Topology {
         inputs
     }
 
-    /// The same for a rank, whose bytes depend only on whether it is an integer, a floating-point number or text.
+    /// The types of the inputs of a rank. Its bytes depend only on whether it is an integer, a floating-point number or
+    /// a string.
     pub(super) fn ranked_inputs(&self, row: Payload, rank: &Expression) -> BTreeMap<String, String> {
         let mut inputs = BTreeMap::new();
         for (path, part, role) in self.parts(row, rank) {
@@ -78,8 +80,8 @@ impl Topology {
         }
     }
 
-    /// What the numbers in a part stand for: the symbol at each position of an enum, or units. Each has its own entry, so that a symbol
-    /// can be appended, and a number can be given a unit.
+    /// The meaning of the numbers in a field: the symbol at each position of an enum, or the unit. Each has its own
+    /// entry, so that a symbol can be appended, and a number can be given a unit.
     fn meanings(&self, path: &str, part: &Part) -> Vec<(String, String)> {
         let Part::Avro(read) = part else { return Vec::new() };
         if let Some(symbols) = self.symbols(read) {
@@ -134,7 +136,7 @@ impl Topology {
                 let segment = segment.trim_start_matches("r#").trim_end_matches('_');
                 match self.field(&part, segment) {
                     Some(field) => (name, part) = (format!("{name}.{segment}"), field),
-                    // Such as the number in a timestamp.
+                    // For example, the number inside a timestamp.
                     None if self.is_scalar(&part) => break,
                     None => return None,
                 }
@@ -159,7 +161,7 @@ impl Topology {
         })
     }
 
-    /// The field of a record that has a name in Rust.
+    /// The field of a record with the given Rust identifier.
     fn field(&self, record: &Part, identifier: &str) -> Option<Part> {
         let is_it = |name: &str| snake_case(name).trim_end_matches('_') == identifier;
         match record {
@@ -197,7 +199,7 @@ impl Part {
     }
 }
 
-/// Describes the Rust type of a Protobuf field. That of an enum is its number.
+/// Describes the Rust type of a Protobuf field. An enum is represented by its number.
 fn field_type(field: &FieldDescriptor) -> String {
     let kind = match field.kind() {
         Kind::Int32 | Kind::Sint32 | Kind::Sfixed32 | Kind::Enum(_) => "i32".to_owned(),
