@@ -1,8 +1,8 @@
-# What providers ask for Apache Kafka and what it stands on, in US dollars, on demand, without taxes and discounts.
+# On-demand prices for Apache Kafka and its infrastructure, in US dollars, without taxes and discounts.
 #
-# By region, and `any` for what is the same everywhere. `date` is that of the source, `200..` is a price "from", and a price
-# that nobody publishes is not here. `topology cost --list-prices` shows the units. A file of the same form replaces single
-# prices: `topology cost --prices FILE`.
+# Prices are grouped by region; `any` applies everywhere. `date` is the date of the source, and `200..` is a starting price.
+# Unpublished prices are omitted. `topology cost --list-prices` shows the units. A file in the same format overrides
+# individual prices: `topology cost --prices FILE`.
 #
 # Sources:
 #   aws-sizing     github.com/aws/agent-toolkit-for-aws, managing-amazon-msk/scripts/msk_sizing.py at d6e363b (Apache-2.0), by AWS
@@ -10,7 +10,7 @@
 #   vantage        gist.github.com/EverettBerry/d24aa940ad43c313803248cea6366682, a copy of AWS's price list
 #   api-evangelist github.com/api-evangelist, copies of the price lists of Confluent, Aiven and WarpStream
 #   confluent      confluent.io/confluent-cloud/pricing, as quoted by third parties
-#   google         cloud.google.com/managed-service-for-apache-kafka/pricing, of the time of its preview
+#   google         cloud.google.com/managed-service-for-apache-kafka/pricing, as of its preview
 version: 1
 prices:
   us-east-1:
@@ -42,7 +42,7 @@ prices:
     aws.msk-serverless.read: { <<: *vantage, price: 0.05 }
     aws.msk-serverless.storage: { <<: *vantage, price: 0.10 }
 
-    # Machines, disks and what is between them
+    # Machines, disks and networking
     aws.ec2.m5.large: &infracost { price: 0.096, date: 2024-09-25, source: infracost }
     aws.ec2.m5.xlarge: { <<: *infracost, price: 0.192 }
     aws.ec2.t3.medium: { <<: *infracost, price: 0.0416 }
@@ -58,7 +58,7 @@ prices:
     google.kafka.compute: { price: 0.09, date: 2024, source: google }
 
   any:
-    # The first Basic eCKU is free. Prices of eCKUs are "from": they vary by region, and requests can need more eCKUs.
+    # The first Basic eCKU is free. eCKU prices are starting prices: they vary by region, and requests can need more eCKUs.
     confluent.basic.unit: &confluent { price: 0.14.., date: 2026-09-05, source: api-evangelist }
     confluent.basic.traffic: { <<: *confluent, price: 0.05 }
     confluent.basic.storage: { <<: *confluent, price: 0.08 }

@@ -65,7 +65,7 @@ pub fn listed(topology: &Topology) -> impl Iterator<Item = DeclaredAcl> {
 pub fn needs(topology: &Topology) -> Vec<Need> {
     let mut needs = Vec::new();
     for service in &topology.services {
-        of_service(&mut Holder { topology, service, principal: topology.principal(service), needs: &mut needs });
+        add_service(&mut Collector { topology, service, principal: topology.principal(service), needs: &mut needs });
     }
     for grant in topology.access.iter().flat_map(|access| &access.grants) {
         let mut grants = |right, place| {
@@ -76,7 +76,7 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
             for topic in topics {
                 let right = match &topic.value {
                     Granted::One(id) => Right::topic(operation, &topology[*id].name),
-                    Granted::Beginning(start) => Right::topic(operation, start).with_all_names(),
+                    Granted::Beginning(start) => Right::topic(operation, start).prefixed(),
                 };
                 grants(right, topic.location);
             }
@@ -84,7 +84,7 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
         if let Some(group) = &grant.group {
             let right = match &group.value {
                 Granted::One(id) => Right::group(Operation::Read, id),
-                Granted::Beginning(start) => Right::group(Operation::Read, start).with_all_names(),
+                Granted::Beginning(start) => Right::group(Operation::Read, start).prefixed(),
             };
             grants(right, group.location);
         }
@@ -93,117 +93,121 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
 }
 
 /// Collects the ACLs that one service needs.
-struct Holder<'t, 'n> {
+struct Collector<'t, 'n> {
     topology: &'t Topology,
     service: &'t Service,
     principal: PrincipalName,
     needs: &'n mut Vec<Need>,
 }
 
-impl Holder<'_, '_> {
+impl Collector<'_, '_> {
     /// Adds an ACL. `activity` describes what the service does that requires the ACL.
-    fn needs(&mut self, right: Right, does: &str, place: Location) {
+    fn needs(&mut self, right: Right, activity: &str, place: Location) {
         let Self { service, principal, .. } = self;
-        let reason = format!("{} `{}` {does}", service.noun(), service.name);
+        let reason = format!("{} `{}` {activity}", service.noun(), service.name);
         let (principal, service) = (principal.clone(), Some(service.name.clone()));
         self.needs.push(Need { principal, right, service, reason, place });
     }
 }
 
-fn of_service(holder: &mut Holder<'_, '_>) {
-    let (topology, service) = (holder.topology, holder.service);
+fn add_service(collector: &mut Collector<'_, '_>) {
+    let (topology, service) = (collector.topology, collector.service);
     for topic in service.reads() {
-        holder.needs(Right::topic(Operation::Read, &topology[topic.value].name), "consumes the topic", topic.location);
+        collector.needs(
+            Right::topic(Operation::Read, &topology[topic.value].name),
+            "consumes the topic",
+            topic.location,
+        );
     }
     for topic in service.writes() {
-        holder.needs(
+        collector.needs(
             Right::topic(Operation::Write, &topology[topic.value].name),
             "produces to the topic",
             topic.location,
         );
     }
     match &service.kind {
-        ServiceKind::Producer(producer) if producer.outbox.is_some() => relays(holder, producer),
-        ServiceKind::Producer(producer) => asks(holder, producer),
-        ServiceKind::Processor(processor) => reads(holder, &processor.reading),
-        ServiceKind::Consumer(consumer) => reads(holder, &consumer.reading),
+        ServiceKind::Producer(producer) if producer.outbox.is_some() => add_outbox_relay(collector, producer),
+        ServiceKind::Producer(producer) => add_command_sender(collector, producer),
+        ServiceKind::Processor(processor) => reads(collector, &processor.reading),
+        ServiceKind::Consumer(consumer) => reads(collector, &consumer.reading),
     }
 }
 
 /// An outbox relay writes in transactions, and stores its progress as a committed offset in the producer's first topic.
-fn relays(holder: &mut Holder<'_, '_>, producer: &Producer) {
-    let (name, place) = (holder.topology.outbox_name(holder.service), holder.service.declared);
-    holder.needs(
+fn add_outbox_relay(collector: &mut Collector<'_, '_>, producer: &Producer) {
+    let (name, place) = (collector.topology.outbox_name(collector.service), collector.service.declared);
+    collector.needs(
         Right::of(Resource::TransactionalId, &name, Operation::Write),
         "relays its outbox in transactions",
         place,
     );
-    holder.needs(Right::group(Operation::Read, &name), "commits the progress of its outbox", place);
+    collector.needs(Right::group(Operation::Read, &name), "commits the progress of its outbox", place);
     if let Some(first) = producer.topics.first() {
-        let topic = &holder.topology[first.value].name;
-        holder.needs(Right::topic(Operation::Read, topic), "commits the progress of its outbox", first.location);
+        let topic = &collector.topology[first.value].name;
+        collector.needs(Right::topic(Operation::Read, topic), "commits the progress of its outbox", first.location);
     }
 }
 
 /// A producer of commands can wait for their results, and finds the aggregate's instances through the offset metadata
 /// of its group.
-fn asks(holder: &mut Holder<'_, '_>, producer: &Producer) {
-    for (topic, aggregate) in holder.topology.asked(producer) {
+fn add_command_sender(collector: &mut Collector<'_, '_>, producer: &Producer) {
+    for (topic, aggregate) in collector.topology.asked(producer) {
         if let Some(group) = aggregate.group() {
-            let does = format!("discovers the instances of aggregate `{}`", aggregate.name);
-            holder.needs(Right::group(Operation::Describe, group), &does, topic.location);
+            let activity = format!("discovers the instances of aggregate `{}`", aggregate.name);
+            collector.needs(Right::group(Operation::Describe, group), &activity, topic.location);
         }
     }
 }
 
-fn reads(holder: &mut Holder<'_, '_>, reading: &Reading) {
-    let (topology, service) = (holder.topology, holder.service);
+fn reads(collector: &mut Collector<'_, '_>, reading: &Reading) {
+    let (topology, service) = (collector.topology, collector.service);
     let place = reading.group_named.unwrap_or(service.declared);
-    holder.needs(Right::group(Operation::Read, &reading.group), "uses the consumer group", place);
+    collector.needs(Right::group(Operation::Read, &reading.group), "uses the consumer group", place);
     let (failures, own) = (topology.failure_topics(service), topology.flow_topics(service));
-    let remembers = service.processor().is_some_and(Processor::has_state);
+    let is_stateful = service.processor().is_some_and(Processor::has_state);
     let writes = service.writes().next().is_some() || !failures.is_empty() || !own.is_empty();
-    if writes && (remembers || reading.guarantee == Guarantee::ExactlyOnce) {
+    if writes && (is_stateful || reading.guarantee == Guarantee::ExactlyOnce) {
         // Each instance has its own transactional id, which consists of the group, the host and the instance number.
         let prefix = format!("{}-", reading.group);
-        let right = Right::of(Resource::TransactionalId, &prefix, Operation::Write).with_all_names();
-        holder.needs(right, "uses transactions", service.declared);
+        let right = Right::of(Resource::TransactionalId, &prefix, Operation::Write).prefixed();
+        collector.needs(right, "uses transactions", service.declared);
     }
     for topic in failures {
-        let (operations, does) = match topic.role {
+        let (operations, activity) = match topic.role {
             FailureRole::DeadLetters => (&[Operation::Write][..], "writes to its dead-letter topic"),
             // Only operators write to this topic.
             FailureRole::Retry(Duration::ZERO) => (&[Operation::Read][..], "consumes replayed dead letters"),
             FailureRole::Retry(_) => (&[Operation::Read, Operation::Write][..], "uses the retry topic"),
         };
         for operation in operations {
-            holder.needs(Right::topic(*operation, &topic.name), does, service.declared);
+            collector.needs(Right::topic(*operation, &topic.name), activity, service.declared);
         }
     }
     for topic in own {
         let place =
             service.processor().map_or(service.declared, |processor| processor.stage(topic.role.stage()).declared);
         for operation in [Operation::Read, Operation::Write] {
-            holder.needs(Right::topic(operation, &topic.name), "owns the internal topic", place);
+            collector.needs(Right::topic(operation, &topic.name), "owns the internal topic", place);
         }
         if !topic.role.is_changelog() {
-            holder.needs(Right::topic(Operation::Delete, &topic.name), "purges consumed repartition records", place);
+            collector.needs(Right::topic(Operation::Delete, &topic.name), "purges consumed repartition records", place);
         }
     }
     if service.is_aggregate() {
-        decides(holder);
+        add_aggregate(collector);
     }
 }
 
 /// An aggregate also writes commands, and reads its own events in order to detect that its state is lost.
-fn decides(holder: &mut Holder<'_, '_>) {
-    let (topology, service) = (holder.topology, holder.service);
+fn add_aggregate(collector: &mut Collector<'_, '_>) {
+    let (topology, service) = (collector.topology, collector.service);
     if let Some(commands) = service.reads().next() {
         let right = Right::topic(Operation::Write, &topology[commands.value].name);
-        holder.needs(right, "accepts commands over HTTP", commands.location);
+        collector.needs(right, "accepts commands over HTTP", commands.location);
     }
     if let Some(events) = service.writes().next() {
         let right = Right::topic(Operation::Read, &topology[events.value].name);
-        holder.needs(right, "checks for existing events before it starts with empty state", events.location);
+        collector.needs(right, "checks for existing events before it starts with empty state", events.location);
     }
 }

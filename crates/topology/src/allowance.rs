@@ -32,34 +32,34 @@ producers: { web: { topics: [clicks] } }
 pub(crate) const RULES: &[Rule] = &[UNUSED];
 
 /// Removes the allowed findings, and adds a warning for each unused `allow` entry whose code `was_checked` in full.
-pub(crate) fn settle(
+pub(crate) fn remove_allowed(
     topology: &Topology,
     findings: Vec<Diagnostic>,
-    was_looked_for: impl Fn(&str) -> bool,
+    was_checked: impl Fn(&str) -> bool,
 ) -> Vec<Diagnostic> {
     if topology.allowances.is_empty() {
         return findings;
     }
     let scopes = Scopes::of(topology);
     let mut is_used = vec![false; topology.allowances.len()];
-    let mut kept: Vec<Diagnostic> = Vec::with_capacity(findings.len());
+    let mut remaining: Vec<Diagnostic> = Vec::with_capacity(findings.len());
     for finding in findings {
         let covering = scopes.covering(&finding);
         for allowance in &covering {
             is_used[*allowance] = true;
         }
         if covering.is_empty() || !scopes.all_files_agree(&finding, &covering) {
-            kept.push(finding);
+            remaining.push(finding);
         }
     }
     let unused = topology.allowances.iter().zip(is_used).filter(|(_, is_used)| !is_used);
-    let unused = unused.filter(|(allowance, _)| was_looked_for(&allowance.code.value));
-    let unused: Vec<_> = unused.map(|(allowance, _)| unneeded(topology, allowance, &kept)).collect();
-    kept.extend(unused);
-    kept
+    let unused = unused.filter(|(allowance, _)| was_checked(&allowance.code.value));
+    let unused: Vec<_> = unused.map(|(allowance, _)| unused_entry(topology, allowance, &remaining)).collect();
+    remaining.extend(unused);
+    remaining
 }
 
-/// The findings that [`apply`] removes, as advice with the reason of the `allow` entry.
+/// The findings that [`remove_allowed`] removes, as advice with the reason of the `allow` entry.
 pub(crate) fn suppressed(topology: &Topology, findings: &[Diagnostic]) -> Vec<Diagnostic> {
     let scopes = Scopes::of(topology);
     let mut found = Vec::new();
@@ -138,7 +138,7 @@ fn is_misplaced(topology: &Topology, allowance: &Allowance) -> bool {
     allowance.code.value == BOUNDARY && !allowance.scope.contains(topology.name.location)
 }
 
-fn unneeded(topology: &Topology, allowance: &Allowance, findings: &[Diagnostic]) -> Diagnostic {
+fn unused_entry(topology: &Topology, allowance: &Allowance, findings: &[Diagnostic]) -> Diagnostic {
     let code = &allowance.code;
     if is_misplaced(topology, allowance) {
         return UNUSED

@@ -24,8 +24,8 @@ pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     // comparison of revisions. Nor is it if a grant replaces it: manifests from before grants counted as readers and
     // writers have both.
     let is_granted = |code: &str| depends_on_grants(code) && topology.grants().next().is_some();
-    let was_looked_for = |code: &str| is_whole && !compatibility::CODES.contains(&code) && !is_granted(code);
-    findings = allowance::settle(topology, findings, was_looked_for);
+    let was_checked = |code: &str| is_whole && !compatibility::CODES.contains(&code) && !is_granted(code);
+    findings = allowance::remove_allowed(topology, findings, was_checked);
     for finding in findings.iter_mut().filter(|finding| finding.fix.is_none()) {
         finding.fix = suggested::fix(finding, &loaded.sources);
     }

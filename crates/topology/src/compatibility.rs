@@ -15,7 +15,7 @@ mod inherited;
 mod namespace;
 mod partitioning;
 mod pending;
-mod progress;
+mod committed_offsets;
 mod state;
 mod stored;
 mod topics;
@@ -106,12 +106,12 @@ fn grouped(failures: &[Failure]) -> Vec<Group<'_>> {
         let (direction, version) = (failure.direction, failure.version);
         let foreign = failure.differences.is_empty().then_some(None);
         for difference in failure.differences.iter().map(Some).chain(foreign) {
-            let key = difference.map(|told| {
+            let key = difference.map(|mismatch| {
                 // A path refers to the reader schema, so a renamed field that has also moved has a different path in
                 // each direction.
-                let new = if direction == Direction::Backward { told.reader } else { told.writer };
-                let place = if told.rule.name == FIELD_RENAMED { ("", new) } else { (&*told.path, None) };
-                (told.rule.name, place, &*told.what, told.suggestion(direction))
+                let new = if direction == Direction::Backward { mismatch.reader } else { mismatch.writer };
+                let place = if mismatch.rule.name == FIELD_RENAMED { ("", new) } else { (&*mismatch.path, None) };
+                (mismatch.rule.name, place, &*mismatch.what, mismatch.suggestion(direction))
             });
             let position = *known.entry(key).or_insert_with(|| {
                 groups.push(Group { direction, difference, versions: BTreeMap::new() });
@@ -146,7 +146,7 @@ impl Group<'_> {
             finding = finding.label(location, "in the new schema");
         }
         if let Some(location) = old.and_then(|place| located(place, old_texts)) {
-            finding = finding.label(location, format!("in {}", called(latest)));
+            finding = finding.label(location, format!("in {}", version_name(latest)));
         }
         if finding.labels.is_empty() {
             finding.labels.extend(start(texts.new));
@@ -163,7 +163,7 @@ impl Group<'_> {
     }
 
     /// The direction in which the difference breaks readers. With one exception, it is the direction that was checked.
-    fn sufferer(&self, direction: Direction) -> Direction {
+    fn affected_direction(&self, direction: Direction) -> Direction {
         match (direction, self.difference.map(|difference| difference.rule.name)) {
             // The old readers lack the symbol.
             (Direction::Backward, Some("ENUM_SYMBOL_WITHOUT_DEFAULT")) => Direction::Forward,
@@ -181,7 +181,7 @@ impl Group<'_> {
         let (readers, writers) = (named(&audience.readers), named(&audience.writers));
         let sentence = |(direction, versions): (&Direction, &Vec<u32>)| {
             let versions = format!("{}{}", listed(versions), audience.of_subject());
-            match self.sufferer(*direction) {
+            match self.affected_direction(*direction) {
                 Direction::Backward => format!(
                     "Services that use the new schema{readers} {cannot} the data that was written with {versions}."
                 ),
@@ -234,7 +234,7 @@ fn start(files: &[FileId]) -> Option<crate::diagnostic::Label> {
     Some(crate::diagnostic::Label { location, text: "in this schema".to_owned() })
 }
 
-fn called(version: u32) -> String {
+fn version_name(version: u32) -> String {
     if version == 0 { "the old schema".to_owned() } else { format!("version {version}") }
 }
 
@@ -246,8 +246,8 @@ fn listed(versions: &[u32]) -> String {
         numbers.iter().map(ToString::to_string).collect()
     };
     match (versions, sorted.pop()) {
-        ([version], _) => called(*version),
+        ([version], _) => version_name(*version),
         (_, Some(last)) => format!("versions {} and {last}", sorted.join(", ")),
-        (_, None) => called(0),
+        (_, None) => version_name(0),
     }
 }

@@ -114,19 +114,19 @@ pub fn convert(
         Ok(beginning) => beginning,
         Err(diagnostics) => return Err(Unreadable { sources, diagnostics }),
     };
-    let acls = acls::settle(&mut draft);
-    let places = subjects::settle(&mut draft, &sources, read);
+    let acls = acls::to_bindings(&mut draft);
+    let places = subjects::read_schemas(&mut draft, &sources, read);
     let most = draft.found.topics.values().map(|topic| topic.replication_factor).max();
     let (gaps, unresolved) = gaps(std::mem::take(&mut draft.unresolved), &sources);
     let imported =
         import::import_with_gaps(name, &Place::Here { brokers: most.unwrap_or(0) }, (&draft.found, &acls), &gaps);
     for (subject, why) in imported.left_out {
         if let Some(place) = places.get(&subject) {
-            draft.leave(*place, &format!("subject `{subject}`"), "", &why);
+            draft.skip(*place, &format!("subject `{subject}`"), "", &why);
         }
     }
     for (place, (who, why)) in beginning.into_iter().cycle().zip(imported.unnamed) {
-        draft.leave(place, &who, "", &why);
+        draft.skip(place, &who, "", &why);
     }
     draft.omissions.sort_by_key(|omission| omission.place);
     let access = &draft.found.access;
@@ -136,7 +136,7 @@ pub fn convert(
         acls: acls.len(),
         users: access.users.len(),
         quotas: access.quotas.len(),
-        left_out: draft.omissions.into_iter().map(|omission| told(omission, &sources)).collect(),
+        left_out: draft.omissions.into_iter().map(|omission| to_skipped(omission, &sources)).collect(),
         unresolved,
     })
 }
@@ -190,7 +190,7 @@ fn all<T>(results: impl Iterator<Item = Result<T, Vec<Diagnostic>>>) -> Result<V
     if findings.is_empty() { Ok(values) } else { Err(findings) }
 }
 
-fn told(Omission { place, what, of, why }: Omission, sources: &Sources) -> LeftOut {
+fn to_skipped(Omission { place, what, of, why }: Omission, sources: &Sources) -> LeftOut {
     LeftOut { file: sources.get(place.file).name.clone(), line: sources.line_column(place).line, what, of, why }
 }
 
@@ -199,7 +199,7 @@ fn gaps(mut unresolved: Vec<(Slot, Omission)>, sources: &Sources) -> (Gaps, Vec<
     unresolved.sort_by_key(|(_, omission)| omission.place);
     let (mut gaps, mut list, mut seen) = (Gaps::default(), Vec::new(), BTreeSet::new());
     for (slot, omission) in unresolved {
-        let one = told(omission, sources);
+        let one = to_skipped(omission, sources);
         let of = if one.of.is_empty() { String::new() } else { format!(" of {}", one.of) };
         let text = format!("{}:{}: {}{of}: {}", one.file, one.line, one.what, one.why);
         let is_new = seen.insert(text.clone());
@@ -219,7 +219,7 @@ fn gaps(mut unresolved: Vec<(Slot, Omission)>, sources: &Sources) -> (Gaps, Vec<
 /// Adds a file to the sources, and returns its contents without a byte order mark.
 fn decode(name: String, bytes: Vec<u8>, sources: &mut Sources) -> Result<(FileId, String), Vec<Diagnostic>> {
     let (text, fault) = encoding::decode(bytes);
-    let text = without_mark(text);
+    let text = without_bom(text);
     let file = sources.add(name, text.clone());
     match fault {
         Some(fault) => Err(vec![fault.finding(file)]),
@@ -228,7 +228,7 @@ fn decode(name: String, bytes: Vec<u8>, sources: &mut Sources) -> Result<(FileId
 }
 
 /// Editors on Windows begin files with a byte order mark, which the parsers of HCL and JSON reject.
-fn without_mark(text: String) -> String {
+fn without_bom(text: String) -> String {
     text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text)
 }
 
@@ -244,7 +244,7 @@ fn parse(tool: Tool, file: FileId, name: &str, text: &str) -> Result<Vec<Node>, 
     let documents = yaml(file, text)?;
     match documents.first() {
         None => Err(vec![empty(file)]),
-        Some(_) if documents.iter().any(|document| tool.is_ours(document)) => Ok(documents),
+        Some(_) if documents.iter().any(|document| tool.recognizes(document)) => Ok(documents),
         Some(first) => Err(vec![foreign(tool, first)]),
     }
 }
@@ -287,7 +287,7 @@ fn foreign(tool: Tool, document: &Node) -> Diagnostic {
             },
             "the document begins here",
         );
-    let likely = Tool::ALL.into_iter().find(|other| other.is_ours(document));
+    let likely = Tool::ALL.into_iter().find(|other| other.recognizes(document));
     match likely {
         Some(other) => finding.help(format!("it looks like a {} file: use `--from {}`", other.name(), other.as_str())),
         None if document.get("topology").is_some() => finding.help("it is already a topology manifest"),
@@ -323,14 +323,14 @@ impl Tool {
         }
     }
 
-    fn is_ours(self, document: &Node) -> bool {
+    fn recognizes(self, document: &Node) -> bool {
         match self {
-            Self::Julie => julie::is_ours(document),
-            Self::KafkaGitops => kafka_gitops::is_ours(document),
-            Self::Jikkou => jikkou::is_ours(document),
-            Self::Terraform => terraform::is_ours(document),
-            Self::Strimzi => strimzi::is_ours(document),
-            Self::Asyncapi => asyncapi::is_ours(document),
+            Self::Julie => julie::recognizes(document),
+            Self::KafkaGitops => kafka_gitops::recognizes(document),
+            Self::Jikkou => jikkou::recognizes(document),
+            Self::Terraform => terraform::recognizes(document),
+            Self::Strimzi => strimzi::recognizes(document),
+            Self::Asyncapi => asyncapi::recognizes(document),
         }
     }
 }

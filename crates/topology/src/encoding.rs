@@ -7,7 +7,7 @@ use crate::source::{FileId, Location};
 
 /// The error for bytes that are not UTF-8.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Fault {
+pub(crate) struct EncodingError {
     /// The offset of the first invalid byte.
     offset: usize,
     /// The encoding that a byte-order mark announces.
@@ -15,7 +15,7 @@ pub(crate) struct Fault {
 }
 
 /// Decodes bytes, replacing those that are not UTF-8. Also returns the position of the first such byte.
-pub(crate) fn decode(bytes: Vec<u8>) -> (String, Option<Fault>) {
+pub(crate) fn decode(bytes: Vec<u8>) -> (String, Option<EncodingError>) {
     let announced = match bytes.get(..2) {
         Some([0xff, 0xfe]) => Some("UTF-16, little endian"),
         Some([0xfe, 0xff]) => Some("UTF-16, big endian"),
@@ -23,14 +23,14 @@ pub(crate) fn decode(bytes: Vec<u8>) -> (String, Option<Fault>) {
     };
     String::from_utf8(bytes).map_or_else(
         |error| {
-            let fault = Fault { offset: error.utf8_error().valid_up_to(), announced };
+            let fault = EncodingError { offset: error.utf8_error().valid_up_to(), announced };
             (String::from_utf8_lossy(error.as_bytes()).into_owned(), Some(fault))
         },
         |text| (text, None),
     )
 }
 
-impl Fault {
+impl EncodingError {
     /// The finding for this error. `file` must hold the decoded text.
     pub(crate) fn finding(self, file: FileId) -> Diagnostic {
         let replaced = self.offset..self.offset + char::REPLACEMENT_CHARACTER.len_utf8();

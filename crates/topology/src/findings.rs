@@ -34,7 +34,7 @@ impl Findings {
     }
 
     /// Records that a whole file is unread, so that declarations may be missing.
-    pub(crate) fn break_off(&mut self) {
+    pub(crate) fn mark_incomplete(&mut self) {
         self.is_complete = false;
     }
 

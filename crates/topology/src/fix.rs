@@ -28,7 +28,7 @@ use spelling::{Vocabulary, is_near, is_same};
 
 /// One fix can reveal others: for example, the keys of a section are checked once its name is correct. This limit
 /// ensures termination.
-const MOST_ROUNDS: usize = 1000;
+const MAX_ROUNDS: usize = 1000;
 
 /// A file with fixes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -54,7 +54,7 @@ pub struct Change {
 pub fn fix(manifest: &str, files: &dyn ProjectFiles) -> io::Result<BTreeMap<String, FixedFile>> {
     let mut project = Project::load(manifest, files)?;
     let mut fixed = BTreeMap::<String, FixedFile>::new();
-    for _ in 0..MOST_ROUNDS {
+    for _ in 0..MAX_ROUNDS {
         let fixes = safe_fixes(&project);
         if fixes.is_empty() {
             break;
@@ -84,8 +84,8 @@ fn safe_fixes(project: &Project) -> Vec<Fix> {
         return Vec::new();
     }
     let trees = project.trees();
-    let judge = Judge::new(project, &trees);
-    let safe = findings.into_iter().filter(|finding| judge.is_safe(finding));
+    let safety = SafetyCheck::new(project, &trees);
+    let safe = findings.into_iter().filter(|finding| safety.is_safe(finding));
     let mut fixes: Vec<Fix> = safe.filter_map(|finding| finding.fix.clone()).collect();
     fixes.sort_by_key(|fix| fix.location);
     fixes.dedup_by(|next, fix| {
@@ -94,7 +94,7 @@ fn safe_fixes(project: &Project) -> Vec<Fix> {
     fixes
 }
 
-struct Judge<'t> {
+struct SafetyCheck<'t> {
     project: &'t Project,
     index: Index<'t>,
     vocabulary: Vocabulary,
@@ -104,7 +104,7 @@ struct Judge<'t> {
     mappings: BTreeMap<Location, Value<'t>>,
 }
 
-impl<'t> Judge<'t> {
+impl<'t> SafetyCheck<'t> {
     fn new(project: &'t Project, trees: &'t [(Tree<'t>, bool)]) -> Self {
         let (mut uses, mut mappings) = (BTreeMap::new(), BTreeMap::new());
         for root in trees.iter().filter(|(_, parses)| *parses).filter_map(|(tree, _)| tree.root()) {
@@ -133,14 +133,14 @@ impl<'t> Judge<'t> {
             "manifest::unknown-word" => spelling::is_certain(old, new, &self.vocabulary.words),
             "manifest::wrong-type" | "topic::config-value" => old == new || boolean(old) == Some(new.as_str()),
             "allow::unknown-code" => is_same(old, new),
-            "reference::unresolved" => is_same(old, new) && !self.has_namesake(new),
+            "reference::unresolved" => is_same(old, new) && !self.has_similar_name(new),
             _ => false,
         };
         is_certain && self.uses.get(location) == Some(&1) && !self.has_key(*location, new)
     }
 
     /// Whether another declared name differs from `name` only in case and separators.
-    fn has_namesake(&self, name: &str) -> bool {
+    fn has_similar_name(&self, name: &str) -> bool {
         let declared = self.index.occurrences.iter().filter(|found| matches!(found.role, Role::Declaration(_)));
         let symbols: Vec<_> =
             declared.clone().filter(|found| found.name.text == name).map(|found| found.name.symbol).collect();

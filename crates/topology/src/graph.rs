@@ -10,7 +10,7 @@
 //! * [`flow()`]: the stages of one processor.
 //! * [`Overlay`]: links, health and measurements of a running system.
 //! * `mermaid`, `dot`, `json`, `svg`, `page`: the output formats.
-//! * `layers`, `letters`: layout and text measurement for `svg`.
+//! * `layers`, `text_width`: layout and text measurement for `svg`.
 
 mod environment;
 mod grants;
@@ -24,7 +24,7 @@ mod json;
 mod svg;
 mod page;
 mod layers;
-mod letters;
+mod text_width;
 #[cfg(test)]
 mod tests;
 
@@ -173,7 +173,7 @@ impl Graph {
 
     /// Renders the diagram as SVG.
     pub fn svg(&self) -> String {
-        svg::write(self, &Overlay::default(), svg::Place::File)
+        svg::write(self, &Overlay::default(), svg::Embedding::File)
     }
 
     /// Renders the diagram as a self-contained HTML page, with search, lineage highlighting and a table view.
@@ -220,7 +220,7 @@ impl Node {
         format!("{}, {mark}", self.label[1])
     }
 
-    /// Like `about`, with the kind of the node, for formats that do not show the kind.
+    /// Like `about`, but a topic is named as such, for formats that do not show the kind of a node.
     fn description(&self) -> String {
         let about = self.about();
         if self.kind == NodeKind::Topic { format!("topic, {about}") } else { about }

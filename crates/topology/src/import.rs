@@ -199,7 +199,7 @@ pub(crate) fn import_with_gaps(
         ("access", access),
     ];
     for (key, section) in sections.iter().filter(|(_, section)| !section.is_empty()) {
-        write!(text, "\n{key}:\n{}", Yaml::section(section)).expect("a String takes everything");
+        write!(text, "\n{key}:\n{}", Yaml::section(section)).expect("writing to a string cannot fail");
     }
     if !gaps.others.is_empty() {
         text += "\n# Declare each of these above, or delete its line if it is not needed.\n";
@@ -220,7 +220,7 @@ fn unknown_cluster(why: &str) -> String {
     )
 }
 
-/// The `doc`, `owner` and similar keys of a topic, as far as they are known.
+/// The `doc`, `owner` and `protected` keys of a topic, as far as they are known.
 fn about(topic: &FoundTopic) -> Vec<(String, Yaml)> {
     let text = |key: &str, text: &Option<String>| text.as_ref().map(|text| (key.to_owned(), Yaml::text(&**text)));
     let protected = topic.protected.then(|| ("protected".to_owned(), Yaml::Literal(true.into())));

@@ -25,13 +25,13 @@ mod traffic;
 mod flow;
 mod aggregate;
 mod time_zone;
-mod extremes;
-mod groups;
+mod stored_values;
+mod empty_groups;
 mod context;
 mod unused_keys;
 mod routing;
 mod expressions;
-mod part;
+mod sub_topology;
 mod changelog;
 mod retractions;
 mod rows;
@@ -73,7 +73,7 @@ pub use environment::{
 };
 pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use expressions::ExpressionRole;
-pub(crate) use failure::written_duration;
+pub(crate) use failure::format_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
 pub(crate) use internal::{InternalKind, InternalRetention, InternalTopic};
@@ -81,7 +81,6 @@ pub use kubernetes::{KubernetesSettings, SpreadConstraint, TaintEffect, Tolerati
 pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
 pub use namespace::Namespace;
-pub use part::{FlowRole, FlowTopic, Input, Part};
 pub use policy::{Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
 pub use retractions::Retractions;
@@ -93,6 +92,7 @@ pub use service::{
 };
 pub use setting::Setting;
 pub use stored::{StoredAccumulator, StoredRows};
+pub use sub_topology::{FlowRole, FlowTopic, Input, Part};
 #[doc(hidden)]
 pub use test::VALUE_MISMATCH as MISFIT;
 pub use test::{

@@ -4,7 +4,7 @@
 //! findings as values. Rules are independent of each other, and `resolve` reports the errors that prevent resolution.
 //! One cause gives one finding: topics that share a default are reported together.
 
-mod flows;
+mod topic_users;
 mod usage;
 mod environments;
 mod namespaces;
@@ -51,6 +51,9 @@ pub(crate) use topics::is_internal;
 pub use updates::UPDATES_AS_RECORDS;
 pub(crate) use usage::depends_on_grants;
 
+/// Kafka's maximum length of a topic name.
+const MAX_NAME_LENGTH: usize = 249;
+
 /// Returns all lint findings about a topology in all of its environments, in source order. No exemption from a policy counts as
 /// expired; see [`check_on`](crate::check_on).
 ///
@@ -62,8 +65,8 @@ pub fn lint(topology: &Topology) -> Vec<Diagnostic> {
 pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnostic> {
     let topology = &*topology.with_environment(None);
     let mut findings = Vec::new();
-    let flows = flows::Flows::of(topology);
-    usage::check(topology, &flows, &mut findings);
+    let users = topic_users::TopicUsers::of(topology);
+    usage::check(topology, &users, &mut findings);
     let mut policies = policy::Policies::new(today);
     // These rules read values that an environment can override.
     findings.extend(environments::in_each(topology, |view| {
@@ -79,7 +82,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
         time::check(existing, &mut findings);
         ordering::check(existing, &mut findings);
         sources::check(existing, &mut findings);
-        aggregates::check(existing, &flows::Flows::of(existing), &mut findings);
+        aggregates::check(existing, &topic_users::TopicUsers::of(existing), &mut findings);
         joins::check(existing, &mut findings);
         platform::check(existing, &mut findings);
         access::check(existing, &mut findings);
@@ -92,7 +95,7 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     namespaces::check(topology, &mut findings);
     settings::check(topology, &mut findings);
     renames::check(topology, &mut findings);
-    cycle::check(topology, &flows, &mut findings);
+    cycle::check(topology, &users, &mut findings);
     stages::check(topology, &mut findings);
     state::check(topology, &mut findings);
     sinks::check(topology, &mut findings);
@@ -108,7 +111,6 @@ pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnosti
     findings
 }
 
-/// The rules of all families.
 pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
     [
         usage::RULES,

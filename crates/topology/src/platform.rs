@@ -38,9 +38,9 @@ impl Platform {
 
 /// A restriction of a platform.
 #[derive(Debug)]
-pub(crate) struct Fact {
+pub(crate) struct Restriction {
     pub(crate) platform: Platform,
-    pub(crate) lack: Lack,
+    pub(crate) limitation: Limitation,
     /// The page that documents it.
     pub(crate) source: &'static str,
     /// The date of the page or, if it has none, the date on which it was read.
@@ -48,23 +48,23 @@ pub(crate) struct Fact {
 }
 
 #[derive(Debug)]
-pub(crate) enum Lack {
+pub(crate) enum Limitation {
     /// Only these topic settings are supported. A name that ends in `.` is a prefix.
     Settings(&'static [&'static str]),
     /// The maximum value of a setting.
-    Most(&'static str, i64),
+    Max(&'static str, i64),
     /// A setting has one limit on the named cluster types, and a higher limit on the others.
-    MostByType { setting: &'static str, smaller: (&'static str, i64), larger: i64 },
+    MaxByType { setting: &'static str, smaller: (&'static str, i64), larger: i64 },
     /// The only allowed replication factor.
     Replicas(u32),
     /// The minimum replication factor.
-    LeastReplicas(u32),
+    MinReplicas(u32),
     /// The replication factor must be odd.
     OddReplicas,
     /// The supported SASL mechanisms, and the explanation for a manifest that uses another.
-    Logins(&'static [SaslMechanism], &'static str),
+    Mechanisms(&'static [SaslMechanism], &'static str),
     /// Kafka ACLs are ignored. The string names the alternative.
-    NoRights(&'static str),
+    NoAcls(&'static str),
     /// Users cannot be created through Kafka's API. The string names the alternative.
     NoUsers(&'static str),
     /// A user can have only one SCRAM mechanism.
@@ -73,28 +73,33 @@ pub(crate) enum Lack {
     PrincipalIds(&'static [&'static str]),
 }
 
-const fn fact(platform: Platform, lack: Lack, source: &'static str, read: &'static str) -> Fact {
-    Fact { platform, lack, source, read }
+const fn restriction(
+    platform: Platform,
+    limitation: Limitation,
+    source: &'static str,
+    read: &'static str,
+) -> Restriction {
+    Restriction { platform, limitation, source, read }
 }
 
-pub(crate) static FACTS: &[Fact] = &[
-    fact(
+pub(crate) static RESTRICTIONS: &[Restriction] = &[
+    restriction(
         Platform::Msk,
-        Lack::Logins(&[SaslMechanism::ScramSha512], "SCRAM-SHA-512 is the only password-based mechanism"),
+        Limitation::Mechanisms(&[SaslMechanism::ScramSha512], "SCRAM-SHA-512 is the only password-based mechanism"),
         "https://docs.aws.amazon.com/msk/latest/developerguide/msk-password.html",
         "2023-06-15",
     ),
-    fact(
+    restriction(
         Platform::Msk,
-        Lack::NoUsers(
+        Limitation::NoUsers(
             "store the credentials as a secret in AWS Secrets Manager, and associate the secret with the cluster",
         ),
         "https://docs.aws.amazon.com/msk/latest/developerguide/msk-password-limitations.html",
         "2026-12-25",
     ),
-    fact(
+    restriction(
         Platform::MskServerless,
-        Lack::Settings(&[
+        Limitation::Settings(&[
             "cleanup.policy",
             "compression.type",
             "max.message.bytes",
@@ -106,27 +111,27 @@ pub(crate) static FACTS: &[Fact] = &[
         "https://docs.aws.amazon.com/msk/latest/developerguide/serverless-config.html",
         "2026-12-24",
     ),
-    fact(
+    restriction(
         Platform::MskServerless,
-        Lack::Most("max.message.bytes", 8_388_608),
+        Limitation::Max("max.message.bytes", 8_388_608),
         "https://docs.aws.amazon.com/msk/latest/developerguide/serverless-config.html",
         "2026-12-24",
     ),
-    fact(
+    restriction(
         Platform::MskServerless,
-        Lack::Logins(&[], "clients can authenticate only with `mechanism: aws-msk-iam`"),
+        Limitation::Mechanisms(&[], "clients can authenticate only with `mechanism: aws-msk-iam`"),
         "https://docs.aws.amazon.com/msk/latest/developerguide/serverless.html",
         "2026-12-24",
     ),
-    fact(
+    restriction(
         Platform::MskServerless,
-        Lack::NoRights("grant access with IAM policies"),
+        Limitation::NoAcls("grant access with IAM policies"),
         "https://docs.aws.amazon.com/msk/latest/developerguide/serverless.html",
         "2026-12-24",
     ),
-    fact(
+    restriction(
         Platform::ConfluentCloud,
-        Lack::Settings(&[
+        Limitation::Settings(&[
             "cleanup.policy",
             "confluent.key.schema.validation",
             "confluent.key.subject.name.strategy",
@@ -149,21 +154,21 @@ pub(crate) static FACTS: &[Fact] = &[
         "https://registry.terraform.io/providers/confluentinc/confluent/latest/docs/resources/confluent_kafka_topic",
         "2026-08-20",
     ),
-    fact(
+    restriction(
         Platform::ConfluentCloud,
-        Lack::Most("delete.retention.ms", 60_566_400_000),
+        Limitation::Max("delete.retention.ms", 60_566_400_000),
         "https://docs.confluent.io/cloud/current/topics/manage.html",
         "2026-12-24",
     ),
-    fact(
+    restriction(
         Platform::ConfluentCloud,
-        Lack::Replicas(3),
+        Limitation::Replicas(3),
         "https://github.com/confluentinc/terraform-provider-confluent/blob/master/internal/provider/resource_kafka_mirror_topic.go",
         "2026-08-20",
     ),
-    fact(
+    restriction(
         Platform::ConfluentCloud,
-        Lack::MostByType {
+        Limitation::MaxByType {
             setting: "max.message.bytes",
             smaller: ("Basic and Standard clusters", 8_388_608),
             larger: 20_971_520,
@@ -171,33 +176,33 @@ pub(crate) static FACTS: &[Fact] = &[
         "https://docs.confluent.io/cloud/current/clusters/cluster-types.html",
         "2026-12-26",
     ),
-    fact(
+    restriction(
         Platform::ConfluentCloud,
-        Lack::Logins(&[SaslMechanism::Plain], "use `mechanism: plain`, with an API key and its secret"),
+        Limitation::Mechanisms(&[SaslMechanism::Plain], "use `mechanism: plain`, with an API key and its secret"),
         "https://docs.confluent.io/cloud/current/client-apps/config-client.html",
         "2026-12-26",
     ),
-    fact(
+    restriction(
         Platform::ConfluentCloud,
-        Lack::NoUsers("create a service account with an API key instead: SCRAM is not supported"),
+        Limitation::NoUsers("create a service account with an API key instead: SCRAM is not supported"),
         "https://docs.confluent.io/cloud/current/client-apps/config-client.html",
         "2026-12-26",
     ),
-    fact(
+    restriction(
         Platform::ConfluentCloud,
-        Lack::PrincipalIds(&["sa-", "u-", "pool-", "group-"]),
+        Limitation::PrincipalIds(&["sa-", "u-", "pool-", "group-"]),
         "https://docs.confluent.io/cloud/current/security/access-control/acls/operations.html",
         "2026-12-26",
     ),
-    fact(
+    restriction(
         Platform::Aiven,
-        Lack::LeastReplicas(2),
+        Limitation::MinReplicas(2),
         "https://aiven.io/docs/products/kafka/howto/best-practices",
         "2026-08-21",
     ),
-    fact(
+    restriction(
         Platform::Redpanda,
-        Lack::Settings(&[
+        Limitation::Settings(&[
             "cleanup.policy",
             "compaction.strategy",
             "compression.type",
@@ -229,15 +234,15 @@ pub(crate) static FACTS: &[Fact] = &[
         "https://docs.redpanda.com/current/reference/properties/topic-properties/",
         "2026-08-07",
     ),
-    fact(
+    restriction(
         Platform::Redpanda,
-        Lack::OddReplicas,
+        Limitation::OddReplicas,
         "https://docs.redpanda.com/current/develop/manage-topics/config-topics/",
         "2026-08-07",
     ),
-    fact(
+    restriction(
         Platform::Redpanda,
-        Lack::OneMechanism,
+        Limitation::OneMechanism,
         "https://docs.redpanda.com/streaming/current/develop/kafka-clients/",
         "2026-12-25",
     ),

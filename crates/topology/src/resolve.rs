@@ -173,7 +173,7 @@ fn resolve_with(
 fn topology_name(root: &Fields<'_>, findings: &mut Findings) -> Spanned<TopologyName> {
     let field = root.require("topology", "NAME", findings);
     field.and_then(|field| field.name("topology", findings)).unwrap_or_else(|| {
-        let stand_in = "topology".parse().expect("`topology` is a name");
+        let stand_in = "topology".parse().expect("`topology` is a valid name");
         Spanned::new(stand_in, root.place)
     })
 }

@@ -23,7 +23,6 @@ pub struct Rule {
 }
 
 impl Rule {
-    /// A finding of this rule.
     pub(crate) fn finding(&self, message: impl Into<String>) -> Diagnostic {
         match self.severity {
             Severity::Advice => Diagnostic::advice(self.code, message),

@@ -69,7 +69,6 @@ struct Entry {
 /// A scalar with its escapes and folds resolved.
 #[derive(Debug)]
 pub(crate) struct Scalar<'t> {
-    /// The content of the scalar.
     pub(crate) text: Cow<'t, str>,
     /// Whether it is unquoted, so that `null`, `true` and `12` are not strings.
     pub(crate) is_plain: bool,
@@ -149,7 +148,6 @@ impl<'t> Value<'t> {
         self.link.alias.map(|span| Location { file: self.tree.file, span })
     }
 
-    /// The content of the value.
     pub(crate) fn kind(self) -> Kind<'t> {
         let Self { tree, link: Link { alias, .. }, .. } = self;
         match &self.node().content {
@@ -181,7 +179,6 @@ impl Scalar<'_> {
 }
 
 impl<'t> Entries<'t> {
-    /// Each key with its value.
     pub(crate) fn iter(self) -> impl Iterator<Item = (Value<'t>, Value<'t>)> {
         self.list.iter().map(move |entry| (self.follow(entry.key), self.follow(entry.value)))
     }
@@ -192,12 +189,10 @@ impl<'t> Entries<'t> {
 }
 
 impl<'t> Items<'t> {
-    /// Whether the sequence is empty.
     pub(crate) fn is_empty(self) -> bool {
         self.links.is_empty()
     }
 
-    /// Each item.
     pub(crate) fn iter(self) -> impl Iterator<Item = Value<'t>> {
         let Self { tree, alias, links } = self;
         links.iter().map(move |link| Value::new(tree, Link { alias: link.alias.or(alias), ..*link }))

@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn finds_words_in_a_part() {
         let (text, written) = ("sum(a + b)", "sum(a\n  + b)");
-        let part = Verbatim::find(text, written, 0, Quotes::None).expect("it stands there").part(4..9);
+        let part = Verbatim::find(text, written, 0, Quotes::None).expect("the text is in the source").part(4..9);
         assert_eq!(written.get(part.span(4..5).range()), Some("b"));
         assert_eq!(written.get(part.span(0..5).range()), Some("a\n  + b"));
     }
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn gives_up_where_an_escape_shows_something_else() {
+    fn escapes_of_other_characters_have_no_mapping() {
         assert_eq!(Verbatim::find("a é", r"a \xe9", 0, Quotes::Double), None);
         assert_eq!(Verbatim::find("a b", r"a\tb", 0, Quotes::Double), None);
     }

@@ -74,8 +74,8 @@ impl Yaml {
 
     pub(crate) fn unresolved(why: &str) -> Self {
         // YAML limits a key to 1,024 characters, and escapes lengthen the string.
-        const LONGEST: usize = 400;
-        Self::Unresolved(why.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(LONGEST).collect())
+        const MAX_CHARS: usize = 400;
+        Self::Unresolved(why.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(MAX_CHARS).collect())
     }
 
     /// Writes the indented entries of a top-level section of a manifest.
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn no_text_ends_a_comment() {
+    fn no_string_can_end_a_comment() {
         assert_eq!(comment("a\rb: c\u{85}\u{2028}é"), r"# a\rb: c\u{85}\u{2028}é");
     }
 

@@ -6,7 +6,7 @@ use super::{Operation, Pattern, Resource, Right, needs};
 use crate::testing::{SHOP, findings, load_manifest, load_section, section_findings};
 
 /// Formats the needed ACLs of a manifest, one per line, with the source text that causes each.
-fn narrate(loaded: &crate::load::Loaded) -> String {
+fn format_acls(loaded: &crate::load::Loaded) -> String {
     let topology = loaded.topology.as_ref().expect("the manifest is a mapping");
     let mut text = String::new();
     for need in needs(topology) {
@@ -17,13 +17,13 @@ fn narrate(loaded: &crate::load::Loaded) -> String {
 }
 
 #[test]
-fn services_of_the_shop_need_what_their_clients_ask_for() {
-    insta::assert_snapshot!(narrate(&load_manifest(SHOP)));
+fn derives_the_acls_of_the_shop() {
+    insta::assert_snapshot!(format_acls(&load_manifest(SHOP)));
 }
 
 #[test]
-fn outboxes_aggregates_and_transactions_need_more() {
-    insta::assert_snapshot!(narrate(&load_section(
+fn derives_acls_for_outboxes_aggregates_and_transactions() {
+    insta::assert_snapshot!(format_acls(&load_section(
         "\
 topics:
   commands: { key: string, value: long }
@@ -45,7 +45,7 @@ access:
 }
 
 #[test]
-fn a_principal_that_cannot_be_is_refused_at_its_place() {
+fn malformed_principals_are_reported() {
     let grants = ["User:*", "analytics", "User:", "User:a\\\"b", "User:a\\nb"]
         .map(|who| format!("  - {{ principal: \"{who}\", read: [clicks] }}\n"));
     let text = format!("topics: {{ clicks: {{ value: string }} }}\naccess:\n  grants:\n{}", grants.concat());
@@ -53,7 +53,7 @@ fn a_principal_that_cannot_be_is_refused_at_its_place() {
 }
 
 #[test]
-fn a_grant_says_what_of() {
+fn grants_name_their_resources() {
     insta::assert_snapshot!(section_findings(
         "\
 topics: { clicks: { value: string } }
@@ -69,7 +69,7 @@ access:
 }
 
 #[test]
-fn users_quotas_and_patterns_that_cannot_be_are_refused_at_their_places() {
+fn malformed_users_quotas_and_patterns_are_reported() {
     insta::assert_snapshot!(section_findings(
         "\
 topics: { eu-clicks: { value: string } }
@@ -97,7 +97,7 @@ access:
 }
 
 #[test]
-fn reading_implies_describing_and_a_prefix_its_names() {
+fn read_implies_describe_and_a_prefix_matches_its_names() {
     let right = |operation, name: &str| Right::of(Resource::Topic, name, operation);
     let prefixed = |operation, name| Right { pattern: Pattern::Prefixed, ..right(operation, name) };
     let read = right(Operation::Read, "orders");

@@ -4,7 +4,7 @@ use crate::check;
 use crate::testing::{load_section, render};
 
 /// The rendered findings of a manifest, given without its first two lines.
-fn said(section: &str) -> String {
+fn rendered(section: &str) -> String {
     let loaded = load_section(section);
     render(&loaded.sources, &check(&loaded))
 }
@@ -16,7 +16,7 @@ fn codes(section: &str) -> Vec<&'static str> {
 const PRODUCER: &str = "producers: { web: { topics: [clicks] } }\n";
 
 #[test]
-fn an_allowance_covers_its_entry_and_nothing_beside_it() {
+fn an_allow_entry_covers_only_its_declaration() {
     let allow = "allow: { topic::no-consumer: read by the warehouse }";
     let found = codes(&format!(
         "topics: {{ clicks: {{ value: string, {allow} }}, views: {{ value: string }} }}\n\
@@ -46,16 +46,16 @@ fn an_allowance_of_a_schema_covers_its_file() {
 }
 
 #[test]
-fn an_allowance_that_stands_in_the_wrong_place_is_told_the_right_one() {
-    insta::assert_snapshot!(said(&format!(
+fn a_misplaced_allow_entry_points_to_the_finding() {
+    insta::assert_snapshot!(rendered(&format!(
         "topics:\n  clicks: {{ value: string }}\n  views:\n    value: string\n    allow:\n      topic::no-consumer: read by the warehouse\n{PRODUCER}\
          consumers: {{ log: {{ topics: [views] }} }}\n"
     )));
 }
 
 #[test]
-fn what_cannot_be_allowed_is_refused() {
-    insta::assert_snapshot!(said(
+fn invalid_allow_entries_are_rejected() {
+    insta::assert_snapshot!(rendered(
         "topics:\n  clicks:\n    value: string\n    allow:\n      topic::no-comsumer: misspelt\n      \
          topic::compacted-without-key: an error\n      topic::no-producer:\n  views: { value: string, allow: [topic::no-consumer] }\n"
     ));

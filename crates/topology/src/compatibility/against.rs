@@ -6,9 +6,9 @@ use std::fmt;
 use schema::Document;
 use schema::compatibility::{Difference, Direction, Effect, Level, Older, Policy, check, differences};
 
+use super::committed_offsets::left_behind;
 use super::declared::{Compared, Declared};
 use super::environments::{Evidence, pairs};
-use super::progress::left_behind;
 use super::{Audience, CODES, FIELD_RENAMED, Texts, audiences, findings};
 use crate::allowance;
 use crate::diagnostic::Diagnostic;
@@ -71,13 +71,13 @@ pub fn compare(
     for subject in now.iter() {
         let is_broken = now.schema(subject).is_some_and(|schema| new.damage.covers(schema.declared));
         let Some(then) = before.get(&subject.name).filter(|_| !is_broken) else { continue };
-        if now.is_same(subject, &before, then) || are_of_two_groups(now.schema(subject), before.schema(then)) {
+        if now.is_same(subject, &before, then) || are_in_different_groups(now.schema(subject), before.schema(then)) {
             continue;
         }
         let (Some(new), Some(old)) = (now.compared(subject), before.compared(then)) else { continue };
-        let promised = promised(now.schema(subject), promise);
+        let effective_settings = effective_settings(now.schema(subject), promise);
         let audience = audiences.get(&subject.name).cloned().unwrap_or_default();
-        found.extend(changed(&new, &old, promised, &audience, old_file));
+        found.extend(changed(&new, &old, effective_settings, &audience, old_file));
     }
     let intact = |findings: Vec<Diagnostic>| findings.into_iter().filter(|finding| !new.damage.affects(finding));
     found.extend(intact(removed(new, &now, &Declared::of(old))));
@@ -89,7 +89,7 @@ pub fn compare(
     found.extend(intact(super::partitioning::changes(new, old)));
     let hidden = super::inherited::hidden_errors(new, old, &found);
     let allowed = allowance::suppressed(new, &found);
-    let reported = allowance::settle(new, found, |code| new.damage.is_empty() && CODES.contains(&code));
+    let reported = allowance::remove_allowed(new, found, |code| new.damage.is_empty() && CODES.contains(&code));
     Comparison { findings: [reported, hidden].concat(), allowed }
 }
 
@@ -101,7 +101,7 @@ pub fn deployment_order(
     policy: Policy,
     audience: &Audience,
 ) -> Option<Diagnostic> {
-    allowance::settle(topology, vec![located_order(new, old, policy, audience)?], |_| false).pop()
+    allowance::remove_allowed(topology, vec![located_order(new, old, policy, audience)?], |_| false).pop()
 }
 
 /// The changes that invalidate state. They include partition counts, so each environment is compared separately.
@@ -121,7 +121,7 @@ fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
 }
 
 /// Whether two versions belong to different compatibility groups. Such versions are never compared.
-fn are_of_two_groups(now: Option<&Schema>, then: Option<&Schema>) -> bool {
+fn are_in_different_groups(now: Option<&Schema>, then: Option<&Schema>) -> bool {
     let (Some(now), Some(then)) = (now, then) else { return false };
     let Some(group) = &now.settings.compatibility_group else { return false };
     let property = |schema: &Schema| {
@@ -132,7 +132,7 @@ fn are_of_two_groups(now: Option<&Schema>, then: Option<&Schema>) -> bool {
     now.settings.metadata.is_some() && property(now) != property(then)
 }
 
-fn promised(schema: Option<&Schema>, promise: Promise) -> (Level, Policy) {
+fn effective_settings(schema: Option<&Schema>, promise: Promise) -> (Level, Policy) {
     let settings = schema.map(|schema| &schema.settings);
     let level = settings.and_then(|settings| settings.compatibility.as_ref()).map(|level| level.value);
     let policy = settings.and_then(|settings| settings.policy.as_ref()).map(|policy| policy.value);

@@ -2,7 +2,7 @@
 //!
 //! Such an entry announces one rebuild. If it stays in the manifest, it would hide every later edit that needs another.
 
-use crate::allowance::settle;
+use crate::allowance::remove_allowed;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Allowance, Topology};
 use crate::rule::STATE_CHANGED;
@@ -19,10 +19,11 @@ pub(super) fn hidden_errors(new: &Topology, old: &Topology, findings: &[Diagnost
     let mut without = new.clone();
     without.allowances.retain(|allowance| !is_inherited(allowance));
     let errors = findings.iter().filter(|finding| finding.code == STATE_CHANGED && finding.severity == Severity::Error);
-    let mut hidden = settle(&without, errors.cloned().collect(), |_| false);
-    hidden.retain(|error| settle(new, vec![error.clone()], |_| false).is_empty());
+    let mut hidden = remove_allowed(&without, errors.cloned().collect(), |_| false);
+    hidden.retain(|error| remove_allowed(new, vec![error.clone()], |_| false).is_empty());
     let help = format!(
-        "the `allow` entry for `{STATE_CHANGED}` is older than this edit: remove it to see the remedy, or give it a new reason"
+        "the `allow` entry for `{STATE_CHANGED}` is older than this edit: remove it to see the error and its help, \
+         or give it a new reason"
     );
     hidden.into_iter().map(|error| Diagnostic { severity: Severity::Warning, ..error }.help(help.clone())).collect()
 }

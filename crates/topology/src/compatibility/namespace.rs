@@ -20,7 +20,7 @@ pub const NO_LONGER_DEPLOYED: &str = "environment::no-longer-deployed";
 const PREFIX: Rule = Rule {
     code: PREFIX_CHANGED,
     severity: Severity::Warning,
-    summary: "An environment, or a topic in it, with another prefix than in an earlier revision.",
+    summary: "An environment, or a topic in it, whose prefix differs from an earlier revision.",
     why: "Nothing is copied to the new names, so new topics, consumer groups and state start empty. The records and the \
           committed offsets stay under the old names, which the services no longer use.",
     example: "",
@@ -30,9 +30,10 @@ const PREFIX: Rule = Rule {
 const EXCLUDED: Rule = Rule {
     code: NO_LONGER_DEPLOYED,
     severity: Severity::Warning,
-    summary: "A topic or a service whose `environments` omits one in which it existed in an earlier revision.",
-    why: "There it counts as removed from the manifest: a service is no longer launched or exported, and `apply --delete` \
-          deletes the topics and ACLs.",
+    summary: "A topic or a service whose `environments` omits an environment in which it existed in an earlier \
+              revision.",
+    why: "In that environment it counts as removed from the manifest: a service is no longer launched or exported, \
+          and `apply --delete` deletes the topics and ACLs.",
     example: "",
     fix: "",
 };
@@ -80,7 +81,7 @@ pub(super) fn changes((new, now): Selected<'_>, (old, before): Selected<'_>) -> 
             .finding(format!("{subject} is no longer deployed"))
             .label(list, "it now exists only in these environments")
             .note(EXCLUDED.why)
-            .help(format!("add to the list; if that is intended, add `allow: {{ {NO_LONGER_DEPLOYED}: REASON }}`"))
+            .help(format!("add the environment to the list; if the removal is intended, add `allow: {{ {NO_LONGER_DEPLOYED}: REASON }}`"))
     }));
     found
 }

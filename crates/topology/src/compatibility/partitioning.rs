@@ -109,8 +109,10 @@ impl Keyed<'_> {
                  `to_table` for a table) and run `topology replay {service}` (add `--restart` under `topology up`)"
             )
         };
-        let message =
-            format!("keys of topic `{}` move to other partitions than their state in `{service}`", topic.name);
+        let message = format!(
+            "keys of topic `{}` move away from the partitions that hold their state in `{service}`",
+            topic.name
+        );
         Diagnostic::warning(KEYS_MOVE, message)
             .label(topic.key.location, "this schema has changed, and gets a new id")
             .label(self.stage.declared, "the state of this stage is partitioned like the topic")

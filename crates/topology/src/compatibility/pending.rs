@@ -62,8 +62,8 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         } else {
             own.outputs.clone_from(&with_new_writer);
             let help = format!(
-                "revert the edit; or {allow}, and have their records processed again: `topology processors reset {name}` rewinds this \
-                 processor, and `topology replay` of the other one corrects a compacted topic"
+                "revert the edit; or {allow}, and reprocess their records: `topology processors reset {name}` \
+                 rewinds this processor, and `topology replay` of the other one corrects a compacted topic"
             );
             let note = "Another processor writes that topic now, and does not take over the state. Neither `plan` nor the services detect this.";
             (own.stranded_among(recorded())?, note, help)

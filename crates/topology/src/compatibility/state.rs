@@ -34,10 +34,9 @@ pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
 pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
 
 /// The note for a change that makes existing state unusable.
-const STOPS: &str = "The service refuses to start with incompatible state.";
+const REFUSES_TO_START: &str = "The service refuses to start with incompatible state.";
 
-/// A stateful stage.
-struct Keeper<'t> {
+struct StatefulStage<'t> {
     topology: &'t Topology,
     service: &'t Service,
     processor: &'t Processor,
@@ -59,22 +58,30 @@ pub fn allows_stranded_results(topology: &Topology, service: &Service) -> bool {
 
 fn is_allowed_at(topology: &Topology, place: Location) -> bool {
     let finding = Diagnostic::error(STATE_CHANGED, String::new()).label(place, "");
-    crate::allowance::settle(topology, vec![finding], |_| false).is_empty()
+    crate::allowance::remove_allowed(topology, vec![finding], |_| false).is_empty()
 }
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (mut edits, old) = (identity::incompatible_edits(new, old), identity::aligned(old, new));
-    let (now, before) = (keepers(new), keepers(&old));
-    let left: Vec<&Keeper<'_>> =
-        before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, keeper)| keeper).collect();
-    let finding = |(name, keeper): (&TopicName, &Keeper<'_>)| match before.get(name) {
+    let (now, before) = (stateful_stages(new), stateful_stages(&old));
+    let left: Vec<&StatefulStage<'_>> =
+        before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, stateful)| stateful).collect();
+    let finding = |(name, stateful): (&TopicName, &StatefulStage<'_>)| match before.get(name) {
         Some(earlier) => {
-            let checks = [Keeper::moved, Keeper::incompatible, Keeper::unconvertible, Keeper::changed, Keeper::evolved];
+            let checks = [
+                StatefulStage::moved,
+                StatefulStage::incompatible,
+                StatefulStage::unconvertible,
+                StatefulStage::changed,
+                StatefulStage::evolved,
+            ];
             // A stage that has to be rebuilt needs no warning about its state.
-            let is_refused = edits.iter().any(|(_, stage, _)| stage.declared == keeper.stage.declared);
-            checks.iter().take(if is_refused { 3 } else { checks.len() }).find_map(|check| check(keeper, earlier))
+            let is_refused = edits.iter().any(|(_, stage, _)| stage.declared == stateful.stage.declared);
+            checks.iter().take(if is_refused { 3 } else { checks.len() }).find_map(|check| check(stateful, earlier))
         }
-        None => left.iter().find(|earlier| keeper.may_have_been(earlier)).map(|earlier| keeper.left_behind(earlier)),
+        None => {
+            left.iter().find(|earlier| stateful.may_have_been(earlier)).map(|earlier| stateful.left_behind(earlier))
+        }
     };
     let mut found: Vec<Diagnostic> = now.iter().filter_map(finding).collect();
     for error in found.iter().filter(|finding| finding.severity == Severity::Error) {
@@ -88,7 +95,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
 fn needs_rebuild(Service { name: service, .. }: &Service, stage: &Stage, reason: &str) -> Diagnostic {
     Diagnostic::error(STATE_CHANGED, format!("stage `{}` of `{service}` has to be rebuilt: {reason}", stage.name))
         .label(stage.declared, "the results of this stage would be wrong")
-        .note(STOPS)
+        .note(REFUSES_TO_START)
         .help(format!(
             "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply` and \
              `topology replay {service}` when you deploy it (add `--restart` under `topology up`)"
@@ -96,18 +103,21 @@ fn needs_rebuild(Service { name: service, .. }: &Service, stage: &Stage, reason:
 }
 
 /// The stateful stages, by the names of their changelogs.
-fn keepers(topology: &Topology) -> BTreeMap<TopicName, Keeper<'_>> {
+fn stateful_stages(topology: &Topology) -> BTreeMap<TopicName, StatefulStage<'_>> {
     let of_service = topology.processors().flat_map(|(service, processor)| {
         topology.flow_topics(service).into_iter().filter_map(move |topic| {
             let FlowRole::Changelog(id) = topic.role else { return None };
             let partitions = (!topic.keeps_partitions).then_some(topic.partitions);
-            Some((topic.name, Keeper { topology, service, processor, id, stage: processor.stage(id), partitions }))
+            Some((
+                topic.name,
+                StatefulStage { topology, service, processor, id, stage: processor.stage(id), partitions },
+            ))
         })
     });
     of_service.collect()
 }
 
-impl Keeper<'_> {
+impl StatefulStage<'_> {
     /// A new partition count moves keys to other partitions, but not their state.
     fn moved(&self, earlier: &Self) -> Option<Diagnostic> {
         let (now, before) = self.partitions.zip(earlier.partitions).filter(|(now, before)| now != before)?;
@@ -139,7 +149,7 @@ impl Keeper<'_> {
                 )
             };
             Diagnostic::warning(STATE_CHANGED, message)
-                .note("Keys move to other partitions, and the processor does not handle them until their state has followed.")
+                .note("Keys move to other partitions, and the processor does not process them until their state has been moved.")
                 .help(help)
         };
         Some(
@@ -201,7 +211,7 @@ impl Keeper<'_> {
 
     fn changed(&self, earlier: &Self) -> Option<Diagnostic> {
         let (what, follows) = self.difference(earlier)?;
-        if follows == STOPS && !self.service.is_aggregate() {
+        if follows == REFUSES_TO_START && !self.service.is_aggregate() {
             return Some(needs_rebuild(self.service, self.stage, &format!("it has {what} than its existing state")));
         }
         let message =
@@ -259,12 +269,12 @@ impl Keeper<'_> {
         if discriminant(&self.stage.operation) != discriminant(&earlier.stage.operation)
             || self.windows() != earlier.windows()
         {
-            return Some(("a different operation or window", STOPS));
+            return Some(("a different operation or window", REFUSES_TO_START));
         }
         if self.values() != earlier.values()
             && self.schemas().zip(earlier.schemas()).is_none_or(|(now, before)| now.reads(&before).is_err())
         {
-            return Some(("a different schema", STOPS));
+            return Some(("a different schema", REFUSES_TO_START));
         }
         if described(self.topology, self.stage.key) != described(earlier.topology, earlier.stage.key)
             || self.reorders_key(earlier)
@@ -277,7 +287,7 @@ impl Keeper<'_> {
         let is_converted =
             self.schemas().zip(earlier.schemas()).is_some_and(|(now, before)| now.reads(&before).is_ok());
         if self.functions() == earlier.functions() && self.accumulators() != earlier.accumulators() && !is_converted {
-            return Some(("a different result type, filter, rank, limit or kind of input", STOPS));
+            return Some(("a different result type, filter, rank, limit or kind of input", REFUSES_TO_START));
         }
         let follows = "The new arguments apply to later records, whose results are added to the old ones.";
         (self.functions() != earlier.functions()).then_some(("different aggregate functions", follows))

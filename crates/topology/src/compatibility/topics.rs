@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::environments::{Evidence, pairs};
-use crate::allowance::settle;
+use crate::allowance::remove_allowed;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{Environment, Payload, Topic, TopicId, Topology, written_duration};
+use crate::ir::{Environment, Payload, Topic, TopicId, Topology, format_duration};
 use crate::lint::{merged, subject};
 use crate::name::{ServiceName, TopicName};
 use crate::rule::{FEWER_PARTITIONS, Rule};
@@ -81,7 +81,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     });
     let found = merged(new, found);
     // Only this topology relates the overrides of an untyped topic to the `allow` entries of its declaration.
-    if new.damage.is_empty() { found } else { settle(new, found, |_| false) }
+    if new.damage.is_empty() { found } else { remove_allowed(new, found, |_| false) }
 }
 
 /// Pairs each environment with the earlier environment of the same name, or else with a removed one that had the same
@@ -180,7 +180,7 @@ fn described(topic: &Topic, key: &str, limit: u64) -> String {
     match limit {
         u64::MAX => "unlimited".to_owned(),
         bytes if key == "retention.bytes" => format!("{bytes} bytes"),
-        millis if topic.config.contains_key(key) => written_duration(Duration::from_millis(millis)),
+        millis if topic.config.contains_key(key) => format_duration(Duration::from_millis(millis)),
         _ => "the broker's default (7d in Kafka)".to_owned(),
     }
 }
@@ -282,11 +282,12 @@ fn renamed(topic: &Topic, old: &TopicName) -> Diagnostic {
 /// `was` is no remedy here, because it copies the records without converting them.
 fn replaced(topic: &Topic, old: &TopicName) -> Diagnostic {
     RENAMED
-        .finding(format!("topic `{}` appears to replace `{old}`, which has other types", topic.name))
+        .finding(format!("topic `{}` appears to replace `{old}`, which has different key or value types", topic.name))
         .label(topic.declared, format!("this topic is new, and `{old}` is removed"))
         .note("The new topic starts empty, and its consumers never get the unread records of the old one.")
         .help(format!(
-            "keep `{old}` and a consumer of it until that has no lag; then add `allow: {{ {RENAMED_WITHOUT_WAS}: REASON }}`"
+            "keep `{old}` and its consumer until the consumer has no lag; then add `allow: {{ {RENAMED_WITHOUT_WAS}: \
+             REASON }}`"
         ))
 }
 

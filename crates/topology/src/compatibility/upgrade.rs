@@ -36,7 +36,7 @@ pub fn edits_with_upgrade(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         }
     }
     found.retain(|finding| !new.damage.affects(finding));
-    allowance::settle(new, found, |_| false)
+    allowance::remove_allowed(new, found, |_| false)
 }
 
 fn finding(service: &Service, edit: &str, place: Location) -> Diagnostic {

@@ -87,15 +87,15 @@ impl Rule {
         }
         let patterns = [("literal", Pattern::Literal), ("prefixed", Pattern::Prefixed), ("prefix", Pattern::Prefixed)];
         let right = Right {
-            resource: meaning(&self.resource, Resource::KEYS, "resource type")?,
+            resource: parse_keyword(&self.resource, Resource::KEYS, "resource type")?,
             name: verbatim(&self.name, "resource name")?,
-            pattern: meaning(&self.pattern, &patterns, "pattern type")?,
-            operation: meaning(&self.operation, Operation::KEYS, "operation")?,
+            pattern: parse_keyword(&self.pattern, &patterns, "pattern type")?,
+            operation: parse_keyword(&self.operation, Operation::KEYS, "operation")?,
         };
         if right.resource == Resource::Cluster && right.name != Resource::CLUSTER_NAME {
             return Err(format!("Kafka accepts only the name `{}` for the cluster", Resource::CLUSTER_NAME));
         }
-        let is_denial = meaning(&self.permission, &[("allow", false), ("deny", true)], "permission")?;
+        let is_denial = parse_keyword(&self.permission, &[("allow", false), ("deny", true)], "permission")?;
         Ok(Acl { principal, right, host: verbatim(&self.host, "host")?, is_denial })
     }
 
@@ -112,7 +112,7 @@ impl Rule {
 }
 
 /// Converts the collected rules to ACL bindings.
-pub(super) fn settle(draft: &mut Draft) -> Vec<Acl> {
+pub(super) fn to_bindings(draft: &mut Draft) -> Vec<Acl> {
     let mut bindings = BTreeSet::new();
     for rule in std::mem::take(&mut draft.acls) {
         match rule.binding() {
@@ -125,7 +125,7 @@ pub(super) fn settle(draft: &mut Draft) -> Vec<Acl> {
 
 /// Whether a part is the given Kafka keyword.
 pub(super) fn is(part: &Part, word: &str) -> bool {
-    part.as_ref().is_ok_and(|text| letters(text).eq(letters(word)))
+    part.as_ref().is_ok_and(|text| normalized(text).eq(normalized(word)))
 }
 
 fn verbatim(part: &Part, noun: &str) -> Part {
@@ -139,12 +139,14 @@ fn verbatim(part: &Part, noun: &str) -> Part {
     Ok(text)
 }
 
-fn meaning<T: Copy>(part: &Part, words: &[(&str, T)], noun: &str) -> Result<T, String> {
+fn parse_keyword<T: Copy>(part: &Part, words: &[(&str, T)], noun: &str) -> Result<T, String> {
     let text = part.as_ref().map_err(String::clone)?;
     let found = words.iter().find(|(word, _)| is(part, word));
-    found.map(|(_, meaning)| *meaning).ok_or_else(|| format!("Kafka stores no ACL with the {noun} `{text}`"))
+    found
+        .map(|(_, parse_keyword)| *parse_keyword)
+        .ok_or_else(|| format!("Kafka stores no ACL with the {noun} `{text}`"))
 }
 
-fn letters(text: &str) -> impl Iterator<Item = char> {
+fn normalized(text: &str) -> impl Iterator<Item = char> {
     text.chars().filter(|letter| !matches!(letter, '_' | '-')).map(|letter| letter.to_ascii_lowercase())
 }

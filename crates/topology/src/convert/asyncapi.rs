@@ -15,13 +15,13 @@ use super::node::{Kind, Node, Section};
 use crate::import::FoundService;
 use crate::source::Location;
 
-const NO_PLACE: &str = "the manifest has no equivalent";
-const DESCRIBES: &str = "it is documentation, and the manifest has no equivalent";
+const NO_EQUIVALENT: &str = "the manifest has no equivalent";
+const DOCUMENTATION_ONLY: &str = "it is documentation, and the manifest has no equivalent";
 
 /// The path from a channel to the settings of its topic.
 const BINDINGS: [&str; 3] = ["bindings", "kafka", "topicConfiguration"];
 
-pub(super) fn is_ours(document: &Node) -> bool {
+pub(super) fn recognizes(document: &Node) -> bool {
     document.get("asyncapi").is_some()
 }
 
@@ -52,7 +52,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
                 }
                 Ok(name) => application.channel(name, key.place, Section::of(of, node, draft), draft),
                 Err(why) => {
-                    draft.leave(key.place, &of, "", &why);
+                    draft.skip(key.place, &of, "", &why);
                     None
                 }
             };
@@ -64,15 +64,15 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             application.operation(&key.text, operation, &topics, draft);
         }
         if !version.starts_with(['2', '3']) {
-            draft.leave(root.place, &format!("version {version}"), "", "only versions 2 and 3 are supported");
+            draft.skip(root.place, &format!("version {version}"), "", "only versions 2 and 3 are supported");
         }
-        document.leave("servers", "cluster addresses belong in `environments`", draft);
+        document.skip("servers", "cluster addresses belong in `environments`", draft);
         for key in ["info", "id", "tags", "externalDocs"] {
-            document.leave(key, DESCRIBES, draft);
+            document.skip(key, DOCUMENTATION_ONLY, draft);
         }
         // The parts of `components` that are used have already been reached through references.
         drop((document.take("components"), document.take("defaultContentType")));
-        document.end(NO_PLACE, draft);
+        document.end(NO_EQUIVALENT, draft);
     }
     for (topic, place) in places {
         choose_counts(&topic, place, draft);
@@ -91,7 +91,7 @@ fn choose_counts(topic: &str, place: Location, draft: &mut Draft) {
     }
     for (noun, default) in chosen {
         let why = format!("the document does not specify it; the manifest uses {default}");
-        draft.leave(place, &format!("the number of {noun}"), &kafka_of(topic), &why);
+        draft.skip(place, &format!("the number of {noun}"), &kafka_of(topic), &why);
     }
 }
 
@@ -164,9 +164,9 @@ impl Application<'_> {
         let operations =
             [("subscribe", "send"), ("publish", "receive")].map(|(key, action)| (channel.take(key), action));
         for key in ["title", "summary", "tags", "externalDocs", "servers", "parameters"] {
-            channel.leave(key, DESCRIBES, draft);
+            channel.skip(key, DOCUMENTATION_ONLY, draft);
         }
-        channel.end(NO_PLACE, draft);
+        channel.end(NO_EQUIVALENT, draft);
         let topic = draft.described_topic(&declared)?;
         topic.doc = topic.doc.take().or(doc.map(|doc| line(&doc)));
         for (node, action) in operations {
@@ -202,7 +202,7 @@ impl Application<'_> {
             }
             Some(topic) => Self::action(&action, topic, operation, service, draft),
             None => {
-                draft.leave(operation.place, &operation.of.clone(), "", "its channel is not a topic of the manifest");
+                draft.skip(operation.place, &operation.of.clone(), "", "its channel is not a topic of the manifest");
             }
         }
     }
@@ -212,15 +212,15 @@ impl Application<'_> {
         let mut bindings = operation.inner("bindings", draft);
         let mut kafka = bindings.inner("kafka", draft);
         let group = kafka.take("groupId").and_then(|node| constant(&node));
-        kafka.leave("clientId", DESCRIBES, draft);
+        kafka.skip("clientId", DOCUMENTATION_ONLY, draft);
         drop(kafka.take("bindingVersion"));
         kafka.end("the Kafka bindings have no such key", draft);
         bindings.end("it is for another protocol", draft);
         let doc = operation.text("description", draft).map(|doc| line(&doc));
         for key in ["operationId", "title", "summary", "tags", "externalDocs", "traits", "security", "reply"] {
-            operation.leave(key, DESCRIBES, draft);
+            operation.skip(key, DOCUMENTATION_ONLY, draft);
         }
-        operation.end(NO_PLACE, draft);
+        operation.end(NO_EQUIVALENT, draft);
         let topics = vec![topic.to_owned()];
         let (reads, writes) = if action == "receive" { (topics, Vec::new()) } else { (Vec::new(), topics) };
         draft.service(operation_place, FoundService { name: service, doc, reads, writes, group });

@@ -93,7 +93,7 @@ pub(super) enum Text {
 
 impl Draft {
     /// Records a skipped item whose omission has no effect on the cluster. `of` is the declaration that contains it.
-    pub(super) fn leave(&mut self, place: Location, what: &str, of: &str, why: &str) {
+    pub(super) fn skip(&mut self, place: Location, what: &str, of: &str, why: &str) {
         let [what, of, why] = [what, of, why].map(str::to_owned);
         self.omissions.push(Omission { place, what, of, why });
     }
@@ -180,14 +180,14 @@ impl Draft {
     pub(super) fn service(&mut self, place: Location, mut service: FoundService) {
         let of = format!("service `{}`", service.name);
         if let Err(error) = service.name.parse::<ServiceName>() {
-            return self.leave(place, &of, "", &format!("its name {error}"));
+            return self.skip(place, &of, "", &format!("its name {error}"));
         }
         // Every project has crates with these names.
         if ["events", "runtime", "codec"].contains(&service.name.as_str()) {
             service.name += "-service";
         }
         if let Some(Err(error)) = service.group.as_ref().map(|group| group.parse::<GroupId>()) {
-            self.leave(place, "the consumer group", &of, &format!("its name {error}"));
+            self.skip(place, "the consumer group", &of, &format!("its name {error}"));
             service.group = None;
         }
         match self.found.services.iter_mut().find(|known| known.name == service.name) {
@@ -199,7 +199,7 @@ impl Draft {
     /// Whether the manifest can declare a topic with this name. If not, the reason is recorded.
     fn admits(&mut self, Declared { of, place, name, .. }: &Declared) -> bool {
         if lint::is_internal(name) {
-            self.leave(*place, of, "", "it is an internal topic of Kafka or of a schema registry");
+            self.skip(*place, of, "", "it is an internal topic of Kafka or of a schema registry");
             return false;
         }
         if let Err(error) = name.parse::<TopicName>() {
@@ -220,14 +220,14 @@ impl Draft {
     }
 
     /// A number of partitions or replicas; 0 if it is left to the brokers or unresolved.
-    fn count(&mut self, topic: &Declared, key: &'static str, node: Option<&Node>, most: i64) -> u32 {
+    fn count(&mut self, topic: &Declared, key: &'static str, node: Option<&Node>, max: i64) -> u32 {
         let Some(node) = node else { return 0 };
         let count = node.part().and_then(|text| match whole(&text) {
             Some(-1) => Ok(0),
             count => count
-                .filter(|count| (1..=most).contains(count))
+                .filter(|count| (1..=max).contains(count))
                 .and_then(|count| count.try_into().ok())
-                .ok_or_else(|| format!("`{text}` is not an integer from 1 to {most}")),
+                .ok_or_else(|| format!("`{text}` is not an integer from 1 to {max}")),
         });
         count.unwrap_or_else(|why| {
             self.mark(Slot::Field(topic.name.clone(), key), node.place, (&format!("`{key}`"), &topic.of), &why);
@@ -263,9 +263,9 @@ fn setting(key: &str, node: &Node) -> Result<String, String> {
         _ => node.part()?,
     };
     let value = value.trim();
-    let Some(why) = topic_config::refusal(key, value) else { return Ok(value.to_owned()) };
+    let Some(why) = topic_config::rejection_reason(key, value) else { return Ok(value.to_owned()) };
     whole(value)
         .map(|number| number.to_string())
-        .filter(|number| topic_config::refusal(key, number).is_none())
+        .filter(|number| topic_config::rejection_reason(key, number).is_none())
         .ok_or(why)
 }

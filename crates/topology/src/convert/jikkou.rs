@@ -16,9 +16,9 @@ const UNKNOWN: &str = "Jikkou has no such key";
 /// The SCRAM iteration count that Jikkou uses by default.
 const ITERATIONS: &str = "8192";
 const AUTHORIZATION: &str = "KafkaPrincipalAuthorization";
-const NO_PLACE: &str = "the manifest has no equivalent";
+const NO_EQUIVALENT: &str = "the manifest has no equivalent";
 
-pub(super) fn is_ours(document: &Node) -> bool {
+pub(super) fn recognizes(document: &Node) -> bool {
     document.get("apiVersion").and_then(Node::as_text).is_some_and(|api| api.contains("jikkou.io/"))
 }
 
@@ -36,13 +36,8 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     let all: Vec<Resource> = documents.into_iter().flat_map(|document| single(document, draft)).collect();
     for resource in all {
         match resource.kind.as_str() {
-            _ if resource.fate == Fate::Ignored => {
-                draft.leave(
-                    resource.section.place,
-                    &resource.section.of,
-                    "",
-                    "it is annotated with `jikkou.io/ignore`",
-                );
+            _ if resource.action == Action::Ignored => {
+                draft.skip(resource.section.place, &resource.section.of, "", "it is annotated with `jikkou.io/ignore`");
             }
             "ConfigMap" => {
                 let mut section = resource.section;
@@ -58,9 +53,10 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             _ => resources.push(resource),
         }
     }
-    let (deleted, mut resources): (Vec<_>, Vec<_>) = resources.into_iter().partition(|one| one.fate == Fate::Deleted);
+    let (deleted, mut resources): (Vec<_>, Vec<_>) =
+        resources.into_iter().partition(|one| one.action == Action::Deleted);
     for resource in &deleted {
-        draft.leave(resource.section.place, &resource.section.of, "", "it is annotated with `jikkou.io/delete`");
+        draft.skip(resource.section.place, &resource.section.of, "", "it is annotated with `jikkou.io/delete`");
     }
     // Another file may still declare what one file deletes. An authorization deletes only the ACLs that it lists.
     let (revoked, deleted): (Vec<_>, Vec<_>) = deleted.into_iter().partition(|one| one.kind == AUTHORIZATION);
@@ -77,7 +73,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             "SchemaRegistrySubject" => subject(resource, draft),
             "KafkaUser" | "User" => user(resource, draft),
             "KafkaClientQuota" => quota(resource, draft),
-            _ => draft.leave(resource.section.place, &resource.section.of, "", NO_PLACE),
+            _ => draft.skip(resource.section.place, &resource.section.of, "", NO_EQUIVALENT),
         }
     }
     let revoked: Vec<Rule> = revoked.into_iter().flat_map(|one| authorization(one, &shared, draft)).collect();
@@ -87,13 +83,13 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
 
 /// The action that the annotations of a resource, or of its list, select in Jikkou.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Fate {
+enum Action {
     Applied,
     Deleted,
     Ignored,
 }
 
-impl Fate {
+impl Action {
     fn of(document: &Node) -> Self {
         let has = |annotation| document.at(&["metadata", "annotations", annotation]).is_some_and(Node::is_true);
         match (has("jikkou.io/ignore"), has("jikkou.io/delete")) {
@@ -109,7 +105,7 @@ struct Resource {
     name: String,
     /// The identity on the cluster: the entity for a quota, and the name for any other resource.
     identity: Vec<Option<String>>,
-    fate: Fate,
+    action: Action,
     section: Section,
 }
 
@@ -127,16 +123,16 @@ impl Resource {
 fn single(document: Node, draft: &mut Draft) -> Vec<Resource> {
     let kind = document.get("kind").and_then(Node::as_text).unwrap_or_default().to_owned();
     let Some(one) = kind.strip_suffix("List") else { return vec![resource(kind, document, draft)] };
-    let fate = Fate::of(&document);
+    let action = Action::of(&document);
     let mut list = Section::of(kind.clone(), document, draft);
     let items = list.items("items");
     drop((list.take("apiVersion"), list.take("kind")));
-    list.leave("metadata", NO_PLACE, draft);
+    list.skip("metadata", NO_EQUIVALENT, draft);
     list.end(UNKNOWN, draft);
     let item = |item: Node| {
         let kind = item.get("kind").and_then(Node::as_text).unwrap_or(one).to_owned();
         let resource = resource(kind, item, draft);
-        Resource { fate: resource.fate.max(fate), ..resource }
+        Resource { action: resource.action.max(action), ..resource }
     };
     items.into_iter().map(item).collect()
 }
@@ -146,7 +142,7 @@ fn resource(kind: String, document: Node, draft: &mut Draft) -> Resource {
     let name =
         metadata.and_then(|metadata| metadata.get("name")).and_then(Node::as_text).unwrap_or_default().to_owned();
     let of = if name.is_empty() { kind.clone() } else { format!("{kind} `{name}`") };
-    let fate = Fate::of(&document);
+    let action = Action::of(&document);
     let text = |path: &[&str]| document.at(path).and_then(Node::as_text).map(str::to_owned);
     let identity = match kind.as_str() {
         "KafkaClientQuota" => {
@@ -165,10 +161,10 @@ fn resource(kind: String, document: Node, draft: &mut Draft) -> Resource {
     drop(metadata.take("name"));
     for (key, node) in metadata.into_entries() {
         if !matches!(&node.kind, Kind::Map(entries) if entries.is_empty()) {
-            draft.leave(key.place, &format!("`{}`", key.text), &section.of, NO_PLACE);
+            draft.skip(key.place, &format!("`{}`", key.text), &section.of, NO_EQUIVALENT);
         }
     }
-    Resource { kind, name, identity, fate, section }
+    Resource { kind, name, identity, action, section }
 }
 
 fn topic(resource: Resource, shared: &Shared, draft: &mut Draft) {
@@ -234,7 +230,7 @@ fn acl(mut rule: Section, principal: &str, draft: &mut Draft) -> Vec<Rule> {
 /// these files are known here, so the result may allow less than Jikkou does. It must not deny less.
 fn matching(rule: &Rule, draft: &mut Draft) -> Vec<Rule> {
     if rule.resource.is_ok() && !acls::is(&rule.resource, "topic") {
-        draft.leave(rule.place, &rule.phrase(), &rule.of, "Jikkou applies `MATCH` only to topics");
+        draft.skip(rule.place, &rule.phrase(), &rule.of, "Jikkou applies `MATCH` only to topics");
         return Vec::new();
     }
     let regex = rule.name.as_ref().ok().and_then(|name| regex_lite::Regex::new(&format!("^(?:{name})$")).ok());
@@ -245,7 +241,7 @@ fn matching(rule: &Rule, draft: &mut Draft) -> Vec<Rule> {
     if rules.is_empty() || !acls::is(&rule.permission, "allow") {
         draft.mark(Slot::Acl, rule.place, (&rule.phrase(), &rule.of), why);
     } else {
-        draft.leave(rule.place, &format!("other topics of {}", rule.phrase()), &rule.of, why);
+        draft.skip(rule.place, &format!("other topics of {}", rule.phrase()), &rule.of, why);
     }
     rules
 }
@@ -266,14 +262,14 @@ fn user(resource: Resource, draft: &mut Draft) {
                     None => draft.unresolved(way.place, "`iterations`", &way.of, "it is not an integer"),
                 }
             }
-            None => draft.leave(
+            None => draft.skip(
                 way.place,
                 "the authentication",
                 &way.of,
                 "a manifest supports only users with passwords (SCRAM)",
             ),
         }
-        way.leave("password", "a manifest refers to a password by its environment variable", draft);
+        way.skip("password", "a manifest refers to a password by its environment variable", draft);
         way.end(UNKNOWN, draft);
     }
     spec.end(UNKNOWN, draft);
@@ -325,14 +321,14 @@ fn subject(resource: Resource, draft: &mut Draft) {
         let mut reference = Section::of(spec.of.clone(), node, draft);
         let (name, subject) = (reference.text("name", draft), reference.text("subject", draft));
         references.extend(name.zip(subject));
-        reference.leave("version", "a manifest always references the latest version", draft);
+        reference.skip("version", "a manifest always references the latest version", draft);
         reference.end(UNKNOWN, draft);
     }
     let level = spec.text("compatibilityLevel", draft).map(|level| ("compatibility", level));
     let mode = spec.text("mode", draft).map(|mode| ("mode", mode));
     let settings =
         [level, mode].into_iter().flatten().map(|(key, word)| (key.to_owned(), word.to_lowercase())).collect();
-    spec.leave("schemaRegistry", NO_PLACE, draft);
+    spec.skip("schemaRegistry", NO_EQUIVALENT, draft);
     spec.end(UNKNOWN, draft);
     draft.schemas.push(DeclaredSubject { place, name, format, text, references, settings });
 }

@@ -24,12 +24,12 @@ use crate::access::Resource;
 use crate::ir::Trait;
 
 const UNKNOWN: &str = "JulieOps has no such key";
-const NO_PLACE: &str = "the manifest has no equivalent";
+const NO_EQUIVALENT: &str = "the manifest has no equivalent";
 const RBAC: &str = "it is for Confluent's role bindings, which are not ACLs";
 
-pub(super) fn is_ours(document: &Node) -> bool {
+pub(super) fn recognizes(document: &Node) -> bool {
     ["context", "projects", "plans", "roles"].iter().any(|key| document.get(key).is_some())
-        || Properties::is_one(document)
+        || Properties::is_properties_file(document)
 }
 
 /// The definitions in other files that descriptors refer to.
@@ -48,7 +48,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     for document in documents {
         if document.get("context").is_some() || document.get("projects").is_some() {
             descriptors.push(document);
-        } else if Properties::is_one(&document) {
+        } else if Properties::is_properties_file(&document) {
             shared.properties.add(&document, draft);
         } else {
             shared.add_definitions(Section::of("the plans and roles", document, draft), draft);
@@ -80,9 +80,9 @@ impl Shared {
     fn select_acls(&self, draft: &mut Draft) {
         for mut rule in std::mem::take(&mut draft.acls) {
             if self.properties.get(PROVIDER).ends_with("RBACProvider") {
-                draft.leave(rule.place, "the ACLs", "", "the properties select Confluent's role bindings instead");
+                draft.skip(rule.place, "the ACLs", "", "the properties select Confluent's role bindings instead");
             } else if rule.binding().is_ok_and(|acl| !self.properties.manages_acl(&acl)) {
-                draft.leave(rule.place, &rule.phrase(), "", "it is outside the managed prefixes");
+                draft.skip(rule.place, &rule.phrase(), "", "it is outside the managed prefixes");
             } else {
                 if self.properties.is_on(TRANSLATES) {
                     rule.principal = Err("JulieOps translates the principal to a service account id".to_owned());
@@ -130,7 +130,7 @@ impl Shared {
             quota.end(UNKNOWN, draft);
         }
         kafka.end(RBAC, draft);
-        platform.leave("kafka_connect", RBAC, draft);
+        platform.skip("kafka_connect", RBAC, draft);
         platform.end(UNKNOWN, draft);
     }
 
@@ -158,8 +158,8 @@ impl Shared {
             self.topic(node, name, &clients, draft);
         }
         roles::applications(&mut project, &names.project(), &self.properties, draft);
-        project.leave("schemas", RBAC, draft);
-        project.leave("rbac", RBAC, draft);
+        project.skip("schemas", RBAC, draft);
+        project.skip("rbac", RBAC, draft);
         // Every other key is a custom role.
         let of = project.of.clone();
         for (key, node) in project.into_entries() {
@@ -170,7 +170,7 @@ impl Shared {
                     let what = format!("the custom role `{}`", key.text);
                     draft.mark(Slot::Acl, key.place, (&what, &of), "also pass the roles file that defines it");
                 }
-                None => draft.leave(key.place, &format!("`{}`", key.text), &of, UNKNOWN),
+                None => draft.skip(key.place, &format!("`{}`", key.text), &of, UNKNOWN),
             }
         }
     }
@@ -185,7 +185,7 @@ impl Shared {
         let (of, place) = (topic.of.clone(), topic.place);
         let name = match name {
             Ok(name) if self.properties.manages_topic(&name) => name,
-            Ok(_) => return draft.leave(place, &of, "", "it is outside the managed prefixes"),
+            Ok(_) => return draft.skip(place, &of, "", "it is outside the managed prefixes"),
             Err(why) => return draft.unresolved(place, "the name", &of, &why),
         };
         let mut config = self.config(&mut topic);
@@ -196,7 +196,7 @@ impl Shared {
         let (partitions, replication_factor) = (number("num.partitions"), number("replication.factor"));
         let mut metadata = topic.inner("metadata", draft);
         let owner = metadata.text("owner", draft);
-        metadata.end(NO_PLACE, draft);
+        metadata.end(NO_EQUIVALENT, draft);
         schemas(&mut topic, &name, draft);
         topic.end(UNKNOWN, draft);
         if let Some(found) = draft.topic(&Declared { of, place, name, partitions, replication_factor, config }) {

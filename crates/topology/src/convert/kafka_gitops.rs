@@ -14,7 +14,7 @@ use crate::source::Location;
 const KEYS: [&str; 6] = ["settings", "topics", "services", "users", "customServiceAcls", "customUserAcls"];
 const UNKNOWN: &str = "kafka-gitops has no such key";
 
-pub(super) fn is_ours(document: &Node) -> bool {
+pub(super) fn recognizes(document: &Node) -> bool {
     let Kind::Map(entries) = &document.kind else { return false };
     let has = |keys: &[&str]| entries.iter().any(|(key, _)| keys.contains(&key.text.as_str()));
     has(&KEYS) && !has(&["topology", "context", "apiVersion", "asyncapi"])
@@ -91,7 +91,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         }
         for (name, node) in custom_acls {
             let why = format!("kafka-gitops ignores them, because these files have no such {noun}");
-            draft.leave(node.place, "the custom ACLs", &format!("{noun} `{name}`"), &why);
+            draft.skip(node.place, "the custom ACLs", &format!("{noun} `{name}`"), &why);
         }
     }
 }
@@ -112,7 +112,7 @@ fn settings(mut settings: Section, draft: &mut Draft) {
     let mut defaults = topics.inner("defaults", draft);
     drop(defaults.take("replication"));
     defaults.end(UNKNOWN, draft);
-    topics.leave("blacklist", "a manifest leaves alone what it does not declare", draft);
+    topics.skip("blacklist", "a manifest never changes resources that it does not declare", draft);
     topics.end(UNKNOWN, draft);
     drop((settings.take("files"), settings.take("services")));
     settings.end("it configures kafka-gitops itself", draft);
@@ -146,7 +146,7 @@ fn service(name: &str, service: &mut Section, holder: (&Grantee, Options), draft
 
 fn connect(name: &str, service: &mut Section, holder: (&Grantee, Options), draft: &mut Draft) {
     let (grantee, _) = holder;
-    service.leave("consumes", "kafka-gitops has this key only for the connectors of a service", draft);
+    service.skip("consumes", "kafka-gitops has this key only for the connectors of a service", draft);
     topics(service, holder, draft);
     grantee.allow(&[Read], &Target::literal(Group, service.or("group-id", name)), draft);
     let mut storage = service.inner("storage-topics", draft);

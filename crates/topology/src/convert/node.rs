@@ -222,12 +222,12 @@ impl Section {
     }
 
     /// Reports a known key as skipped, if it is present.
-    pub(super) fn leave(&mut self, key: &str, why: &str, draft: &mut Draft) {
+    pub(super) fn skip(&mut self, key: &str, why: &str, draft: &mut Draft) {
         let place = self.entries.iter().find(|(known, _)| known.text == key).map(|(known, _)| known.place);
         if let Some(place) = place
             && self.take(key).is_some()
         {
-            draft.leave(place, &format!("`{key}`"), &self.of, why);
+            draft.skip(place, &format!("`{key}`"), &self.of, why);
         }
     }
 
@@ -239,7 +239,7 @@ impl Section {
     /// Finishes the mapping, and reports the unconsumed keys as skipped.
     pub(super) fn end(self, why: &str, draft: &mut Draft) {
         for (key, _) in self.entries {
-            draft.leave(key.place, &format!("`{}`", key.text), &self.of, why);
+            draft.skip(key.place, &format!("`{}`", key.text), &self.of, why);
         }
     }
 

@@ -20,7 +20,7 @@ mod tests {
     use super::whole;
 
     #[test]
-    fn only_exact_integers_are_whole() {
+    fn parses_only_exact_integers() {
         let exact = ["2.0", "2.592e+09", "-1.0", "1E3", "1500e-2", "9223372036854775807"].map(whole);
         assert_eq!(exact, [2, 2_592_000_000, -1, 1000, 15, i64::MAX].map(Some));
         assert_eq!(["2.5", "1e-1", "1e99", "9.223372036854776e+18", "", ".", "e3", "1.-0", "7d"].map(whole), [None; 9]);

@@ -18,7 +18,6 @@ pub(super) fn join(directory: &str, path: &str) -> String {
     if directory.is_empty() || path.starts_with('/') { normal(path) } else { normal(&format!("{directory}/{path}")) }
 }
 
-/// The directory of a file.
 pub(super) fn directory(file: &str) -> String {
     join(file, "..")
 }

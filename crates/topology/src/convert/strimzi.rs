@@ -8,19 +8,19 @@ use super::quotas;
 use crate::access;
 use crate::ir::{ScramMechanism, Trait};
 
-const OF_KUBERNETES: &str = "it applies only to Kubernetes";
+const KUBERNETES_ONLY: &str = "it applies only to Kubernetes";
 const UNKNOWN: &str = "Strimzi has no such key";
 /// The SCRAM iteration count that Strimzi uses.
 const ITERATIONS: u32 = 4096;
 
 /// Whether any resource of a document is Strimzi's.
-pub(super) fn is_ours(document: &Node) -> bool {
+pub(super) fn recognizes(document: &Node) -> bool {
     let api = document.get("apiVersion").and_then(Node::as_text).unwrap_or_default();
     let items = document.get("items").map(|items| match &items.kind {
         Kind::List(items) => items.as_slice(),
         _ => &[],
     });
-    api.contains("strimzi.io/") || items.is_some_and(|items| items.iter().any(is_ours))
+    api.contains("strimzi.io/") || items.is_some_and(|items| items.iter().any(recognizes))
 }
 
 /// Reads all resources, including those in lists.
@@ -40,16 +40,16 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         let of = if kind.is_empty() { "a document".to_owned() } else { format!("{kind} `{name}`") };
         let managed = document.at(&["metadata", "annotations", "strimzi.io/managed"]).and_then(Node::as_text);
         match kind.as_str() {
-            _ if !is_ours(&document) => draft.leave(place, &of, "", "it is not a Strimzi resource"),
+            _ if !recognizes(&document) => draft.skip(place, &of, "", "it is not a Strimzi resource"),
             _ if document.at(&["metadata", "deletionTimestamp"]).is_some_and(|time| time.as_text().is_some()) => {
-                draft.leave(place, &of, "", "it is being deleted");
+                draft.skip(place, &of, "", "it is being deleted");
             }
             "KafkaTopic" if managed.is_some_and(|managed| managed.eq_ignore_ascii_case("false")) => {
-                draft.leave(place, &of, "", "Strimzi does not manage it (`strimzi.io/managed`)");
+                draft.skip(place, &of, "", "Strimzi does not manage it (`strimzi.io/managed`)");
             }
             "KafkaTopic" => topic(Resource::of(of, name, document, draft), draft),
             "KafkaUser" => user(Resource::of(of, name, document, draft), draft),
-            _ => draft.leave(place, &of, "", "only topics and users are imported; clusters belong in `environments`"),
+            _ => draft.skip(place, &of, "", "only topics and users are imported; clusters belong in `environments`"),
         }
     }
 }
@@ -76,8 +76,8 @@ impl Resource {
         let mut metadata = resource.inner("metadata", draft);
         let spec = resource.inner("spec", draft);
         drop((resource.take("apiVersion"), resource.take("kind"), metadata.take("name")));
-        metadata.end(OF_KUBERNETES, draft);
-        resource.leave("status", "Strimzi writes it", draft);
+        metadata.end(KUBERNETES_ONLY, draft);
+        resource.skip("status", "Strimzi writes it", draft);
         resource.end(UNKNOWN, draft);
         Self { name, spec }
     }
@@ -113,7 +113,7 @@ fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     if way == Some("scram-sha-512") {
         draft.found.access.users.insert(user, [(ScramMechanism::Sha512, ITERATIONS)].into());
     } else if let Some(login) = login {
-        draft.leave(
+        draft.skip(
             login.place,
             "the authentication",
             &spec.of,
@@ -123,7 +123,7 @@ fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     let mut limits = spec.inner("quotas", draft);
     quotas::take(&[(Trait::User, Some(name))], &mut limits, draft);
     limits.end(UNKNOWN, draft);
-    spec.leave("template", OF_KUBERNETES, draft);
+    spec.skip("template", KUBERNETES_ONLY, draft);
     let mut authorization = spec.inner("authorization", draft);
     drop(authorization.take("type"));
     for rule in authorization.items("acls") {
@@ -146,7 +146,7 @@ fn acl(mut rule: Section, principal: &Part, draft: &mut Draft) {
     if operations.is_empty() {
         operations.push(rule.required("operation"));
     }
-    rule.leave("operation", "`operations` takes precedence", draft);
+    rule.skip("operation", "`operations` takes precedence", draft);
     let (permission, host) = (rule.or("type", "allow"), rule.or("host", "*"));
     let (place, of, principal, operation) = (rule.place, rule.of.clone(), principal.clone(), Ok(String::new()));
     let host = target.end_strictly().and(rule.end_strictly()).and(host);

@@ -6,7 +6,7 @@ use schema::Format;
 
 use super::draft::{DeclaredSubject, Draft, Slot, Text};
 use super::node::Part;
-use super::{ReadFile, paths, without_mark};
+use super::{ReadFile, paths, without_bom};
 use crate::encoding;
 use crate::import::FoundSubject;
 use crate::source::{Location, Sources};
@@ -27,12 +27,12 @@ pub(super) fn format(word: Option<Part>) -> Result<Format, String> {
 }
 
 /// Reads the schemas, and returns the location of each subject.
-pub(super) fn settle(draft: &mut Draft, sources: &Sources, read: ReadFile<'_>) -> BTreeMap<String, Location> {
+pub(super) fn read_schemas(draft: &mut Draft, sources: &Sources, read: ReadFile<'_>) -> BTreeMap<String, Location> {
     let mut places = BTreeMap::new();
     for DeclaredSubject { place, name, format, text, references, settings } in std::mem::take(&mut draft.schemas) {
         let what = format!("subject `{name}`");
         if places.contains_key(&name) {
-            draft.leave(place, &what, "", "it is already declared");
+            draft.skip(place, &what, "", "it is already declared");
             continue;
         }
         let text = match text {
@@ -63,10 +63,9 @@ pub(super) fn settle(draft: &mut Draft, sources: &Sources, read: ReadFile<'_>) -
     places
 }
 
-/// Reads a referenced file.
 pub(super) fn text(path: &str, read: ReadFile<'_>) -> Part {
     match read(path).map(encoding::decode) {
-        Ok((text, None)) => Ok(without_mark(text)),
+        Ok((text, None)) => Ok(without_bom(text)),
         Ok(_) => Err(format!("`{path}` is not UTF-8")),
         Err(error) => Err(format!("`{path}` cannot be read: {error}")),
     }

@@ -34,7 +34,7 @@ use crate::diagnostic::Diagnostic;
 use crate::source::{FileId, Location, Sources};
 
 /// Whether a JSON document is a plan or a state.
-pub(super) fn is_ours(document: &Node) -> bool {
+pub(super) fn recognizes(document: &Node) -> bool {
     document.get("terraform_version").is_some()
 }
 
@@ -46,7 +46,6 @@ enum Input {
     Shown(serde_json::Value),
 }
 
-/// The values of a variable file.
 struct Variables {
     /// Terraform reads `terraform.tfvars`, then `*.auto.tfvars` by name, then the files that it is given, in order.
     precedence: (u8, String),
@@ -99,7 +98,7 @@ pub(super) fn read(
     }
     for (name, place) in configuration.defaults_used.take() {
         let why = "no variable file sets it, so its default was used; pass the `.tfvars` file if you use one";
-        draft.leave(place, "any other value", &format!("variable `{name}`"), why);
+        draft.skip(place, "any other value", &format!("variable `{name}`"), why);
     }
     Ok(())
 }

@@ -8,9 +8,9 @@ use super::load::Load;
 /// The number of availability zones. Each zone has the same number of brokers.
 pub(super) const ZONES: f64 = 3.0;
 /// The ratio of provisioned to used disk space. A broker stops when its disk is full.
-pub(super) const FREE_DISK: f64 = 2.0;
+pub(super) const DISK_HEADROOM: f64 = 2.0;
 /// The default AWS quota for the brokers of a cluster.
-const QUOTA: u32 = 60;
+const BROKER_QUOTA: u32 = 60;
 
 /// The brokers that a load needs.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -95,32 +95,32 @@ pub(super) const SELF_MANAGED: &[Machine] = &[
 const DISK_FACTOR: f64 = 6.5;
 /// The corresponding factor for the network. Each consumer group adds 1.5.
 const NETWORK_FACTOR: f64 = 5.7;
-const NETWORK_FACTOR_OF_READERS: f64 = 1.5;
+const NETWORK_FACTOR_PER_GROUP: f64 = 1.5;
 /// The target utilization of a broker.
-const USE: f64 = 0.5;
-const USE_OF_EXPRESS: f64 = 0.75;
+const UTILIZATION: f64 = 0.5;
+const EXPRESS_UTILIZATION: f64 = 0.75;
 /// The ratio of an Express broker's read throughput to its write throughput.
 const EXPRESS_READ: f64 = 2.5;
 /// The largest disk of a broker in GiB.
-const LARGEST_DISK: f64 = 16384.0;
+const MAX_DISK_GIB: f64 = 16384.0;
 
 /// The demand and the capacity for each limit of a standard or self-managed broker.
 pub(super) fn standard(load: &Load, machine: &Machine) -> Vec<Bottleneck> {
     let written = load.written_at_peak();
     let fan_out = if written > 0.0 { load.read_at_peak() / written } else { 0.0 };
-    let network = machine.network / (fan_out * NETWORK_FACTOR_OF_READERS + NETWORK_FACTOR);
+    let network = machine.network / (fan_out * NETWORK_FACTOR_PER_GROUP + NETWORK_FACTOR);
     let by_disk = machine.disk / DISK_FACTOR;
     // Reads use only the network, so they are the bottleneck if the network limit is below the disk limit.
     let (limit, demand, capacity) = if network < by_disk && fan_out > 0.0 {
-        (Limit::Read, load.read_at_peak(), network * fan_out * USE)
+        (Limit::Read, load.read_at_peak(), network * fan_out * UTILIZATION)
     } else {
-        (Limit::Written, written, network.min(by_disk) * USE)
+        (Limit::Written, written, network.min(by_disk) * UTILIZATION)
     };
-    let disk = load.replicated() * FREE_DISK;
+    let disk = load.replicated() * DISK_HEADROOM;
     vec![
         Bottleneck { limit, demand, capacity },
         Bottleneck { limit: Limit::Partitions, demand: load.replicas(), capacity: machine.partitions },
-        Bottleneck { limit: Limit::Disk, demand: disk, capacity: LARGEST_DISK },
+        Bottleneck { limit: Limit::Disk, demand: disk, capacity: MAX_DISK_GIB },
     ]
 }
 
@@ -128,7 +128,7 @@ pub(super) fn standard(load: &Load, machine: &Machine) -> Vec<Bottleneck> {
 pub(super) fn express(load: &Load, machine: &Machine) -> Vec<Bottleneck> {
     let [written, read] = [load.written_at_peak(), load.read_at_peak()];
     vec![
-        Bottleneck { limit: Limit::Written, demand: written, capacity: machine.disk * USE_OF_EXPRESS },
+        Bottleneck { limit: Limit::Written, demand: written, capacity: machine.disk * EXPRESS_UTILIZATION },
         Bottleneck { limit: Limit::Read, demand: read, capacity: machine.disk * EXPRESS_READ },
         Bottleneck { limit: Limit::Partitions, demand: load.replicas(), capacity: machine.partitions },
     ]
@@ -146,7 +146,7 @@ impl Brokers {
 
     /// Whether the number of brokers is within the default AWS quota.
     pub(super) fn is_within_quota(&self) -> bool {
-        self.count <= QUOTA
+        self.count <= BROKER_QUOTA
     }
 }
 
@@ -160,7 +160,7 @@ impl Bottleneck {
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
-    reason = "it is whole, and `as` stops at the largest"
+    reason = "the value is integral, and `as` saturates"
 )]
 fn whole(number: f64) -> u32 {
     number as u32

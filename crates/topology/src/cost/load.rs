@@ -91,15 +91,15 @@ impl Assumption {
 const MIB: f64 = 1_048_576.0;
 /// The default ratio of peak to average throughput.
 const PEAK: f64 = 2.0;
-const HOURS_OF_WEEK: f64 = 168.0;
-const HOURS_OF_YEAR: f64 = 8760.0;
+const HOURS_PER_WEEK: f64 = 168.0;
+const HOURS_PER_YEAR: f64 = 8760.0;
 
 /// The overhead of a record and of a batch in record format 2, in bytes: lengths and deltas, and the batch header.
-const RECORD: f64 = 10.0;
-const BATCH: f64 = 61.0;
+const RECORD_OVERHEAD: f64 = 10.0;
+const BATCH_OVERHEAD: f64 = 61.0;
 /// The `linger.ms` of the runtime's producers in seconds, and their maximum batch size.
 const LINGER: f64 = 0.005;
-const LARGEST_BATCH: f64 = 10_000.0;
+const MAX_BATCH_BYTES: f64 = 10_000.0;
 
 impl Load {
     /// The load of a system.
@@ -189,8 +189,8 @@ impl Load {
 
     /// The number of partition replicas on the brokers, including those of Kafka's offset and transaction topics.
     pub fn replicas(&self) -> f64 {
-        const OF_KAFKA: f64 = 2.0 * 50.0 * 3.0;
-        self.sum(TopicLoad::all_replicas) + OF_KAFKA
+        const KAFKA_INTERNAL_REPLICAS: f64 = 2.0 * 50.0 * 3.0;
+        self.sum(TopicLoad::all_replicas) + KAFKA_INTERNAL_REPLICAS
     }
 
     fn sum(&self, of: impl Fn(&TopicLoad) -> f64) -> f64 {
@@ -229,8 +229,8 @@ impl TopicLoad {
 }
 
 /// The GiB that accumulate at a rate over some hours.
-pub(super) fn gib(mib_a_second: f64, hours: f64) -> f64 {
-    mib_a_second * 3600.0 * hours / 1024.0
+pub(super) fn gib(mib_per_second: f64, hours: f64) -> f64 {
+    mib_per_second * 3600.0 * hours / 1024.0
 }
 
 /// The number of consumer groups that read each topic. For a global table, each instance counts as a group.
@@ -271,8 +271,8 @@ fn declared(topic: &Topic, groups: u32) -> TopicLoad {
 
 /// The size of a record on the network and on disk, in bytes, including its share of the batch header.
 fn wire_bytes(traffic: &Traffic, partitions: u32) -> f64 {
-    let batch = (traffic.rate * LINGER / f64::from(partitions)).clamp(1.0, LARGEST_BATCH);
-    (f64::from(traffic.size.unwrap_or(Traffic::SIZE)) + RECORD) / traffic.compression + BATCH / batch
+    let batch = (traffic.rate * LINGER / f64::from(partitions)).clamp(1.0, MAX_BATCH_BYTES);
+    (f64::from(traffic.size.unwrap_or(Traffic::SIZE)) + RECORD_OVERHEAD) / traffic.compression + BATCH_OVERHEAD / batch
 }
 
 /// The retention of a topic, and the assumption that it rests on. `record` is the size of one record.
@@ -287,7 +287,7 @@ fn kept(topic: &Topic, record: f64) -> (Kept, Option<Assumption>) {
         return (if is_deleted { Kept::Hours(hours(topic).0, Some(size)) } else { Kept::Whole(size) }, None);
     }
     if !is_deleted {
-        return (Kept::Assumed(HOURS_OF_WEEK), Some(Assumption::Keys));
+        return (Kept::Assumed(HOURS_PER_WEEK), Some(Assumption::Keys));
     }
     let most = config("retention.bytes").and_then(|bytes| u64::try_from(bytes).ok());
     let most = most.map(|bytes| as_gib(bytes) * f64::from(topic.partitions.value.get()));
@@ -300,11 +300,11 @@ fn kept(topic: &Topic, record: f64) -> (Kept, Option<Assumption>) {
 /// The retention of a topic in hours, and whether it is unlimited.
 fn hours(topic: &Topic) -> (f64, bool) {
     let Some(retention) = topic.config.get("retention.ms").and_then(|value| value.value.parse::<i64>().ok()) else {
-        return (HOURS_OF_WEEK, false);
+        return (HOURS_PER_WEEK, false);
     };
     match u64::try_from(retention) {
         Ok(milliseconds) => (std::time::Duration::from_millis(milliseconds).as_secs_f64() / 3600.0, false),
-        Err(_) => (HOURS_OF_YEAR, true),
+        Err(_) => (HOURS_PER_YEAR, true),
     }
 }
 
@@ -331,7 +331,7 @@ fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec
         written: 0.0,
         peak: 1.0,
         groups: 0,
-        kept: Kept::Hours(HOURS_OF_WEEK, None),
+        kept: Kept::Hours(HOURS_PER_WEEK, None),
         unknown: BTreeSet::new(),
     };
     let mut own = Vec::new();
@@ -346,7 +346,7 @@ fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec
             groups: u32::from(!topic.role.is_changelog()),
             kept: if topic.role.is_changelog() {
                 // Compaction skips the active segment, which rolls after a week or at 1 GiB.
-                Kept::Hours(HOURS_OF_WEEK, Some(f64::from(topic.partitions.get())))
+                Kept::Hours(HOURS_PER_WEEK, Some(f64::from(topic.partitions.get())))
             } else {
                 // Consumed repartition records are purged, which can take an hour.
                 Kept::Hours(retention_hours(&topic.config).map_or(1.0, |hours| hours.min(1.0)), None)
@@ -355,7 +355,7 @@ fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec
         });
     }
     own.extend(topology.failure_topics(service).into_iter().map(|topic| TopicLoad {
-        kept: retention_hours(&topic.config).map_or(Kept::Assumed(HOURS_OF_YEAR), |hours| Kept::Hours(hours, None)),
+        kept: retention_hours(&topic.config).map_or(Kept::Assumed(HOURS_PER_YEAR), |hours| Kept::Hours(hours, None)),
         ..base(topic.name.to_string(), topic.partitions.get(), topic.replication_factor.get())
     }));
     own

@@ -33,7 +33,7 @@ impl Prices {
     ///
     /// Never: a test reads them.
     pub fn published() -> Self {
-        Self::read("prices.yaml", PUBLISHED).expect("the published prices are without mistakes")
+        Self::read("prices.yaml", PUBLISHED).expect("the published prices are valid")
     }
 
     /// Parses a price file. `name` identifies the file in findings.

@@ -3,7 +3,7 @@
 //! The bill of each provider depends only on the load.
 
 use super::bill::{Bill, Part, Share};
-use super::brokers::{self, Bottleneck, Brokers, FREE_DISK, Limit, Machine, ZONES};
+use super::brokers::{self, Bottleneck, Brokers, DISK_HEADROOM, Limit, Machine, ZONES};
 use super::load::{Load, gib};
 use super::price::Prices;
 use super::{HOURS, services};
@@ -71,7 +71,7 @@ fn brokers(
         let (one, other) = (order(one), order(other));
         one.0.cmp(&other.0).then(one.1.total_cmp(&other.1))
     });
-    let (brokers, machine, _) = cheapest.expect("there are machines to choose from");
+    let (brokers, machine, _) = cheapest.expect("the list of machines is not empty");
     let share = match brokers.bottleneck.limit {
         Limit::Zones => Share::Moved,
         Limit::Written => Share::Written,
@@ -96,7 +96,7 @@ fn shape(brokers: Brokers, remarks: Vec<&'static str>) -> Shape {
 }
 
 /// Charges the cross-zone traffic between clients and brokers, which are both spread over three zones.
-fn between_zones(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
+fn cross_zone_traffic(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
     let other_zones = ((ZONES - 1.0) / ZONES, "cross-zone share");
     let written = (gib(load.written(), HOURS.0), "GiB written");
     bill.add(Part::Network, "written to other zones", item, Share::Written, &[written, other_zones]);
@@ -106,13 +106,13 @@ fn between_zones(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
     }
 }
 
-fn copies_between_zones(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
+fn cross_zone_replication(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
     let copied = (gib(load.copied(), HOURS.0), "GiB copied to replicas");
     bill.add(Part::Network, "copied to other zones", item, Share::Written, &[copied]);
 }
 
 fn disks(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
-    let of = [(load.replicated(), "GiB in all replicas"), (FREE_DISK, "headroom")];
+    let of = [(load.replicated(), "GiB in all replicas"), (DISK_HEADROOM, "headroom")];
     bill.add(Part::Storage, "disks", item, Share::Replicated, &of);
 }
 
@@ -131,7 +131,7 @@ fn read(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
 fn msk(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let brokers = brokers(load, brokers::STANDARD, brokers::standard, bill);
     disks(load, "aws.msk.storage", bill);
-    between_zones(load, "aws.zones", bill);
+    cross_zone_traffic(load, "aws.zones", bill);
     managed(brokers, Vec::new())
 }
 
@@ -139,7 +139,7 @@ fn express(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let brokers = brokers(load, brokers::EXPRESS, brokers::express, bill);
     one_copy(load, "aws.msk-express.storage", bill);
     written(load, "aws.msk-express.written", bill);
-    between_zones(load, "aws.zones", bill);
+    cross_zone_traffic(load, "aws.zones", bill);
     managed(brokers, vec!["always three replicas, billed as one"])
 }
 
@@ -157,8 +157,8 @@ fn serverless(load: &Load, bill: &mut Bill<'_>) -> Shape {
 fn self_managed(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let brokers = brokers(load, brokers::SELF_MANAGED, brokers::standard, bill);
     disks(load, "aws.ebs.gp3", bill);
-    between_zones(load, "aws.zones", bill);
-    copies_between_zones(load, "aws.zones", bill);
+    cross_zone_traffic(load, "aws.zones", bill);
+    cross_zone_replication(load, "aws.zones", bill);
     shape(brokers, vec!["excludes the labour of operating the cluster"])
 }
 
@@ -261,8 +261,8 @@ fn google(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let disk = [(cpus, "vCPUs"), (100.0, "GiB of disk each")];
     bill.add(Part::Storage, "disks", "google.kafka.disk", Share::Moved, &disk);
     one_copy(load, "google.kafka.storage", bill);
-    between_zones(load, "google.kafka.zones", bill);
-    copies_between_zones(load, "google.kafka.zones", bill);
+    cross_zone_traffic(load, "google.kafka.zones", bill);
+    cross_zone_replication(load, "google.kafka.zones", bill);
     let remarks = vec!["the published prices do not cover Google's disks, storage and cross-zone traffic"];
     Shape { runs_on: format!("{cpus} vCPUs"), brokers: None, remarks }
 }

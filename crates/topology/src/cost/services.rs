@@ -6,7 +6,7 @@ use super::load::Load;
 use super::provider::Provider;
 
 /// The number of processes that share a machine with 2 CPUs and 4 GiB.
-const ON_A_MACHINE: f64 = 4.0;
+const PROCESSES_PER_MACHINE: f64 = 4.0;
 
 /// The price tiers for internet egress, each with its volume in GB.
 const INTERNET: [(&str, f64); 4] = [
@@ -18,7 +18,7 @@ const INTERNET: [(&str, f64); 4] = [
 
 pub(super) fn charge(load: &Load, provider: Provider, bill: &mut Bill<'_>) {
     let is_google = provider == Provider::Google;
-    let machines = (f64::from(load.instances) / ON_A_MACHINE).ceil();
+    let machines = (f64::from(load.instances) / PROCESSES_PER_MACHINE).ceil();
     let item = if is_google { "google.machine" } else { "aws.ec2.t3.medium" };
     bill.add(Part::Compute, "services", item, Share::Services, &[(machines, "machines for 4 processes each"), HOURS]);
     if load.answers {

@@ -34,7 +34,7 @@ fn assert_within(share: f64, found: f64, expected: f64) {
 }
 
 #[test]
-fn one_mib_a_second_costs_what_the_worked_example_says() {
+fn one_mib_per_second_matches_the_worked_example() {
     let load = worked(1, 100, "7d");
     assert_within(0.01, total(Provider::AwsMsk, &load).least, 835.35);
     assert_within(0.01, total(Provider::AwsMskExpress, &load).least, 1012.47);
@@ -43,7 +43,7 @@ fn one_mib_a_second_costs_what_the_worked_example_says() {
 }
 
 #[test]
-fn ten_mib_a_second_cost_what_the_worked_example_says() {
+fn ten_mib_per_second_match_the_worked_example() {
     let load = worked(10, 300, "7d");
     assert_within(0.01, total(Provider::AwsMsk, &load).least, 4779.46);
     assert_within(0.01, total(Provider::AwsMskExpress, &load).least, 2082.97);
@@ -65,7 +65,7 @@ fn confluent_cloud_is_sized_by_the_capacity_of_an_ecku() {
 }
 
 #[test]
-fn a_hundred_mib_a_second_cost_what_the_worked_example_says() {
+fn a_hundred_mib_per_second_match_the_worked_example() {
     let load = worked(100, 1000, "72h");
     assert_within(0.01, total(Provider::AwsMsk, &load).least, 23970.49);
     assert_within(0.01, total(Provider::AwsMskExpress, &load).least, 13880.65);
@@ -73,7 +73,7 @@ fn a_hundred_mib_a_second_cost_what_the_worked_example_says() {
 }
 
 #[test]
-fn the_worked_examples_need_as_many_brokers_as_aws_says_and_for_the_same_reason() {
+fn broker_counts_and_bottlenecks_match_the_aws_calculator() {
     let brokers = |provider, load: &Load| {
         let brokers = estimate(provider, load, &Prices::published(), None).unwrap().brokers.unwrap();
         (brokers.count, brokers.machine, brokers.bottleneck.limit)
@@ -87,7 +87,7 @@ fn the_worked_examples_need_as_many_brokers_as_aws_says_and_for_the_same_reason(
 /// Google publishes two totals without a breakdown. With prices of 0.17 for disks, 0.10 for storage and 0.01 for
 /// cross-zone traffic, the estimates differ from them by at most 8 % and 21 %.
 #[test]
-fn googles_published_totals_come_out_within_the_stated_band() {
+fn estimates_are_close_to_googles_published_totals() {
     let assumed = "version: 1\nprices:\n  us-central1:\n    google.kafka.disk: &a { price: 0.17, date: 2024, source: assumed }\n    google.kafka.storage: { <<: *a, price: 0.10 }\n    google.kafka.zones: { <<: *a, price: 0.01 }\n";
     let prices = Prices::published().with(Prices::read("assumed.yaml", assumed).unwrap());
     for (mib, published, band) in [(10, 1100.0, 0.08), (100, 11000.0, 0.21)] {
@@ -99,7 +99,7 @@ fn googles_published_totals_come_out_within_the_stated_band() {
 }
 
 #[test]
-fn a_price_that_nobody_publishes_leaves_the_total_open() {
+fn an_unpublished_price_leaves_the_total_unbounded() {
     let estimate = estimate(Provider::Google, &worked(10, 300, "7d"), &Prices::published(), None).unwrap();
     assert!(estimate.total().least > 0.0);
     assert_eq!(estimate.total().most, None);
@@ -107,7 +107,7 @@ fn a_price_that_nobody_publishes_leaves_the_total_open() {
 }
 
 #[test]
-fn what_goes_to_the_internet_is_cheaper_the_more_it_is() {
+fn internet_egress_has_tiered_prices() {
     let network = |internet| {
         let load = Load { internet, ..worked(1, 100, "7d") };
         estimate(Provider::Aiven, &load, &Prices::published(), None).unwrap().part(Part::Network)
@@ -130,7 +130,7 @@ fn topics_and_services_together_cost_the_total() {
 }
 
 #[test]
-fn groups_that_read_a_topic_are_those_of_the_manifest_and_those_that_it_names() {
+fn consumer_groups_include_services_and_declared_external_groups() {
     let load = load_of(
         "topics: { a: { value: string, traffic: { rate: 1/s, size: 1kB, readers: 3 } } }\nproducers: { web: { topics: [a] } }\n\
          consumers: { log: { topics: [a], instances: 4 }, audit: { topics: [a] } }\n",
@@ -140,7 +140,7 @@ fn groups_that_read_a_topic_are_those_of_the_manifest_and_those_that_it_names() 
 }
 
 #[test]
-fn what_is_measured_has_its_assumptions_too() {
+fn a_measured_load_lists_its_assumptions() {
     let load = load_of(
         "topics:\n  table: { key: string, value: string, cleanup: compact }\n  \
          absent: { value: string, traffic: { rate: 1/s, size: 1kB } }\n",
@@ -152,7 +152,7 @@ fn what_is_measured_has_its_assumptions_too() {
 }
 
 #[test]
-fn what_the_manifest_does_not_say_is_an_assumption_that_is_told() {
+fn undeclared_values_are_reported_as_assumptions() {
     let load = load_of(
         "topics:\n  idle: { value: string }\n  unsized: { value: string, traffic: { rate: 1/s } }\n  \
          endless: { value: string, retention: forever, traffic: { rate: 1/s, size: 1kB } }\n  \
@@ -170,7 +170,7 @@ fn what_the_manifest_does_not_say_is_an_assumption_that_is_told() {
 }
 
 #[test]
-fn each_change_costs_or_saves_what_it_should() {
+fn each_variation_has_the_expected_cost() {
     let load = worked(10, 300, "7d");
     let change = |change: Change, provider| total(provider, &change.apply(&load)).least - total(provider, &load).least;
     // A day of 10 MiB/s is 843.75 GiB, three replicas, twice for free space, at 0.10.
@@ -181,7 +181,7 @@ fn each_change_costs_or_saves_what_it_should() {
 }
 
 #[test]
-fn no_manifest_gives_a_number_that_is_none() {
+fn extreme_manifests_give_finite_estimates() {
     let extremes = [
         "rate: 1/d, size: 1B, compression: 1000",
         "rate: 4294967295/s, size: 2147483647B, peak: 1000, readers: 1000",
@@ -201,7 +201,7 @@ fn no_manifest_gives_a_number_that_is_none() {
 }
 
 #[test]
-fn mistakes_in_a_price_file_are_findings_at_their_places() {
+fn errors_in_a_price_file_are_reported() {
     let files = [
         ("no prices", "version: 1\n"),
         ("misspelt", "version: 1\nprices: { us-east-1: { aws.mks.storage: { price: 1, date: 2026, source: us } } }\n"),
@@ -220,7 +220,7 @@ fn mistakes_in_a_price_file_are_findings_at_their_places() {
 }
 
 #[test]
-fn every_published_price_is_asked_for() {
+fn every_published_price_is_used() {
     let items = Prices::published();
     assert!(items.iter().all(|(_, item, _)| price::ITEMS.iter().any(|(known, _)| *known == item)));
     let machines = [brokers::STANDARD, brokers::EXPRESS, brokers::SELF_MANAGED].concat();

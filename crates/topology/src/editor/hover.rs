@@ -12,7 +12,7 @@ use crate::ir::{Payload, Service, TopicId, Topology};
 use crate::source::{FileId, Sources};
 
 /// The maximum number of readers or writers that are listed.
-const MOST_NAMES: usize = 20;
+const MAX_NAMES: usize = 20;
 
 impl Project {
     /// The description of the name or key at an offset.
@@ -100,10 +100,10 @@ fn types(topology: &Topology, key: Payload, value: Payload) -> String {
 
 fn names<'n>(names: impl Iterator<Item = &'n str>) -> String {
     let names: BTreeSet<&str> = names.collect();
-    let shown = names.iter().take(MOST_NAMES).map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
+    let shown = names.iter().take(MAX_NAMES).map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
     match names.len() {
         0 => "none".to_owned(),
-        1..=MOST_NAMES => shown,
-        count => format!("{shown} and {} more", count - MOST_NAMES),
+        1..=MAX_NAMES => shown,
+        count => format!("{shown} and {} more", count - MAX_NAMES),
     }
 }

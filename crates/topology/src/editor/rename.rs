@@ -14,8 +14,7 @@ use crate::grammar::Symbol;
 use crate::load::ProjectFiles;
 use crate::name::{SchemaName, ServiceName, StageName, TopicName};
 use crate::source::{FileId, Location};
-use crate::syntax::Tree;
-use crate::syntax::walk;
+use crate::syntax::{Tree, walk};
 
 /// Why a rename is refused, and what to do about it.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

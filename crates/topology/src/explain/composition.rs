@@ -58,7 +58,8 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "environment::misplaced-key",
         severity: Severity::Error,
-        summary: "`profile`, `registry`, `defaults` or `kubernetes` of an environment in another file than its `cluster`.",
+        summary: "`profile`, `registry`, `defaults` or `kubernetes` of an environment outside the file that has its \
+                  `cluster`.",
         why: "These keys affect the declarations of every file. Other files can add only overrides and settings.",
         example: "",
         fix: "",

@@ -16,7 +16,7 @@ pub(super) const RULES: &[Rule] = &[
         code: "cluster::no-zookeeper",
         severity: Severity::Error,
         summary: "ZooKeeper with Kafka 4 or later.",
-        why: "Kafka 4.0 removed ZooKeeper; 3.9 is the last line that runs on it.",
+        why: "Kafka 4.0 removed ZooKeeper; 3.9 is the last release series that supports it.",
         example: "environments: { local: { cluster: { provider: kafka, version: \"4.3.1\", coordination: zookeeper } } }\n",
         fix: "environments: { local: { cluster: { provider: kafka, version: \"3.9.1\", coordination: zookeeper } } }\n",
     },

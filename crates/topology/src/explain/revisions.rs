@@ -20,9 +20,10 @@ pub(super) const RULES: &[Rule] = &[
         summary: "A stateful stage whose schema, key type, functions, windows, partition count or retracted \
                   expressions differ from an earlier revision, or a removed stage whose results a sink still needs.",
         why: "The existing state was written by the earlier flow. An edit that would make results wrong is an error, \
-              and the service refuses to start until `topology replay` has rebuilt the state. That includes removing, bypassing or \
-              renaming a stage that holds back results, or whose rows a compacted topic has. `allow` can suppress this error. An edit \
-              that applies only to later records is a warning. A compatible change of a stored schema needs no rebuild.",
+              and the service refuses to start until `topology replay` has rebuilt the state. That includes removing, \
+              bypassing or renaming a stage that buffers results, or whose rows are written to a compacted topic. \
+              `allow` can suppress this error. An edit that applies only to later records is a warning. A compatible \
+              change of a stored schema needs no rebuild.",
         example: "",
         fix: "",
     },
@@ -49,9 +50,9 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: crate::compatibility::KEYS_MOVE,
         severity: Severity::Warning,
-        summary: "A change that sends keys with a schema to other partitions than their state.",
+        summary: "A change that moves keys with a schema away from the partitions that hold their state.",
         why: "Producers of a declared topic hash the schema id with the key, and any change of the schema, even of a \
-              `doc`, makes a new id. Internal topics are not affected, so a `key_by: key` upstream of the stateful \
+              `doc`, creates a new id. Internal topics are not affected, so a `key_by: key` upstream of the stateful \
               stage avoids this.",
         example: "",
         fix: "",

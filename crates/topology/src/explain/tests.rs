@@ -26,7 +26,7 @@ fn codes(text: &str) -> BTreeSet<&'static str> {
 }
 
 #[test]
-fn each_example_shows_its_rule() {
+fn each_example_triggers_its_rule() {
     let ours = rules().filter(|rule| compiler::RULES.iter().all(|other| other.code != rule.code));
     let with_example = ours.filter(|rule| !rule.example.is_empty());
     let wrong: Vec<_> = with_example.filter(|rule| !codes(rule.example).contains(rule.code)).collect();
@@ -35,14 +35,14 @@ fn each_example_shows_its_rule() {
 }
 
 #[test]
-fn lint_finds_nothing_in_what_only_the_compiler_can_judge() {
+fn lint_accepts_the_examples_of_compiler_rules() {
     for rule in compiler::RULES {
         assert_eq!((codes(rule.example), codes(rule.fix)), (BTreeSet::new(), BTreeSet::new()), "{}", rule.code);
     }
 }
 
 #[test]
-fn each_fix_mends_its_example() {
+fn each_fix_removes_its_finding() {
     for rule in rules() {
         let codes = codes(rule.fix);
         assert!(!codes.contains(rule.code), "`{}` is still there:\n{}", rule.code, rule.fix);
@@ -50,7 +50,7 @@ fn each_fix_mends_its_example() {
 }
 
 #[test]
-fn the_rules_of_lint_have_examples_whose_fix_has_no_finding() {
+fn the_fixes_of_lint_rules_have_no_findings() {
     for rule in crate::lint::rules() {
         assert!(!rule.example.is_empty(), "{}", rule.code);
         let findings = load_section(rule.fix);
@@ -69,7 +69,7 @@ fn codes_are_unique() {
 }
 
 #[test]
-fn texts_are_sentences() {
+fn summaries_and_reasons_are_sentences() {
     for rule in rules() {
         assert!(rule.summary.ends_with('.') && rule.why.ends_with('.'), "{}", rule.code);
         // These findings have no fix: a deployment order, IDL constructs meant for other tools, intentional behaviour
@@ -95,7 +95,7 @@ fn every_code_in_the_sources_is_explained() {
 }
 
 /// Collects the codes that the sources report, ignoring the tables of rules and aliases.
-#[expect(clippy::disallowed_methods, reason = "the sources of this crate are what is tested")]
+#[expect(clippy::disallowed_methods, reason = "this test reads the workspace's sources")]
 fn collect(folder: &Path, written: &mut BTreeSet<String>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();

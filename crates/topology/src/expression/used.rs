@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn sees_values_and_not_fields_methods_types_or_paths() {
+    fn finds_values_but_not_fields_methods_types_or_paths() {
         assert!(uses("amount > 0.0", "amount"));
         assert!(uses("Payment { amount, ..other }", "amount"));
         assert!(uses("lines.iter().any(|l| l.price > amount)", "amount"));
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn sees_into_macros_and_their_format_strings() {
+    fn finds_names_in_macros_and_format_strings() {
         assert!(uses("matches!(status, Status::Paid if amount > 1.0)", "amount"));
         assert!(uses("format!(\"{amount:.2}\") == x", "amount"));
         assert!(uses("format!(\"{:>amount$}\", 1) == x", "amount"));

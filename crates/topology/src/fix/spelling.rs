@@ -6,7 +6,7 @@ use crate::grammar::{MANIFEST, Type};
 
 /// The minimum length of a word whose typing errors are fixed. In a shorter word, one error often gives another valid
 /// word.
-const SHORTEST: usize = 5;
+const MIN_LENGTH: usize = 5;
 
 /// The keys and the enumerated values of the whole grammar.
 #[derive(Default)]
@@ -40,17 +40,17 @@ impl Vocabulary {
 pub(super) fn is_certain(old: &str, new: &str, known: &BTreeSet<&str>) -> bool {
     let digits = |word: &str| word.chars().filter(char::is_ascii_digit).collect::<String>();
     let is_ambiguous = known.iter().any(|other| !is_same(other, new) && is_near(old, other));
-    is_same(old, new) || (new.len() >= SHORTEST && is_near(old, new) && digits(old) == digits(new) && !is_ambiguous)
+    is_same(old, new) || (new.len() >= MIN_LENGTH && is_near(old, new) && digits(old) == digits(new) && !is_ambiguous)
 }
 
 /// Whether two words differ at most in case and separators.
 pub(super) fn is_same(one: &str, other: &str) -> bool {
-    letters(one).eq(letters(other))
+    normalized(one).eq(normalized(other))
 }
 
 /// Whether two words also differ by at most one added, omitted or replaced letter, or by two swapped letters.
 pub(super) fn is_near(one: &str, other: &str) -> bool {
-    let (one, other): (Vec<char>, Vec<char>) = (letters(one).collect(), letters(other).collect());
+    let (one, other): (Vec<char>, Vec<char>) = (normalized(one).collect(), normalized(other).collect());
     let common = one.iter().zip(&other).take_while(|(one, other)| one == other).count();
     match (&one[common..], &other[common..]) {
         ([first, second, one @ ..], [third, fourth, other @ ..])
@@ -63,6 +63,6 @@ pub(super) fn is_near(one: &str, other: &str) -> bool {
     }
 }
 
-fn letters(word: &str) -> impl Iterator<Item = char> {
+fn normalized(word: &str) -> impl Iterator<Item = char> {
     word.chars().filter(|c| !matches!(c, '-' | '_' | '.')).map(|c| c.to_ascii_lowercase())
 }

@@ -26,7 +26,7 @@ pub(crate) const TEST: Shape = Shape {
             ),
             "The output of each topic: a list of all its records, or the latest value of some keys.",
         ),
-        key("dead_letters", Type::List(&Type::Mapping(&LETTER)), "All records that are dead-lettered."),
+        key("dead_letters", Type::List(&Type::Mapping(&DEAD_LETTER)), "All records that are dead-lettered."),
         key("rejected", Type::List(&Type::Mapping(&REJECTED)), "All commands that an aggregate rejects."),
         key("partitions", word::<TestPartitions>(), "With `1`, every topic has one partition. Default: `declared`."),
         key("backlog", Type::Flag, "Whether the records are all written before the first is processed."),
@@ -43,4 +43,5 @@ pub(crate) const WAIT: Shape =
     Shape { noun: "a step of test", keys: &[key("wait", Type::Duration, "Advances the wall clock.")], later: &[] };
 pub(crate) const EXPECTED: Shape = Shape { noun: "a record of test", keys: &[KEY, VALUE, AT, HEADERS], later: &[] };
 pub(crate) const REJECTED: Shape = Shape { noun: "a rejected command of test", keys: &[KEY, VALUE, ERROR], later: &[] };
-pub(crate) const LETTER: Shape = Shape { noun: "a dead letter of test", keys: &[IN, KEY, VALUE, ERROR], later: &[] };
+pub(crate) const DEAD_LETTER: Shape =
+    Shape { noun: "a dead letter of test", keys: &[IN, KEY, VALUE, ERROR], later: &[] };

@@ -19,12 +19,12 @@ fn embedded(cluster: &EmbeddedCluster) -> (String, Vec<Node>) {
 
 /// One node for each broker, up to a limit beyond which more nodes add no information.
 fn brokers(count: u32, about: impl Fn(u32) -> String) -> Vec<Node> {
-    const DRAWN: u32 = 16;
+    const MAX_DRAWN: u32 = 16;
     let broker = |number| node(format!("broker_{number}"), NodeKind::Broker, format!("broker {number}"), about(number));
-    let mut nodes: Vec<Node> = (1..=count.min(DRAWN)).map(broker).collect();
-    if count > DRAWN {
-        let more = format!("{} more brokers", count - DRAWN);
-        nodes.push(node("more_brokers".to_owned(), NodeKind::Broker, more, "like these".to_owned()));
+    let mut nodes: Vec<Node> = (1..=count.min(MAX_DRAWN)).map(broker).collect();
+    if count > MAX_DRAWN {
+        let more = format!("{} more brokers", count - MAX_DRAWN);
+        nodes.push(node("more_brokers".to_owned(), NodeKind::Broker, more, "not drawn".to_owned()));
     }
     nodes
 }

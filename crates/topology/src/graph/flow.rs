@@ -9,19 +9,20 @@ pub fn flow(topology: &Topology, service: &Service, about: impl Fn(&FlowTopic) -
     let processor = service.processor()?;
     let own = topology.flow_topics(service);
     let shared = distinct(service.reads().chain(service.writes())).map(|id| topic((id, &topology[id])));
-    let kept = own.iter().enumerate();
-    let kept = kept.map(|(index, topic)| node(own_id(index), NodeKind::Topic, topic.name.as_str(), about(topic)));
+    let internal = own.iter().enumerate();
+    let internal = internal
+        .map(|(index, topic)| node(internal_topic_id(index), NodeKind::Topic, topic.name.as_str(), about(topic)));
     let stages = processor.flow.iter().enumerate().map(|(index, stage)| {
         node(stage_id(StageId(index)), NodeKind::Stage, stage.name.as_str(), stage.operation.word().to_owned())
     });
     let mut groups = vec![
         boxed("topics", "topics", shared.collect()),
         boxed("stages", service.name.to_string(), stages.collect()),
-        boxed("own", format!("internal topics of {}", service.name), kept.collect()),
+        boxed("own", format!("internal topics of {}", service.name), internal.collect()),
     ];
     groups.retain(|group| !group.nodes.is_empty());
-    let mut edges = between(topology, processor);
-    edges.extend(through(processor, &own));
+    let mut edges = stage_edges(topology, processor);
+    edges.extend(internal_edges(processor, &own));
     Some(Graph { title: format!("{} of {}", service.name, topology.name), groups, edges })
 }
 
@@ -29,12 +30,12 @@ fn stage_id(stage: StageId) -> String {
     format!("stage_{}", stage.0 + 1)
 }
 
-fn own_id(index: usize) -> String {
+fn internal_topic_id(index: usize) -> String {
     format!("own_{}", index + 1)
 }
 
 /// The edges between stages, and to their declared topics.
-fn between(topology: &Topology, processor: &Processor) -> Vec<Edge> {
+fn stage_edges(topology: &Topology, processor: &Processor) -> Vec<Edge> {
     let repartitions = processor.repartitions();
     let mut edges = Vec::new();
     for (index, stage) in processor.flow.iter().enumerate() {
@@ -53,11 +54,11 @@ fn between(topology: &Topology, processor: &Processor) -> Vec<Edge> {
 }
 
 /// The edges to repartition and changelog topics.
-fn through(processor: &Processor, own: &[FlowTopic]) -> Vec<Edge> {
+fn internal_edges(processor: &Processor, own: &[FlowTopic]) -> Vec<Edge> {
     let repartitions = processor.repartitions();
     let mut edges = Vec::new();
     for (index, topic) in own.iter().enumerate() {
-        let (stage, topic_id) = (topic.role.stage(), own_id(index));
+        let (stage, topic_id) = (topic.role.stage(), internal_topic_id(index));
         let FlowRole::Repartition(_) = topic.role else {
             edges.push(edge(stage_id(stage), topic_id, String::new(), EdgeKind::Control));
             continue;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{Edge, Graph, Group, Node};
 
 pub(super) fn write(graph: &Graph) -> String {
-    let nodes = graph.groups.iter().flat_map(|group| group.nodes.iter().map(|node| thing(group, node)));
+    let nodes = graph.groups.iter().flat_map(|group| group.nodes.iter().map(|node| node_json(group, node)));
     let boxes = graph.groups.iter().filter_map(|group| Some(json!({ "id": group.id, "title": group.title.as_ref()? })));
     let document = json!({
         "format_version": 1,
@@ -17,7 +17,7 @@ pub(super) fn write(graph: &Graph) -> String {
     format!("{document:#}\n")
 }
 
-fn thing(group: &Group, node: &Node) -> Value {
+fn node_json(group: &Group, node: &Node) -> Value {
     let [name, about] = &node.label;
     let group = group.title.as_ref().map(|_| group.id);
     json!({ "id": node.id, "kind": node.kind, "name": name, "about": about, "mark": node.mark, "group": group })

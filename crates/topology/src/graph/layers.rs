@@ -10,7 +10,7 @@ mod height;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The height that an edge occupies in a layer that it passes through.
-const PASSAGE: i64 = 6;
+const DUMMY_HEIGHT: i64 = 6;
 
 /// A node to lay out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -179,7 +179,7 @@ impl Layout {
                 for layer in self.slots[from].layer + 1..self.slots[to].layer {
                     route.push(*passages.entry((stream, layer)).or_insert_with(|| {
                         let neighbours = Default::default();
-                        self.slots.push(Slot { layer, y: 0, height: PASSAGE, is_passage: true, neighbours });
+                        self.slots.push(Slot { layer, y: 0, height: DUMMY_HEIGHT, is_passage: true, neighbours });
                         self.slots.len() - 1
                     }));
                 }
@@ -243,18 +243,18 @@ mod tests {
         // topic.
         let layout = layout(&items(&[40; 5]), &[[0, 1], [1, 2], [2, 3], [3, 4], [2, 1]].map(Vec::from));
         assert_eq!(layout.slots.iter().map(|slot| slot.layer).collect::<Vec<_>>(), [0, 1, 2, 3, 4]);
-        assert!(layout.slots.iter().all(|slot| slot.y == 20), "they are in line");
+        assert!(layout.slots.iter().all(|slot| slot.y == 20), "the nodes are aligned");
     }
 
     #[test]
-    fn edges_of_one_node_share_their_way() {
+    fn edges_of_one_node_share_dummy_nodes() {
         let edges = [[0, 1], [1, 2], [2, 3], [0, 3], [3, 4], [0, 4], [0, 5]].map(Vec::from);
         let layout = layout(&items(&[40; 6]), &edges);
         assert_eq!(layout.routes[3][..3], layout.routes[5][..3]);
     }
 
     #[test]
-    fn what_an_edge_passes_is_between_its_ends() {
+    fn intermediate_items_lie_between_the_ends_of_an_edge() {
         let layout = layout(&items(&[40, 40, 9, 9]), &[vec![0, 2, 1], vec![1, 3, 0]]);
         assert_eq!(layout.slots.iter().map(|slot| slot.layer).collect::<Vec<_>>(), [0, 2, 1, 1]);
         assert_eq!(layout.routes, [[0, 2, 1], [1, 3, 0]]);
@@ -264,7 +264,7 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn nothing_touches_and_every_edge_connects_its_nodes(
+        fn nothing_overlaps_and_every_edge_connects_its_nodes(
             heights in proptest::collection::vec(10..60_i64, 1..60),
             pairs in proptest::collection::vec((any::<usize>(), any::<usize>()), 0..120),
         ) {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::svg::{self, Escaped, Place};
+use super::svg::{self, Embedding, Escaped};
 use super::{Edge, Graph, Group, Node, Overlay};
 
 /// The script for [`Graph::fragment`] and [`Graph::diagram`].
@@ -14,7 +14,7 @@ pub const SCRIPT: &str = concat!(include_str!("page/viewport.js"), include_str!(
 pub const STYLE: &str = concat!(include_str!("svg/drawing.css"), include_str!("page/diagram.css"));
 
 /// The style sheet of the standalone page.
-const ALONE: &str = include_str!("page/alone.css");
+const STANDALONE_STYLE: &str = include_str!("page/standalone.css");
 
 /// The content security policy: the page loads nothing, and runs only inline code.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
@@ -34,7 +34,7 @@ pub(super) fn write(graph: &Graph) -> String {
         "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
          <meta name=\"viewport\" content=\"width=device-width\">\n<title>{title}</title>\n<link rel=\"icon\" href=\"data:,\">\n\
-         <style>\n{ALONE}{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{title}</h1>\n{}</main>\n\
+         <style>\n{STANDALONE_STYLE}{STYLE}</style>\n</head>\n<body>\n<main>\n<h1>{title}</h1>\n{}</main>\n\
          <script>\n{SCRIPT}</script>\n</body>\n</html>\n",
         fragment(graph)
     )
@@ -55,7 +55,7 @@ pub(super) fn diagram(graph: &Graph, overlay: &Overlay) -> String {
         "<div class=\"diagram\">\n<div class=\"picture\" tabindex=\"0\" role=\"region\" aria-label=\"Diagram of {}\">\n{}</div>\n\
          <div class=\"diagram-bar\"><span class=\"diagram-legend\">{}</span>{CONTROLS}</div>\n</div>\n",
         Escaped(&graph.title),
-        svg::write(graph, overlay, Place::Page),
+        svg::write(graph, overlay, Embedding::Page),
         legend(graph, overlay)
     )
 }

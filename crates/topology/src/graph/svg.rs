@@ -29,14 +29,14 @@ const FONTS: &str = "-apple-system, BlinkMacSystemFont, 'Segoe UI', Roboto, Helv
 
 /// Where a diagram is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum Embedding {
     /// In a file of its own, with its style sheet and a background.
     File,
     /// In a page, where nodes are links.
     Page,
 }
 
-pub(super) fn write(graph: &Graph, overlay: &Overlay, place: Place) -> String {
+pub(super) fn write(graph: &Graph, overlay: &Overlay, embedding: Embedding) -> String {
     let Blocks { flowing, apart, edges } = Blocks::of(graph, overlay);
     let item = |block: &Block<'_>| Item { height: block.height, first_layer: block.first_layer() };
     let items: Vec<Item> = flowing.iter().map(item).collect();
@@ -52,18 +52,18 @@ pub(super) fn write(graph: &Graph, overlay: &Overlay, place: Place) -> String {
     let mut right = 0;
     for (block, slot) in order.into_iter().map(|index| (&flowing[index], &layout.slots[index])) {
         let (x, end) = columns[slot.layer];
-        block.draw(&mut body, Point { x, y: slot.y + MARGIN - block.height / 2 }, end - x, place);
+        block.draw(&mut body, Point { x, y: slot.y + MARGIN - block.height / 2 }, end - x, embedding);
         right = right.max(end);
     }
     let bottom = layout.slots.iter().map(|slot| slot.y + slot.height / 2 + MARGIN).max().unwrap_or_default();
-    let size = rows(&mut body, &apart, (right, bottom), place);
-    document(&graph.title, &body, size, place)
+    let size = rows(&mut body, &apart, (right, bottom), embedding);
+    document(&graph.title, &body, size, embedding)
 }
 
-fn document(title: &str, body: &str, (width, height): (i64, i64), place: Place) -> String {
+fn document(title: &str, body: &str, (width, height): (i64, i64), embedding: Embedding) -> String {
     let title = Escaped(title);
-    let (role, percent, backdrop) = match place {
-        Place::File => {
+    let (role, percent, backdrop) = match embedding {
+        Embedding::File => {
             let style = include_str!("svg/drawing.css");
             let backdrop = format!(
                 "<style>\n{style}svg.drawing {{ color-scheme: light dark; }}\n</style>\n\
@@ -72,7 +72,7 @@ fn document(title: &str, body: &str, (width, height): (i64, i64), place: Place) 
             ("img", 100, backdrop)
         }
         // A page shrinks the diagram to fit, so this is the largest size at which it is first shown.
-        Place::Page => ("group", 120, String::new()),
+        Embedding::Page => ("group", 120, String::new()),
     };
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" class=\"drawing\" viewBox=\"0 0 {width} {height}\" width=\"{}\" \
@@ -83,7 +83,6 @@ fn document(title: &str, body: &str, (width, height): (i64, i64), place: Place) 
     )
 }
 
-/// The blocks of a diagram.
 struct Blocks<'g> {
     /// The blocks that edges connect.
     flowing: Vec<Block<'g>>,
@@ -112,7 +111,9 @@ impl<'g> Blocks<'g> {
                 places.extend(group.nodes.iter().map(|node| (node.id.as_str(), blocks.len())));
                 blocks.push(Block::group(group, overlay));
             } else {
-                places.extend(group.nodes.iter().zip(blocks.len()..).map(|(node, place)| (node.id.as_str(), place)));
+                places.extend(
+                    group.nodes.iter().zip(blocks.len()..).map(|(node, embedding)| (node.id.as_str(), embedding)),
+                );
                 blocks.extend(group.nodes.iter().map(|node| Block::node(node, overlay)));
             }
         }
@@ -123,7 +124,7 @@ impl<'g> Blocks<'g> {
         let connected: BTreeSet<usize> = edges.iter().flat_map(|(_, ends)| *ends).collect();
         let numbers: BTreeMap<usize, usize> = connected.iter().copied().zip(0..).collect();
         let (flowing, apart): (Vec<_>, Vec<_>) =
-            blocks.into_iter().enumerate().partition(|(place, _)| connected.contains(place));
+            blocks.into_iter().enumerate().partition(|(embedding, _)| connected.contains(embedding));
         let [flowing, apart] =
             [flowing, apart].map(|blocks| blocks.into_iter().map(|(_, block)| block).collect::<Vec<_>>());
         let edges = edges.into_iter().map(|(edge, ends)| (edge, ends.map(|end| numbers[&end]))).collect();
@@ -156,14 +157,14 @@ fn columns(blocks: &[Block<'_>], layout: &Layout, min_gap: i64) -> Vec<(i64, i64
 }
 
 /// Draws the unconnected blocks in rows below the others, and returns the size of the whole diagram.
-fn rows(out: &mut String, blocks: &[Block<'_>], (right, bottom): (i64, i64), place: Place) -> (i64, i64) {
+fn rows(out: &mut String, blocks: &[Block<'_>], (right, bottom): (i64, i64), embedding: Embedding) -> (i64, i64) {
     let max_width = right.max(MIN_ROW_WIDTH);
     let (mut widest, mut x, mut y, mut next_y) = (right, MARGIN, bottom + GAP, bottom);
     for block in blocks {
         if x > MARGIN && x + block.width > max_width {
             (x, y) = (MARGIN, next_y + GAP);
         }
-        block.draw(out, Point { x, y }, block.width, place);
+        block.draw(out, Point { x, y }, block.width, embedding);
         next_y = next_y.max(y + block.height);
         widest = widest.max(x + block.width);
         x += block.width + GAP;

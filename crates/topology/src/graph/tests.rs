@@ -49,7 +49,7 @@ fn draws_no_coordination_of_an_embedded_cluster() {
 }
 
 #[test]
-fn draws_a_cluster_of_somebody_else() {
+fn draws_an_external_cluster() {
     let text = "\
 environments:
   prod:
@@ -105,14 +105,14 @@ fn draws_the_shop_in_svg() {
 }
 
 #[test]
-fn a_picture_without_anything_is_one() {
+fn an_empty_diagram_renders() {
     let topology = load_section("").topology.unwrap();
     let picture = data_flow(&topology).svg();
     assert!(picture.starts_with("<svg ") && picture.ends_with("</svg>\n"), "{picture}");
 }
 
 #[test]
-fn draws_what_runs() {
+fn draws_the_deployment() {
     let topology = load_manifest(SHOP).topology.unwrap();
     let [local, _, legacy] = &topology.environments[..] else { panic!("the shop has three") };
     insta::assert_snapshot!(chapters([
@@ -135,7 +135,7 @@ fn lineage_follows_records_and_not_services() {
 }
 
 #[test]
-fn lineage_ends_in_a_loop() {
+fn lineage_terminates_in_a_cycle() {
     let topology = load_section(
         "topics: { a: { value: string }, b: { value: string } }
 producers: { web: { topics: [a] } }
@@ -148,7 +148,7 @@ processors:
 }
 
 #[test]
-fn a_change_touches_who_has_to_do_with_it_and_what_comes_from_it() {
+fn impact_includes_writers_readers_and_downstream_nodes() {
     let topology = load_manifest(SHOP).topology.unwrap();
     let touched = |noun, name| names(&impact(&topology, entry(&topology, noun, name))) + "\n";
     insta::assert_snapshot!(chapters([
@@ -161,7 +161,7 @@ fn a_change_touches_who_has_to_do_with_it_and_what_comes_from_it() {
 }
 
 #[test]
-fn a_change_of_a_schema_touches_those_that_refer_to_it() {
+fn the_impact_of_a_schema_includes_referencing_schemas() {
     let topology = load_section(
         "schemas:
   money: { file: shop/money.proto }
@@ -177,7 +177,7 @@ consumers: { mail: { topics: [customers] } }
 }
 
 #[test]
-fn a_page_needs_nothing_from_elsewhere_and_shows_names_as_they_are() {
+fn a_page_is_self_contained_and_escapes_names() {
     let text = "\
 environments:
   prod:

@@ -50,8 +50,8 @@ impl Entry {
 pub fn lineage(topology: &Topology, topic: TopicId) -> Graph {
     let mut graph = data_flow(topology);
     let id = topic_id(topic);
-    let before = follow(&graph.edges, |edge| edge.to == id, Way::Back);
-    let after = follow(&graph.edges, |edge| edge.from == id, Way::Forth);
+    let before = follow(&graph.edges, |edge| edge.to == id, Direction::Back);
+    let after = follow(&graph.edges, |edge| edge.from == id, Direction::Forth);
     graph.title = format!("{} of {}: lineage", topology[topic].name, topology.name);
     graph.keep(&id, &before.union(&after).copied().collect());
     graph
@@ -66,7 +66,7 @@ pub fn impact(topology: &Topology, entry: Entry) -> Graph {
         Entry::Schema(id) => (schema_id(id), add_schema(&mut graph, topology, id)),
     };
     let topics: BTreeSet<String> = topics.into_iter().map(topic_id).collect();
-    let mut touched = follow(&graph.edges, |edge| edge.from == id, Way::Forth);
+    let mut touched = follow(&graph.edges, |edge| edge.from == id, Direction::Forth);
     touched.extend((0..graph.edges.len()).filter(|index| topics.contains(&graph.edges[*index].to)));
     let ends = graph.edges.iter().map(|edge| [&edge.from, &edge.to]);
     let ends = ends.filter(|ends| ends.iter().any(|end| **end == id || topics.contains(*end)));
@@ -81,13 +81,13 @@ pub fn impact(topology: &Topology, entry: Entry) -> Graph {
 
 impl Graph {
     /// Keeps only the given edges and their nodes, and highlights the selected node.
-    fn keep(&mut self, asked: &str, edges: &BTreeSet<usize>) {
+    fn keep(&mut self, selected: &str, edges: &BTreeSet<usize>) {
         self.edges = edges.iter().map(|index| self.edges[*index].clone()).collect();
         let ends = self.edges.iter().flat_map(|edge| [edge.from.as_str(), edge.to.as_str()]);
-        let kept: BTreeSet<&str> = ends.chain([asked]).collect();
+        let retained: BTreeSet<&str> = ends.chain([selected]).collect();
         for group in &mut self.groups {
-            group.nodes.retain(|node| kept.contains(node.id.as_str()));
-            for node in group.nodes.iter_mut().filter(|node| node.id == asked) {
+            group.nodes.retain(|node| retained.contains(node.id.as_str()));
+            for node in group.nodes.iter_mut().filter(|node| node.id == selected) {
                 node.mark = Some(Mark::Asked);
             }
         }
@@ -96,12 +96,12 @@ impl Graph {
 
 /// The direction in which edges are followed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Way {
+enum Direction {
     Back,
     Forth,
 }
 
-impl Way {
+impl Direction {
     /// The two ends of an edge, in the order in which this direction visits them.
     fn ends(self, edge: &Edge) -> [&str; 2] {
         match self {
@@ -112,10 +112,10 @@ impl Way {
 }
 
 /// The edges that match `is_first`, and all edges upstream or downstream of them.
-fn follow(edges: &[Edge], is_first: impl Fn(&Edge) -> bool, way: Way) -> BTreeSet<usize> {
+fn follow(edges: &[Edge], is_first: impl Fn(&Edge) -> bool, direction: Direction) -> BTreeSet<usize> {
     let mut next: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for (index, edge) in edges.iter().enumerate() {
-        next.entry(way.ends(edge)[0]).or_default().push(index);
+        next.entry(direction.ends(edge)[0]).or_default().push(index);
     }
     let mut open: Vec<usize> = (0..edges.len()).filter(|index| is_first(&edges[*index])).collect();
     let mut found = BTreeSet::new();
@@ -124,17 +124,17 @@ fn follow(edges: &[Edge], is_first: impl Fn(&Edge) -> bool, way: Way) -> BTreeSe
             continue;
         }
         let edge = &edges[index];
-        let next = next.get(way.ends(edge)[1]).into_iter().flatten().copied();
-        open.extend(next.filter(|next| match way {
-            Way::Back => goes_on(&edges[*next], edge),
-            Way::Forth => goes_on(edge, &edges[*next]),
+        let next = next.get(direction.ends(edge)[1]).into_iter().flatten().copied();
+        open.extend(next.filter(|next| match direction {
+            Direction::Back => continues(&edges[*next], edge),
+            Direction::Forth => continues(edge, &edges[*next]),
         }));
     }
     found
 }
 
 /// Whether the records of one edge continue along the following edge.
-fn goes_on(before: &Edge, after: &Edge) -> bool {
+fn continues(before: &Edge, after: &Edge) -> bool {
     before.kind == EdgeKind::Control || after.only_from.is_empty() || after.only_from.contains(&before.from)
 }
 
@@ -153,12 +153,12 @@ fn add_schema(graph: &mut Graph, topology: &Topology, changed: SchemaId) -> Vec<
         if schema != changed {
             graph.edges.push(edge(schema_id(changed), &id, "is referenced by", EdgeKind::Control));
         }
-        for (topic, part) in carriers(topology, schema) {
+        for (topic, part) in topics_using(topology, schema) {
             graph.edges.push(edge(&id, topic_id(topic), part, EdgeKind::Control));
             topics.push(topic);
         }
         let inside = topology.services.iter().zip(service_ids(topology));
-        let inside = inside.filter(|(service, _)| has_inside(topology, service, schema));
+        let inside = inside.filter(|(service, _)| uses_internally(topology, service, schema));
         graph.edges.extend(inside.map(|(_, service)| edge(&id, service, "inside its flow", EdgeKind::Control)));
         graph.groups[0].nodes.push(node(id, NodeKind::Schema, topology[schema].name.as_str(), "schema".to_owned()));
     }
@@ -166,18 +166,18 @@ fn add_schema(graph: &mut Graph, topology: &Topology, changed: SchemaId) -> Vec<
 }
 
 /// The topics that use a schema, each with the side that uses it.
-fn carriers(topology: &Topology, schema: SchemaId) -> impl Iterator<Item = (TopicId, &'static str)> {
+fn topics_using(topology: &Topology, schema: SchemaId) -> impl Iterator<Item = (TopicId, &'static str)> {
     let parts =
         topology.topics().flat_map(|(id, topic)| [(id, "keys", topic.key.value), (id, "values", topic.value.value)]);
     parts.filter(move |(.., payload)| is_of(topology, *payload, schema)).map(|(id, part, _)| (id, part))
 }
 
 /// Whether a processor uses a schema only inside its flow, and in none of its topics.
-fn has_inside(topology: &Topology, service: &Service, schema: SchemaId) -> bool {
+fn uses_internally(topology: &Topology, service: &Service, schema: SchemaId) -> bool {
     let stages = service.processor().into_iter().flat_map(|processor| &processor.flow);
     let mut topics = service.reads().chain(service.writes());
     stages.flat_map(|stage| [stage.key, stage.value]).any(|payload| is_of(topology, payload, schema))
-        && !topics.any(|topic| carriers(topology, schema).any(|(carrier, _)| carrier == topic.value))
+        && !topics.any(|topic| topics_using(topology, schema).any(|(carrier, _)| carrier == topic.value))
 }
 
 fn is_of(topology: &Topology, payload: Payload, schema: SchemaId) -> bool {

@@ -8,10 +8,8 @@ use schema::json::{self, JsonKind};
 use schema::{Document, Format, Referenced, Source, Strictness, layout};
 
 use super::FoundSubject;
+use crate::grammar::word::PAYLOAD_WORDS;
 use crate::yaml::Yaml;
-
-/// The names of the primitive formats, which a schema cannot have.
-const TAKEN: [&str; 5] = ["none", "bytes", "string", "int", "long"];
 
 /// The subjects that have been added to the manifest so far.
 pub(super) struct Schemas<'a> {
@@ -140,12 +138,12 @@ impl<'a> Schemas<'a> {
 
     /// A unique schema name, derived from the record name, or from the subject if that name is taken.
     fn free_name(&self, record: Option<&str>, subject: &str) -> String {
-        let is_taken = |name: &str| TAKEN.contains(&name) || self.taken.contains(name);
+        let is_taken = |name: &str| PAYLOAD_WORDS.contains(&name) || self.taken.contains(name);
         let simple = record.and_then(|record| record.rsplit('.').next()).map(str::to_kebab_case);
         let subject = subject.to_kebab_case();
         let names = simple.into_iter().filter(|name| !name.is_empty()).chain([subject.clone()]);
         let numbered = (2..).map(|number| format!("{subject}-{number}"));
-        names.chain(numbered).find(|name| !is_taken(name)).expect("there is always another number")
+        names.chain(numbered).find(|name| !is_taken(name)).expect("the range of suffixes is unbounded")
     }
 
     fn document(&self, subject: &str) -> Option<Document> {

@@ -6,7 +6,7 @@ const UNITS: [(i64, &str); 5] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "
 const SIZES: [(i64, &str); 3] = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
 
 /// A longer duration effectively means forever, and is more readable in Kafka's notation.
-const LONGEST: i64 = 3_660 * 86_400_000;
+const MAX_FORMATTED_MS: i64 = 3_660 * 86_400_000;
 
 /// The manifest key and value of a setting, and whether the key is outside `config`.
 pub(super) fn written(key: &str, value: &str) -> (String, Yaml, bool) {
@@ -19,7 +19,7 @@ pub(super) fn written(key: &str, value: &str) -> (String, Yaml, bool) {
             return ("cleanup".to_owned(), value, true);
         }
         _ => match key.rsplit('.').next() {
-            Some("ms") if value.parse().is_ok_and(|number| (1..=LONGEST).contains(&number)) => duration(value),
+            Some("ms") if value.parse().is_ok_and(|number| (1..=MAX_FORMATTED_MS).contains(&number)) => duration(value),
             Some("bytes") => size(value),
             _ => value.to_owned(),
         },

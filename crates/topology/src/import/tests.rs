@@ -32,7 +32,7 @@ fn access() -> FoundAccess {
     let analytics = vec![right(Resource::Topic, "orders", read), beginning, right(Resource::Group, "board", read)];
     let users = [("analytics", ScramMechanism::Sha512, 4096), ("shop.billing", ScramMechanism::Sha256, 8192)];
     let limits = [(Usage::ConsumerByteRate, 10_485_760.0), (Usage::RequestPercentage, 12.5)];
-    let limits = limits.map(|(usage, limit)| (usage, Limit::try_from(limit).expect("it is a limit")));
+    let limits = limits.map(|(usage, limit)| (usage, Limit::try_from(limit).expect("the limit is valid")));
     let clients = Clients([(Trait::User, Some("analytics".to_owned())), (Trait::ClientId, None)].into());
     FoundAccess {
         rights: [
@@ -75,16 +75,16 @@ fn found() -> Found {
 }
 
 #[test]
-fn a_system_becomes_a_manifest_as_people_write_it() {
+fn imports_a_cluster_as_a_readable_manifest() {
     let registry = Some(("https://registry.example.com".to_owned(), true));
     let place = Place::At { bootstrap_servers: vec!["b1.example.com:9092".to_owned()], brokers: 3, registry };
-    let imported = import(&"shop".parse().expect("it is a name"), &place, &found());
+    let imported = import(&"shop".parse().expect("the name is valid"), &place, &found());
     let mut text = String::new();
     for (path, file) in &imported.files {
-        writeln!(text, "=== {path}\n{file}").expect("a String takes everything");
+        writeln!(text, "=== {path}\n{file}").expect("writing to a string cannot fail");
     }
     for (subject, why) in &imported.left_out {
-        writeln!(text, "left out: {subject}, because {why}").expect("a String takes everything");
+        writeln!(text, "left out: {subject}, because {why}").expect("writing to a string cannot fail");
     }
     insta::assert_snapshot!(text);
 
@@ -92,7 +92,7 @@ fn a_system_becomes_a_manifest_as_people_write_it() {
     let read =
         |path: &str| files.get(path).map(|text| text.clone().into_bytes()).ok_or(std::io::ErrorKind::NotFound.into());
     let loaded = crate::load("topology.yaml", files["topology.yaml"].clone().into_bytes(), &read);
-    assert_eq!(crate::check(&loaded), [], "nothing is found in it");
+    assert_eq!(crate::check(&loaded), [], "the manifest has no findings");
 }
 
 #[test]
@@ -117,9 +117,9 @@ fn the_manifest_declares_exactly_the_acls_that_were_found() {
     let details = Details { acls: acls.clone(), ..Details::default() };
     let found = Found { topics: [("orders".to_owned(), topic(1, &[]))].into(), ..Found::default() };
     let imported =
-        import_detailed(&"shop".parse().expect("it is a name"), &Place::Here { brokers: 3 }, &found, &details);
+        import_detailed(&"shop".parse().expect("the name is valid"), &Place::Here { brokers: 3 }, &found, &details);
     let loaded = crate::testing::load_manifest(imported.files["topology.yaml"].as_str());
     assert_eq!(loaded.diagnostics, []);
-    let declared = declared(loaded.topology.as_ref().expect("it is a manifest"));
+    let declared = declared(loaded.topology.as_ref().expect("the manifest resolves"));
     assert_eq!(declared.into_iter().map(|one| one.acl).collect::<BTreeSet<_>>(), BTreeSet::from_iter(acls));
 }

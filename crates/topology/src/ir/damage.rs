@@ -97,16 +97,16 @@ impl Damage {
     /// the value. The violation for an unset value points at the name of the declaration, or at the default of a
     /// service setting.
     fn may_cause(&self, violation: &Diagnostic) -> bool {
-        let says = |text: &str| violation.message.contains(text);
+        let mentions = |text: &str| violation.message.contains(text);
         let is_unknown = |declared: Location| {
             self.is_broken(declared, &["environments", "external"])
-                || (says("setting `") && self.is_broken(declared, &["settings"]))
+                || (mentions("setting `") && self.is_broken(declared, &["settings"]))
         };
         let sets_value = |key: &String| match key.as_str() {
             "config" | "cleanup" => true,
-            "protected" => says("is not protected"),
-            "internal_topics" => says("`retention"),
-            key => says(&format!("`{key}")),
+            "protected" => mentions("is not protected"),
+            "internal_topics" => mentions("`retention"),
+            key => mentions(&format!("`{key}")),
         };
         let keys = violation.labels.first().and_then(|label| self.broken_keys.get(&label.location));
         violation.labels.iter().any(|label| is_unknown(label.location))

@@ -9,7 +9,7 @@ use super::{InternalKind, Reading, Service, Then, Topic, Topology};
 use crate::name::TopicName;
 
 /// Kafka's default for `max.message.bytes`.
-pub(super) const LARGEST_BATCH: u64 = 1_048_588;
+pub(super) const DEFAULT_MAX_MESSAGE_BYTES: u64 = 1_048_588;
 /// The space that is reserved for the failure headers of a record.
 const HEADER_BYTES: u64 = 64 << 10;
 const DAY: Duration = Duration::from_hours(24);
@@ -96,13 +96,13 @@ impl FailureRole {
         match self {
             Self::DeadLetters => "-dead-letters".to_owned(),
             Self::Retry(Duration::ZERO) => "-retry".to_owned(),
-            Self::Retry(delay) => format!("-retry-{}", written_duration(delay)),
+            Self::Retry(delay) => format!("-retry-{}", format_duration(delay)),
         }
     }
 }
 
 /// Formats a duration in its largest whole unit: `90s`, `5m`, `1h`.
-pub(crate) fn written_duration(delay: Duration) -> String {
+pub(crate) fn format_duration(delay: Duration) -> String {
     let milliseconds = delay.as_millis();
     let units = [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000)];
     let unit = units.into_iter().find(|(_, size)| milliseconds.is_multiple_of(*size));
@@ -115,7 +115,8 @@ fn config(retention_ms: String, sources: &[&Topic]) -> IndexMap<String, String> 
         let given = sources.iter().filter_map(|topic| topic.config.get(name)?.value.parse::<u64>().ok());
         given.max()
     };
-    let largest = number("max.message.bytes").unwrap_or(LARGEST_BATCH).max(LARGEST_BATCH) + HEADER_BYTES;
+    let largest =
+        number("max.message.bytes").unwrap_or(DEFAULT_MAX_MESSAGE_BYTES).max(DEFAULT_MAX_MESSAGE_BYTES) + HEADER_BYTES;
     let mut config = IndexMap::from([
         ("max.message.bytes".to_owned(), largest.to_string()),
         ("retention.ms".to_owned(), retention_ms),

@@ -70,7 +70,7 @@ pub struct SpreadConstraint {
 
 impl KubernetesSettings {
     /// Overrides these values with more specific ones, each of which replaces a whole value. An inherited replica bound
-    /// is dropped or adjusted if a specific bound contradicts it.
+    /// that contradicts a specific bound is set to that bound.
     pub fn overridden_by(self, other: &Self) -> Self {
         let other = other.clone();
         let is_below = |min: &Spanned<u32>| other.max_replicas.as_ref().is_none_or(|max| min.value <= max.value);

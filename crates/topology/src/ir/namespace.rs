@@ -129,7 +129,7 @@ impl Topology {
     pub(crate) fn internal_topic_names(service: &Service) -> Vec<String> {
         let Some(reading) = service.reading() else { return Vec::new() };
         let failures = reading.failure_suffixes().map(|suffix| format!("{}{suffix}", reading.group));
-        failures.chain(service.processor().into_iter().flat_map(super::Processor::own_topic_names)).collect()
+        failures.chain(service.processor().into_iter().flat_map(super::Processor::flow_topic_names)).collect()
     }
 
     /// The prefix of a topic's subjects.

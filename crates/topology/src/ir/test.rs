@@ -69,7 +69,7 @@ pub struct GivenRecord {
     pub names_partition: bool,
     /// Its timestamp, in epoch milliseconds. Default: the current time of the test.
     pub at: i64,
-    /// Its key; none where the topic has no keys.
+    /// Its key; `None` if the topic has no keys.
     pub key: Option<Datum>,
     /// Its value; a null is a tombstone.
     pub value: Datum,
@@ -91,7 +91,7 @@ pub enum Expected {
 pub struct ExpectedRecord {
     /// Its source location.
     pub location: Location,
-    /// Its key; none where the topic has no keys.
+    /// Its key; `None` if the topic has no keys.
     pub key: Option<Datum>,
     /// Its value, or some of its fields.
     pub value: Option<Datum>,

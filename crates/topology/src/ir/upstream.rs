@@ -102,10 +102,10 @@ impl Processor {
     }
 
     /// A stage and the stages upstream of it. The search does not continue past a stage for which `continues` is false.
-    pub(crate) fn walk_back(&self, stage: StageId, goes_on: impl Fn(&Stage) -> bool) -> BTreeSet<StageId> {
+    pub(crate) fn walk_back(&self, stage: StageId, continues: impl Fn(&Stage) -> bool) -> BTreeSet<StageId> {
         let (mut seen, mut open) = (BTreeSet::new(), vec![stage]);
         while let Some(id) = open.pop() {
-            if seen.insert(id) && goes_on(self.stage(id)) {
+            if seen.insert(id) && continues(self.stage(id)) {
                 open.extend(self.stage(id).inputs.iter().map(|input| input.value));
             }
         }
@@ -134,7 +134,7 @@ impl Processor {
     pub fn sees_headers(&self) -> Vec<bool> {
         let gives = self.gives();
         // Whether a stage's output derives only from the current record, and from no earlier one.
-        let mut passes_them: Vec<bool> = Vec::with_capacity(self.flow.len());
+        let mut forwards_headers: Vec<bool> = Vec::with_capacity(self.flow.len());
         let mut sees = Vec::with_capacity(self.flow.len());
         for (stage, gives) in self.flow.iter().zip(gives) {
             let read = if let Operation::Join(_) = stage.operation { &stage.inputs[..1] } else { &stage.inputs[..] };
@@ -142,10 +142,10 @@ impl Processor {
                 Operation::Join(Join { within: Some(_), .. } | Join { grace: Some(_), .. })
                 | Operation::Process { .. } => false,
                 Operation::Late => read.iter().all(|aggregate| sees[aggregate.value.0]),
-                _ => read.iter().all(|input| passes_them[input.value.0]),
+                _ => read.iter().all(|input| forwards_headers[input.value.0]),
             };
             let keeps = matches!(stage.operation, Operation::Aggregate(_) | Operation::Suppress { .. });
-            passes_them.push(has_them && !keeps && gives == Gives::Records);
+            forwards_headers.push(has_them && !keeps && gives == Gives::Records);
             sees.push(has_them);
         }
         sees

@@ -126,7 +126,7 @@ impl Right {
     }
 
     /// The same operation on every resource whose name starts with this name.
-    pub(crate) fn with_all_names(self) -> Self {
+    pub(crate) fn prefixed(self) -> Self {
         Self { pattern: Pattern::Prefixed, ..self }
     }
 

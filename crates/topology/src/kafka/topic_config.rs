@@ -77,7 +77,6 @@ const fn setting(key: &'static str, kind: Kind, default: &'static str) -> Settin
     Setting { key, kind, default }
 }
 
-/// The setting of this key.
 pub(crate) fn find(key: &str) -> Option<&'static Setting> {
     SETTINGS.binary_search_by(|setting| setting.key.cmp(key)).ok().map(|position| &SETTINGS[position])
 }
@@ -88,18 +87,18 @@ pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
 }
 
 /// The reason why no version of Kafka accepts this value for a known topic setting.
-pub(crate) fn refusal(key: &str, value: &str) -> Option<String> {
-    let setting = find(key).filter(|setting| !setting.kind.allows(value) && !is_of_kafka_3(key, value))?;
+pub(crate) fn rejection_reason(key: &str, value: &str) -> Option<String> {
+    let setting = find(key).filter(|setting| !setting.kind.allows(value) && !needs_kafka_3(key, value))?;
     Some(format!("`{value}` is not {}", setting.kind))
 }
 
 /// Whether only an external cluster can have this setting: it is a vendor's, or Kafka 4 no longer accepts it.
 pub(crate) fn needs_external_cluster(key: &str, value: &str) -> bool {
-    REMOVED.contains(&key) || is_of_kafka_3(key, value) || VENDORS.iter().any(|vendor| key.starts_with(vendor))
+    REMOVED.contains(&key) || needs_kafka_3(key, value) || VENDORS.iter().any(|vendor| key.starts_with(vendor))
 }
 
 /// Kafka 4 raised the minimum segment size from 14 bytes to 1 MiB.
-pub(crate) fn is_of_kafka_3(key: &str, value: &str) -> bool {
+pub(crate) fn needs_kafka_3(key: &str, value: &str) -> bool {
     key == "segment.bytes" && value.parse().is_ok_and(|bytes: u32| (14..1 << 20).contains(&bytes))
 }
 
@@ -110,11 +109,11 @@ impl Kind {
         let mut words = text.split(',').map(str::trim);
         match self {
             Self::Boolean => matches!(text.trim().to_ascii_lowercase().as_str(), "true" | "false"),
-            Self::Int(least, most) => whole().is_some_and(|number| (*least..=*most).contains(&number)),
-            Self::IntOr(least, most, other) => {
-                whole().is_some_and(|number| (*least..=*most).contains(&number) || number == *other)
+            Self::Int(min, max) => whole().is_some_and(|number| (*min..=*max).contains(&number)),
+            Self::IntOr(min, max, other) => {
+                whole().is_some_and(|number| (*min..=*max).contains(&number) || number == *other)
             }
-            Self::Long(least) => whole().is_some_and(|number| number >= *least),
+            Self::Long(min) => whole().is_some_and(|number| number >= *min),
             Self::Fraction => text.trim().parse::<f64>().is_ok_and(|number| (0.0..=1.0).contains(&number)),
             Self::Word(allowed) => allowed.contains(&text.trim()),
             Self::Words(allowed) => text.is_empty() || words.all(|word| allowed.contains(&word)),
@@ -141,11 +140,11 @@ impl fmt::Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Boolean => f.write_str("`true` or `false`"),
-            Self::Int(least, most) if *most == INT => write!(f, "a 32-bit integer of at least {least}"),
-            Self::Int(least, most) => write!(f, "an integer from {least} to {most}"),
-            Self::IntOr(least, most, other) => write!(f, "an integer from {least} to {most}, or {other}"),
+            Self::Int(min, max) if *max == INT => write!(f, "a 32-bit integer of at least {min}"),
+            Self::Int(min, max) => write!(f, "an integer from {min} to {max}"),
+            Self::IntOr(min, max, other) => write!(f, "an integer from {min} to {max}, or {other}"),
             Self::Long(i64::MIN) => f.write_str("an integer"),
-            Self::Long(least) => write!(f, "an integer of at least {least}"),
+            Self::Long(min) => write!(f, "an integer of at least {min}"),
             Self::Fraction => f.write_str("a number from 0 to 1"),
             Self::Word(words) => write!(f, "one of `{}`", words.join("`, `")),
             Self::Words(words) => write!(f, "a list of `{}`", words.join("`, `")),
@@ -159,7 +158,7 @@ mod tests {
     use super::SETTINGS;
 
     #[test]
-    fn settings_are_in_order_for_the_search() {
+    fn settings_are_sorted_by_key() {
         assert!(SETTINGS.is_sorted_by(|left, right| left.key < right.key));
     }
 

@@ -10,7 +10,7 @@ use crate::ir::{Granted, Topology};
 use crate::name::PrincipalName;
 use crate::rule::Rule;
 
-const HELD: Rule = Rule {
+const ALREADY_HELD: Rule = Rule {
     code: "access::already-held",
     severity: Severity::Warning,
     summary: "A grant that duplicates an ACL that the principal already has.",
@@ -95,7 +95,7 @@ access: {}
 };
 
 pub(super) const RULES: &[Rule] =
-    &[HELD, UNUSED_PRINCIPAL, UNMATCHED, COVERED_TRANSACTIONS, acls::DENIED, acls::INEFFECTIVE];
+    &[ALREADY_HELD, UNUSED_PRINCIPAL, UNMATCHED, COVERED_TRANSACTIONS, acls::DENIED, acls::INEFFECTIVE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let Some(access) = &topology.access else { return unused_principals(topology, findings) };
@@ -110,7 +110,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             && let Some(earlier) = held.iter().find(|earlier| earlier.right.allows(&need.right))
         {
             findings.push(
-                HELD.finding(format!("`{}` may already {}", need.principal, need.right))
+                ALREADY_HELD
+                    .finding(format!("`{}` may already {}", need.principal, need.right))
                     .label(need.place, "granted here")
                     .label(earlier.place, earlier.reason.clone())
                     .help("remove the grant"),

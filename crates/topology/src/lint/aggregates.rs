@@ -6,7 +6,7 @@ use std::iter;
 
 use schema::compatibility::Level;
 
-use super::flows::Flows;
+use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Operation, Payload, Processor, Schema, Service, Stage, Topic, TopicId, Topology, Upcast};
 use crate::rule::Rule;
@@ -40,7 +40,7 @@ macro_rules! accounts {
     };
 }
 
-const EXPIRES: Rule = Rule {
+const EVENTS_EXPIRE: Rule = Rule {
     code: "aggregate::events-expire",
     severity: Severity::Error,
     summary: "An aggregate whose event topic deletes or compacts records.",
@@ -50,7 +50,7 @@ const EXPIRES: Rule = Rule {
     fix: accounts!("string", ", retention: forever", ""),
 };
 
-const OTHERS: Rule = Rule {
+const FOREIGN_WRITER: Rule = Rule {
     code: "aggregate::events-of-others",
     severity: Severity::Error,
     summary: "Another service that writes to the event topic of an aggregate.",
@@ -68,7 +68,7 @@ const NO_ID: Rule = Rule {
     fix: accounts!("string", ", retention: forever", ""),
 };
 
-const OUTGROWN: Rule = Rule {
+const NOT_TRANSITIVE: Rule = Rule {
     code: "aggregate::events-outgrown",
     severity: Severity::Warning,
     summary: "Event schemas whose compatibility level checks only the latest version.",
@@ -92,7 +92,7 @@ consumers: { log: { topics: [history] } }
 ",
 };
 
-const NO_RULES: Rule = Rule {
+const NO_DECIDER: Rule = Rule {
     code: "aggregate::no-decider",
     severity: Severity::Error,
     summary: "An aggregate whose `functions` file has no `impl Aggregate` for it.",
@@ -143,19 +143,19 @@ const UPCAST: Rule = Rule {
     fix: upcast!("revenue"),
 };
 
-pub(super) const RULES: &[Rule] = &[EXPIRES, OTHERS, NO_ID, OUTGROWN, NO_RULES, UPCAST];
+pub(super) const RULES: &[Rule] = &[EVENTS_EXPIRE, FOREIGN_WRITER, NO_ID, NOT_TRANSITIVE, NO_DECIDER, UPCAST];
 
-pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnostic>) {
+pub(super) fn check(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors().filter(|(service, _)| service.is_aggregate()) {
-        findings.extend(no_rules(topology, service, processor));
+        findings.extend(no_decider(topology, service, processor));
         for stage in &processor.flow {
             match &stage.operation {
                 Operation::Source { topic } => findings.extend(no_id(service, stage, &topology[topic.value])),
                 Operation::Sink(sink) => {
                     let topic = &sink.topics[0];
                     findings.extend(expires(service, stage, &topology[topic.value]));
-                    findings.extend(others(topology, service, topic.value, flows));
-                    findings.extend(outgrown(topology, service, &topology[topic.value]));
+                    findings.extend(foreign_writers(topology, service, topic.value, users));
+                    findings.extend(not_transitive(topology, service, &topology[topic.value]));
                     findings.extend(upcast(topology, service, processor, &topology[topic.value]));
                 }
                 _ => {}
@@ -164,13 +164,13 @@ pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagn
     }
 }
 
-fn no_rules(topology: &Topology, service: &Service, processor: &Processor) -> Option<Diagnostic> {
+fn no_decider(topology: &Topology, service: &Service, processor: &Processor) -> Option<Diagnostic> {
     let functions = processor.functions.as_ref()?;
     let (name, found) = (aggregate(&service.name), functions.aggregates.as_ref()?);
     if found.contains(&name) {
         return None;
     }
-    let finding = NO_RULES
+    let finding = NO_DECIDER
         .finding(format!("file `{}` has no decider for aggregate `{}`", functions.path, service.name))
         .label(functions.declared, format!("this file has no `impl Aggregate for {name}`"));
     Some(match (found.first(), skeleton(topology, processor, &name)) {
@@ -222,7 +222,7 @@ fn expires(service: &Service, stage: &Stage, events: &Topic) -> Option<Diagnosti
     }
     let compacted = setting("cleanup.policy").filter(|policy| policy.value.contains("compact"));
     let limited = || setting("retention.bytes").filter(|bytes| bytes.value != "-1");
-    let finding = EXPIRES.finding(format!("events of aggregate `{}` are not retained forever", service.name));
+    let finding = EVENTS_EXPIRE.finding(format!("events of aggregate `{}` are not retained forever", service.name));
     let finding = match (compacted.or_else(limited), setting("retention.ms")) {
         (Some(setting), _) => finding.label(setting.location, "old events are eventually deleted"),
         (None, Some(retention)) if retention.value == "-1" => return None,
@@ -238,17 +238,17 @@ fn expires(service: &Service, stage: &Stage, events: &Topic) -> Option<Diagnosti
 }
 
 /// Reports event schemas whose compatibility level does not guarantee that old events stay readable.
-fn outgrown(topology: &Topology, service: &Service, events: &Topic) -> Option<Diagnostic> {
+fn not_transitive(topology: &Topology, service: &Service, events: &Topic) -> Option<Diagnostic> {
     let reads_all = |schema: &Schema| {
         let level = schema.settings.compatibility.as_ref().map(|level| level.value);
         matches!(level, Some(Level::BackwardTransitive | Level::FullTransitive))
     };
     let schemas = topology.schemas_of(events.value.value).into_iter().map(|schema| &topology[schema]);
     let schemas: Vec<&Schema> = schemas.filter(|schema| !reads_all(schema)).collect();
-    let (first, others) = schemas.split_first()?;
+    let (first, foreign_writers) = schemas.split_first()?;
     let names: Vec<String> = schemas.iter().map(|schema| format!("`{}`", schema.name)).collect();
-    let (noun, need) = if others.is_empty() { ("schema", "needs") } else { ("schemas", "need") };
-    let finding = OUTGROWN.finding(format!(
+    let (noun, need) = if foreign_writers.is_empty() { ("schema", "needs") } else { ("schemas", "need") };
+    let finding = NOT_TRANSITIVE.finding(format!(
         "{noun} {} of the events of aggregate `{}` {need} to be compatible only with the latest version",
         names.join(", "),
         service.name
@@ -263,11 +263,11 @@ fn outgrown(topology: &Topology, service: &Service, events: &Topic) -> Option<Di
     )
 }
 
-fn others(topology: &Topology, service: &Service, events: TopicId, flows: &Flows) -> Option<Diagnostic> {
-    let mut writers = flows.writers[events.index()].iter().map(|(id, place)| (&topology[*id], place));
+fn foreign_writers(topology: &Topology, service: &Service, events: TopicId, users: &TopicUsers) -> Option<Diagnostic> {
+    let mut writers = users.writers[events.index()].iter().map(|(id, place)| (&topology[*id], place));
     let (other, place) = writers.find(|(writer, _)| writer.name != service.name)?;
     Some(
-        OTHERS
+        FOREIGN_WRITER
             .finding(format!(
                 "{} `{}` writes to the event topic of aggregate `{}`",
                 other.noun(),

@@ -9,7 +9,7 @@ use schema::near::nearest;
 use super::{subject, verb};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Cluster, Topic, Topology};
-use crate::kafka::topic_config::{self, REMOVED, VENDORS, is_of_kafka_3, keys};
+use crate::kafka::topic_config::{self, REMOVED, VENDORS, keys, needs_kafka_3};
 use crate::rule::Rule;
 use crate::source::Location;
 
@@ -87,7 +87,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 fn setting(topology: &Topology, location: Location, key: &str, topics: &[&Topic]) -> Option<Diagnostic> {
     let value = &topics.first()?.config.get(key)?.value;
     if let Some(setting) = topic_config::find(key) {
-        let is_accepted = setting.kind.allows(value) || (is_of_kafka_3(key, value) && kafka_4(topology).is_none());
+        let is_accepted = setting.kind.allows(value) || (needs_kafka_3(key, value) && kafka_4(topology).is_none());
         return (!is_accepted).then(|| wrong_value(setting, value, location, topics));
     }
     if REMOVED.contains(&key) {

@@ -266,7 +266,7 @@ impl Claims<'_, '_> {
                     "schemas `{one}` and `{other}` would be registered under the same subject, `{subject}`"
                 ))
                 .label(location, format!("`{other}` is registered as `{subject}`"))
-                .label(*place, format!("so is `{one}`"))
+                .label(*place, format!("`{one}` has the same subject"))
                 .help("change the `subject_name_strategy` of one of the topics, or rename the record"),
         );
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::flows::Flows;
+use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Processor, ServiceId, TopicId, Topology};
 use crate::rule::Rule;
@@ -42,8 +42,8 @@ struct Step {
     read: Location,
 }
 
-pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnostic>) {
-    let steps = steps(topology, flows);
+pub(super) fn check(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
+    let steps = steps(topology, users);
     let mut is_on_cycle = candidates(&steps);
     for (start, _) in topology.services() {
         if !is_on_cycle[start.index()] {
@@ -59,14 +59,14 @@ pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagn
 }
 
 /// The outgoing edges of each service. Only processors have any.
-fn steps(topology: &Topology, flows: &Flows) -> Vec<Vec<Step>> {
+fn steps(topology: &Topology, users: &TopicUsers) -> Vec<Vec<Step>> {
     // An aggregate's decider chooses whether to emit events, so it breaks a cycle.
     let passes_on = |processor: &Processor| processor.aggregate().is_none();
     let is_processor = |id: &ServiceId| topology[*id].processor().is_some_and(passes_on);
     let mut steps = vec![Vec::new(); topology.services.len()];
     for (topic, _) in topology.topics() {
-        for (from, written) in flows.writers[topic.index()].iter().filter(|(id, _)| is_processor(id)) {
-            for (to, read) in flows.readers[topic.index()].iter().filter(|(id, _)| is_processor(id)) {
+        for (from, written) in users.writers[topic.index()].iter().filter(|(id, _)| is_processor(id)) {
+            for (to, read) in users.readers[topic.index()].iter().filter(|(id, _)| is_processor(id)) {
                 steps[from.index()].push(Step { from: *from, to: *to, topic, written: *written, read: *read });
             }
         }

@@ -66,19 +66,23 @@ pub(crate) fn merged<'t>(
             merged.entry(key).or_insert((finding, IndexSet::new())).1.extend(&environments);
         }
     }
-    merged.into_values().map(|(finding, environments)| naming(finding, &environments, topology)).collect()
+    merged.into_values().map(|(finding, environments)| with_environments(finding, &environments, topology)).collect()
 }
 
 /// Appends the environments to the message of a finding that only some of them have.
-fn naming(mut finding: Diagnostic, environments: &IndexSet<&EnvironmentName>, topology: &Topology) -> Diagnostic {
+fn with_environments(
+    mut finding: Diagnostic,
+    environments: &IndexSet<&EnvironmentName>,
+    topology: &Topology,
+) -> Diagnostic {
     let names: Vec<String> = environments.iter().map(|name| format!("`{name}`")).collect();
     // Findings about a cluster or a policy already name their environments.
-    let says = |text: &str| {
+    let mentions = |text: &str| {
         ["environment ", "environments ", "cluster of "]
             .iter()
             .any(|lead| names.iter().any(|name| text.contains(&format!("{lead}{name}"))))
     };
-    let is_named = says(&finding.message) || finding.labels.iter().any(|label| says(&label.text));
+    let is_named = mentions(&finding.message) || finding.labels.iter().any(|label| mentions(&label.text));
     if environments.len() < topology.environments.len() && !is_named {
         finding.message += &suffix(&names);
     }

@@ -15,7 +15,7 @@
 //! * [`shadowing`]: fields that shadow a variable.
 
 mod aggregate;
-mod hidden;
+mod shadowing;
 mod keys;
 mod rules;
 mod syntax;
@@ -38,7 +38,7 @@ use crate::rule::Rule;
 use crate::rust::{RustType, RustTypes, record};
 use crate::source::{Location, Spanned};
 use aggregate::Call;
-use infer::{Infer, Made, converts, fits};
+use infer::{Infer, Inferred, converts, fits};
 use keys::Purpose;
 use scope::{Scope, Types};
 
@@ -81,10 +81,10 @@ fn check_role(
         // `outcomes` checks these, together with their aggregate functions.
         (ExpressionRole::Aggregate, _) => return,
         (ExpressionRole::Process { .. }, _) => {
-            let also = &[processor.state_variable(expression), "stage"];
-            let scope = Scope { record: None, also, is_optional: true, may_assign: true, ..*input };
+            let extra_names = &[processor.state_variable(expression), "stage"];
+            let scope = Scope { record: None, extra_names, is_optional: true, may_assign: true, ..*input };
             // The compiler checks the result, which is `()` or a `Result`.
-            made(expression, &scope, findings);
+            inferred(expression, &scope, findings);
             return;
         }
         (ExpressionRole::Value { .. } | ExpressionRole::Field { .. }, Operation::Join(join)) => {
@@ -94,8 +94,8 @@ fn check_role(
         }
         _ => *input,
     };
-    let (Some(made), types) = (made(expression, &scope, findings), scope.types) else { return };
-    let check_as = |purpose| keys::check(stage, (expression, &made), purpose, types);
+    let (Some(inferred), types) = (inferred(expression, &scope, findings), scope.types) else { return };
+    let check_as = |purpose| keys::check(stage, (expression, &inferred), purpose, types);
     findings.extend(match role {
         ExpressionRole::Time => check_as(Purpose::Time),
         ExpressionRole::Header { .. } => check_as(Purpose::Header),
@@ -103,11 +103,11 @@ fn check_role(
         ExpressionRole::Partition => check_as(Purpose::Partition),
         ExpressionRole::Key { into } => check_as(Purpose::NewKey(into.value)),
         ExpressionRole::ForeignKey => other.and_then(|table| check_as(Purpose::ForeignKey(table.key))),
-        ExpressionRole::Filter => filter(stage, expression, &made, types),
-        ExpressionRole::FlatMap { into } => flat_map(stage, expression, &made, into, types),
-        ExpressionRole::Value { into } => record(stage, expression, &made, into, types),
+        ExpressionRole::Filter => filter(stage, expression, &inferred, types),
+        ExpressionRole::FlatMap { into } => flat_map(stage, expression, &inferred, into, types),
+        ExpressionRole::Value { into } => record(stage, expression, &inferred, into, types),
         ExpressionRole::Field { name, into, .. } => match into.value {
-            Payload::Schema(schema) => field((name, expression), &made, schema, types),
+            Payload::Schema(schema) => field((name, expression), &inferred, schema, types),
             _ => None,
         },
         ExpressionRole::Peek | ExpressionRole::Process { .. } | ExpressionRole::Aggregate => None,
@@ -124,8 +124,8 @@ fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
         event: from.value,
         key: from.key,
         record,
-        also: &[],
-        is_of_all: false,
+        extra_names: &[],
+        covers_all_records: false,
         other: None,
         is_optional: false,
         may_assign: false,
@@ -137,13 +137,13 @@ fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
 }
 
 /// Checks an expression regardless of its role. Returns its type, if that can be inferred.
-fn made(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) -> Option<Made> {
+fn inferred(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) -> Option<Inferred> {
     let syntax = syntax::parse(expression).map_err(|finding| findings.push(*finding)).ok()?;
-    findings.extend(hidden::check(&syntax, expression, scope));
+    findings.extend(shadowing::check(&syntax, expression, scope));
     // Only the compiler knows the types of Protobuf and JSON Schema. Types that do not depend on them are still
     // inferred.
     if scope.is_opaque() {
-        return Infer { scope, locals: walk::locals(&syntax) }.made(&syntax);
+        return Infer { scope, locals: walk::locals(&syntax) }.inferred(&syntax);
     }
     walk::check(&syntax, expression, scope, findings)
 }
@@ -152,13 +152,13 @@ fn made(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnosti
 /// stages.
 fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings: &mut Vec<Diagnostic>) {
     let Some(scope) = scopes.first() else { return };
-    let of_all = |also| Scope {
+    let of_all = |extra_names| Scope {
         event: Payload::Nothing,
         record: None,
-        is_of_all: true,
+        covers_all_records: true,
         has_headers: false,
         context: RecordContext::default(),
-        also,
+        extra_names,
         ..*scope
     };
     let shared = of_all(if aggregate.window.is_some() { &["window"] } else { &[] });
@@ -167,22 +167,25 @@ fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings
     for (field, outcome) in aggregate.results.iter() {
         match outcome {
             Outcome::Function { function, input, argument, merge, remove, filter, ranking } => {
-                let also: &[&str] = if *function == Function::Fold { &["before"] } else { &[] };
-                let of_record = Scope { also, ..scopes[*input] };
-                if let Some((condition, made)) =
-                    filter.as_ref().and_then(|one| Some((one, made(one, &scopes[*input], findings)?)))
+                let extra_names: &[&str] = if *function == Function::Fold { &["before"] } else { &[] };
+                let of_record = Scope { extra_names, ..scopes[*input] };
+                if let Some((condition, inferred)) =
+                    filter.as_ref().and_then(|one| Some((one, inferred(one, &scopes[*input], findings)?)))
                 {
-                    findings.extend(self::filter(stage, condition, &made, scope.types));
+                    findings.extend(self::filter(stage, condition, &inferred, scope.types));
                 }
-                let rank =
-                    ranking.as_ref().and_then(|ranking| Some((&ranking.by, made(&ranking.by, &of_record, findings)?)));
-                findings.extend(rank.iter().filter_map(|(by, made)| aggregate::rank(*function, by, made, scope.types)));
+                let rank = ranking
+                    .as_ref()
+                    .and_then(|ranking| Some((&ranking.by, inferred(&ranking.by, &of_record, findings)?)));
+                findings.extend(
+                    rank.iter().filter_map(|(by, inferred)| aggregate::rank(*function, by, inferred, scope.types)),
+                );
                 let empty_by = aggregate::may_be_empty(outcome, rank.as_ref());
                 let named =
                     [(remove, &of_record), (merge, &of_results)].into_iter().filter(|(named, _)| named.is_some());
                 for (argument, scope) in iter::once((argument, &of_record)).chain(named) {
                     let argument = argument.as_ref();
-                    let takes = argument.and_then(|argument| made(argument, scope, findings));
+                    let takes = argument.and_then(|argument| inferred(argument, scope, findings));
                     let call = Call {
                         function: *function,
                         typed_as: outcome.typed_as().unwrap_or(*function),
@@ -196,23 +199,23 @@ fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings
                 findings.extend(aggregate::sessions(outcome, stage, aggregate.window.as_ref()));
             }
             Outcome::Shared(expression) => {
-                let Some(made) = made(expression, &shared, findings) else { continue };
+                let Some(inferred) = inferred(expression, &shared, findings) else { continue };
                 findings.extend(match (field, aggregate.into.value) {
                     (Some(name), Payload::Schema(schema)) => {
-                        self::field((name, expression), &made, schema, scope.types)
+                        self::field((name, expression), &inferred, schema, scope.types)
                     }
-                    _ => record(stage, expression, &made, &aggregate.into, scope.types),
+                    _ => record(stage, expression, &inferred, &aggregate.into, scope.types),
                 });
             }
         }
     }
 }
 
-fn filter(stage: &Stage, predicate: &Expression, made: &Made, types: &Types<'_>) -> Option<Diagnostic> {
-    (fits(made, &RustType::Bool) == Some(false)).then(|| {
+fn filter(stage: &Stage, predicate: &Expression, inferred: &Inferred, types: &Types<'_>) -> Option<Diagnostic> {
+    (fits(inferred, &RustType::Bool) == Some(false)).then(|| {
         rules::FILTER_TYPE
             .finding(format!("filter of stage `{}` is not a boolean expression", stage.name))
-            .label(predicate.location, format!("this evaluates to {}", made.describe(types)))
+            .label(predicate.location, format!("this evaluates to {}", inferred.describe(types)))
             .note("A filter emits the records for which its expression is `true`.")
             .help("write a comparison, such as `... == ...` or `... > ...`")
     })
@@ -221,22 +224,22 @@ fn filter(stage: &Stage, predicate: &Expression, made: &Made, types: &Types<'_>)
 fn record(
     stage: &Stage,
     expression: &Expression,
-    made: &Made,
+    inferred: &Inferred,
     into: &Spanned<Payload>,
     types: &Types<'_>,
 ) -> Option<Diagnostic> {
-    let wanted = types.payload(into.value)?;
-    let fits = if wanted == RustType::Bytes { converts(made, &wanted) } else { fits(made, &wanted) };
+    let expected = types.payload(into.value)?;
+    let fits = if expected == RustType::Bytes { converts(inferred, &expected) } else { fits(inferred, &expected) };
     (fits == Some(false)).then(|| {
         rules::MAP_TYPE
             .finding(format!("{} of stage `{}` does not return the type of `into`", stage.operation.word(), stage.name))
-            .label(expression.location, format!("this evaluates to {}", made.describe(types)))
-            .label(into.location, format!("expected `{}`", types.rust.display(&wanted)))
-            .help(match wanted {
+            .label(expression.location, format!("this evaluates to {}", inferred.describe(types)))
+            .label(into.location, format!("expected `{}`", types.rust.display(&expected)))
+            .help(match expected {
                 RustType::Named(_) => {
-                    format!("write `{} {{ ... }}`, or map field by field", types.rust.display(&wanted))
+                    format!("write `{} {{ ... }}`, or map field by field", types.rust.display(&expected))
                 }
-                _ => format!("write an expression of type `{}`", types.rust.display(&wanted)),
+                _ => format!("write an expression of type `{}`", types.rust.display(&expected)),
             })
     })
 }
@@ -245,24 +248,24 @@ fn record(
 fn flat_map(
     stage: &Stage,
     expression: &Expression,
-    made: &Made,
+    inferred: &Inferred,
     into: &Spanned<Payload>,
     types: &Types<'_>,
 ) -> Option<Diagnostic> {
-    let wanted = types.payload(into.value)?;
-    let suits = match made {
-        Made::Rust(RustType::Vec(item) | RustType::Option(item, _)) => {
-            let is_bytes = **item == RustType::String && wanted == RustType::Bytes;
-            is_bytes || fits(&Made::Rust((**item).clone()), &wanted) != Some(false)
+    let expected = types.payload(into.value)?;
+    let suits = match inferred {
+        Inferred::Rust(RustType::Vec(item) | RustType::Option(item, _)) => {
+            let is_bytes = **item == RustType::String && expected == RustType::Bytes;
+            is_bytes || fits(&Inferred::Rust((**item).clone()), &expected) != Some(false)
         }
-        Made::Nothing | Made::Something(_) => true,
+        Inferred::Nothing | Inferred::Something(_) => true,
         _ => false,
     };
-    let display = types.rust.display(&wanted);
+    let display = types.rust.display(&expected);
     (!suits).then(|| {
         rules::MAP_TYPE
             .finding(format!("`flat_map` of stage `{}` does not iterate over the type of `into`", stage.name))
-            .label(expression.location, format!("this evaluates to {}", made.describe(types)))
+            .label(expression.location, format!("this evaluates to {}", inferred.describe(types)))
             .label(into.location, format!("expected items of type `{display}`"))
             .help(format!("write a list, an `Option` or an iterator of `{display}`"))
     })
@@ -270,26 +273,26 @@ fn flat_map(
 
 fn field(
     (name, expression): (&Spanned<String>, &Expression),
-    made: &Made,
+    inferred: &Inferred,
     into: SchemaId,
     types: &Types<'_>,
 ) -> Option<Diagnostic> {
-    let (wanted, declared) = target(name, into, types)?;
-    if fits(made, &wanted) != Some(false) {
+    let (expected, declared) = target(name, into, types)?;
+    if fits(inferred, &expected) != Some(false) {
         return None;
     }
     let name = &name.value;
-    let wanted_name = types.rust.display(&wanted);
+    let expected_name = types.rust.display(&expected);
     let finding = rules::MAP_TYPE
         .finding(format!("expression for field `{name}` does not match the field's type"))
-        .label(expression.location, format!("this evaluates to {}", made.describe(types)));
+        .label(expression.location, format!("this evaluates to {}", inferred.describe(types)));
     let finding = match declared {
-        Some(place) => finding.label(place, format!("the field is `{wanted_name}`")),
+        Some(place) => finding.label(place, format!("the field is `{expected_name}`")),
         None => finding,
     };
-    Some(match made.conversion(&expression.text, &wanted, &wanted_name) {
+    Some(match inferred.conversion(&expression.text, &expected, &expected_name) {
         Some(help) => finding.help(help),
-        None => finding.help(format!("write an expression of type `{wanted_name}`")),
+        None => finding.help(format!("write an expression of type `{expected_name}`")),
     })
 }
 

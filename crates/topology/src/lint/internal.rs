@@ -1,7 +1,7 @@
 //! Checks the retention that `internal_topics` sets.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::ir::{InternalKind, InternalTopic, Service, Topic, Topology, written_duration};
+use crate::ir::{InternalKind, InternalTopic, Service, Topic, Topology, format_duration};
 use crate::rule::Rule;
 
 const RETRY_RETENTION: Rule = Rule {
@@ -107,7 +107,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 fn retry(topology: &Topology, service: &Service) -> Option<Diagnostic> {
     let delay = *service.reading()?.on_error.retry_topics.last()?;
     let retention = topology.internal_retention(service, InternalKind::Retry)?;
-    let (noun, name, written) = (service.noun(), &service.name, written_duration(delay));
+    let (noun, name, written) = (service.noun(), &service.name, format_duration(delay));
     (retention.value.parse::<u128>().ok()? <= delay.as_millis()).then(|| {
         RETRY_RETENTION
             .finding(format!("the retry topics of {noun} `{name}` could delete a record before it is retried"))
@@ -133,7 +133,7 @@ fn repartition(topology: &Topology, service: &Service, topics: &[InternalTopic])
             .label(retention.location, "their retention")
             .label(source.declared, "this topic retains records for longer")
             .note("Records in a repartition topic have their event time, from which Kafka measures retention.")
-            .help("write a retention of at least that of the topic, or `forever`"),
+            .help("write a retention at least as long as the topic's, or `forever`"),
     )
 }
 

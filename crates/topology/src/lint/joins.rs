@@ -38,7 +38,7 @@ macro_rules! pages {
     };
 }
 
-const SOUND: &str = pages!("6", "string", "table", "");
+const VALID: &str = pages!("6", "string", "table", "");
 
 const NO_TIME: Rule = Rule {
     code: "flow::join-without-time",
@@ -47,7 +47,7 @@ const NO_TIME: Rule = Rule {
     why: "A stream can have any number of records per key. Without a join window, every record would have to be \
           buffered forever.",
     example: pages!("6", "string", "source", ""),
-    fix: SOUND,
+    fix: VALID,
 };
 
 const TABLE_TIME: Rule = Rule {
@@ -57,7 +57,7 @@ const TABLE_TIME: Rule = Rule {
     why: "A table has one current value per key, so a join window does not apply. In a stream-table join, only \
           records of the stream trigger results.",
     example: pages!("6", "string", "table", ", within: 1m"),
-    fix: SOUND,
+    fix: VALID,
 };
 
 /// An example manifest that joins people with their towns.
@@ -103,7 +103,7 @@ const REFERENCE: Rule = Rule {
     why: "`on` is the foreign key by which a row references a row of the other table. To join a stream by another \
           key, re-key it with `key_by`.",
     example: pages!("6", "string", "table", ", on: event"),
-    fix: SOUND,
+    fix: VALID,
 };
 
 const GLOBAL: Rule = Rule {
@@ -123,7 +123,7 @@ const GRACE: Rule = Rule {
     why: "The join delays each record, and then looks up the row that was valid at the record's event time. A table without \
           history has only its latest row.",
     example: pages!("6", "string", "table", ", grace: 1m"),
-    fix: SOUND,
+    fix: VALID,
 };
 
 const KEYS: Rule = Rule {
@@ -132,7 +132,7 @@ const KEYS: Rule = Rule {
     summary: "A join of stages with different key types.",
     why: "A join matches records with equal keys.",
     example: pages!("6", "long", "table", ""),
-    fix: SOUND,
+    fix: VALID,
 };
 
 const PARTITIONS: Rule = Rule {
@@ -142,7 +142,7 @@ const PARTITIONS: Rule = Rule {
     why: "A key maps to the same partition in two topics only if their partition counts are equal. Otherwise records \
           with the same key are processed by different tasks.",
     example: pages!("4", "string", "table", ""),
-    fix: SOUND,
+    fix: VALID,
 };
 
 pub(super) const RULES: &[Rule] = &[NO_TIME, TABLE_TIME, GROUPS, REFERENCE, GLOBAL, GRACE, KEYS, PARTITIONS];

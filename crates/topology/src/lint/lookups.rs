@@ -25,8 +25,9 @@ const MIXED_TIME: Rule = Rule {
     code: "flow::table-without-event-time",
     severity: Severity::Warning,
     summary: "A stream with `time` that is joined with a table without `time`.",
-    why: "A record is joined with the row that the table had at its event time. A row of this table exists from its \
-          Kafka timestamp on, so on a backlog, older events do not find the rows of a table that was loaded later.",
+    why: "A record is joined with the row that the table had at its event time. Without `time`, a row becomes valid \
+          at its Kafka timestamp. On a backlog, older events therefore miss the rows of a table that was loaded \
+          later.",
     example: prices!(", time: event", "", "      out: { from: priced, sink: priced }\n"),
     fix: prices!(", time: event", ", time: 1i64", "      out: { from: priced, sink: priced }\n"),
 };
@@ -80,8 +81,8 @@ fn mixed_time(processor: &Processor, join: &Stage) -> Option<Diagnostic> {
                 "stage `{}` compares the event time of `{}` with Kafka timestamps",
                 join.name, stream.name
             ))
-            .label(table.declared, "a row exists from its Kafka timestamp on")
-            .label(stream.declared, "records have the time of their events")
+            .label(table.declared, "each row becomes valid at its Kafka timestamp")
+            .label(stream.declared, "these records use the event time from `time`")
             .note("On a backlog, an event that is older than the timestamp of a row does not find that row.")
             .help(format!(
                 "give stage `{}` the time from which a row is valid, such as `time: updated_at`, or `time: 1i64` to \
@@ -95,7 +96,7 @@ fn in_loop(join: &Stage) -> Diagnostic {
     LOOP.finding(format!("stage `{}` cannot merge its stream and its table by event time", join.name))
         .label(join.declared, "one side is repartitioned from records that this task processes")
         .note("On a backlog, a record then finds a row that is newer or older than the record.")
-        .help("join a `global` table, or read the table from a copy of its topic, which has tasks of its own")
+        .help("join a `global` table, or read the table from a copy of its topic, which gets separate tasks")
 }
 
 fn mutual(join: &Stage) -> Diagnostic {

@@ -33,10 +33,10 @@ consumers: { viewer: { topics: [traces], environments: [dev] } }
 const UNUSABLE_PREFIX: Rule = Rule {
     code: "environment::unusable-prefix",
     severity: Severity::Error,
-    summary: "A prefix that gives a topic a name which is too long or taken, or hides a subject from its clients.",
-    why: "A topic name has at most 249 characters, and two declarations cannot have the same one. With the subject name strategy \
-          `record`, brokers and the serializers of other languages derive the subject from the record alone, so they would use that \
-          of another environment.",
+    summary: "A prefix that makes a topic name too long or not unique, or that keeps clients from finding a subject.",
+    why: "A topic name has at most 249 characters, and must be unique. With the subject name strategy `record`, \
+          brokers and the serializers of other languages derive the subject from the record name alone, so they would \
+          use the subject of another environment.",
     example: "\
 environments: { dev: { cluster: {}, prefix: dev. } }
 topics: { orders: { value: string }, dev.orders: { value: string, external: true } }
@@ -55,7 +55,8 @@ const SHARED_TOPIC: Rule = Rule {
     code: "environment::shared-topic",
     severity: Severity::Warning,
     summary: "An environment with a prefix that writes to an external topic without one.",
-    why: "An external topic keeps its name, so the records of this environment reach the consumers of every other one on the cluster.",
+    why: "An external topic keeps its name, so the records of this environment reach the consumers of every other \
+          environment on the cluster.",
     example: "\
 environments: { dev: { cluster: {}, prefix: dev. } }
 topics: { charges: { value: string, external: true } }
@@ -72,9 +73,9 @@ const OVERLAP: Rule = Rule {
     code: "environment::overlap",
     severity: Severity::Warning,
     summary: "Two environments on one cluster whose prefixes do not separate them.",
-    why: "If one prefix begins with the other, or an environment has none, both can arrive at the same name, and a prefixed or \
-          wildcard ACL of one can match the names of the other. A topic with `prefixed: false`, or a `was`, can also name a \
-          topic of the other.",
+    why: "If one prefix begins with the other, or an environment has no prefix, their names can collide, and a \
+          prefixed or wildcard ACL of one environment can match the names of the other. `prefixed: false` and `was` \
+          can also name a topic of the other environment.",
     example: "\
 environments:
   dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }
@@ -143,7 +144,9 @@ fn missing_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                     .label(used.location, "used here")
                     .label(*list, "the topic exists only in these environments")
                     .note("The service would wait for the topic, and never start.")
-                    .help(format!("give the {noun} the same `environments`, or add to those of the topic")),
+                    .help(format!(
+                        "give the {noun} the same `environments`, or add the environment to the topic's list"
+                    )),
             );
         }
     }
@@ -166,7 +169,9 @@ impl Deployed<'_> {
             let own = &name[self.topology.prefix().len()..];
             let problem = match name.parse::<TopicName>() {
                 Err(error) if own.parse::<TopicName>().is_ok() => error.to_string(),
-                Ok(name) if plain.iter().any(|other| other.name == name) => format!("is that of topic `{name}`"),
+                Ok(name) if plain.iter().any(|other| other.name == name) => {
+                    format!("equals the name of topic `{name}`")
+                }
                 _ => return None,
             };
             let environment = &self.environment.name;
@@ -287,6 +292,8 @@ impl Deployed<'_> {
                 )
             })
         };
-        Some(same.or_else(covered)?.help("give each environment on the cluster a prefix that no other one begins with"))
+        Some(same.or_else(covered)?.help(
+            "give each environment on the cluster a prefix that does not overlap with another environment's prefix",
+        ))
     }
 }

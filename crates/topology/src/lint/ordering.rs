@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{
     Aggregate, EventTime, FlowRole, Join, Operation, Processor, Service, Stage, StageId, Topic, TopicId, Topology,
-    Watermark, WindowShape, written_duration,
+    Watermark, WindowShape, format_duration,
 };
 use crate::rule::Rule;
 
@@ -38,8 +38,9 @@ const UNORDERED: Rule = Rule {
     code: "flow::unordered-source",
     severity: Severity::Warning,
     summary: "A window, join, `dedupe` or `process` over a topic that a processor writes out of event-time order.",
-    why: "Watermarks do not cross declared topics. If several tasks write one partition, each at its own pace, a backlog \
-          is out of order by as much as they are apart, and most of its records are dropped as late, or meet the wrong rows.",
+    why: "Watermarks do not cross declared topics. If several tasks write one partition, their event times drift \
+          apart while they process a backlog. Most records are then dropped as late, or are joined with the wrong \
+          rows.",
     example: copies!("2"),
     fix: copies!("4"),
 };
@@ -330,7 +331,7 @@ fn finding(stage: &Stage, mut causes: Vec<Cause<'_>>) -> Option<Diagnostic> {
     let (effect, note) = if drops_late(stage) {
         ("this stage drops late records", "are dropped as late")
     } else {
-        ("this stage depends on the order of its records", "meet the state of another time")
+        ("this stage depends on the order of its records", "are processed against state from a different event time")
     };
     Some(
         UNORDERED
@@ -340,7 +341,7 @@ fn finding(stage: &Stage, mut causes: Vec<Cause<'_>>) -> Option<Diagnostic> {
             ))
             .label(stage.declared, effect)
             .label(writer.processor.stage(writer.sink).declared, causes[0].label())
-            .note(format!("Watermarks do not cross declared topics, so records {note}, most of all on a backlog."))
+            .note(format!("Watermarks do not cross declared topics, so records {note}, especially on a backlog."))
             .help(help),
     )
 }
@@ -350,12 +351,12 @@ impl Cause<'_> {
         match self.disorder {
             Disorder::Late => "late records are written here".to_owned(),
             Disorder::Repartitioned => "records of several partitions are interleaved here".to_owned(),
-            Disorder::Writers => "tasks with other inputs write the same partitions".to_owned(),
+            Disorder::Writers => "tasks with different inputs write the same partitions".to_owned(),
             Disorder::Partitions(tasks) => {
                 format!("{tasks} tasks write the {} partitions", self.topic.partitions.value)
             }
             Disorder::Delayed(delay) => format!("records are out of order by up to {delay:?} here"),
-            Disorder::Quiet => "a task without records holds back its last results here".to_owned(),
+            Disorder::Quiet => "an idle task does not emit its last results here".to_owned(),
             Disorder::Failover(_) => "a task can stop writing here while other partitions continue".to_owned(),
         }
     }
@@ -366,20 +367,22 @@ impl Cause<'_> {
         Some(match self.disorder {
             Disorder::Late | Disorder::Repartitioned => return None,
             Disorder::Writers => {
-                format!("write each input to a separate topic, and `merge` those ahead of stage `{stage}`")
+                format!("write each input to a separate topic, and `merge` those topics upstream of stage `{stage}`")
             }
-            Disorder::Partitions(tasks) => format!("give topic `{topic}` {tasks} partitions or a multiple of that"),
+            Disorder::Partitions(tasks) => {
+                format!("give topic `{topic}` {tasks} partitions or a multiple of that number")
+            }
             Disorder::Delayed(delay) => {
                 let rebuild =
                     if reader.window().is_some() { " (existing state then needs a `topology replay`)" } else { "" };
                 format!("give stage `{stage}` a `grace` of at least {delay:?}{rebuild}")
             }
-            Disorder::Quiet => format!("add `idle: {}` to processor `{service}`", written_duration(SUGGESTED_WAIT)),
+            Disorder::Quiet => format!("add `idle: {}` to processor `{service}`", format_duration(SUGGESTED_WAIT)),
             Disorder::Failover(trail) => format!(
                 "set `max_producer_delay` next to the `flow` of stage `{stage}` to the longest time for which a task of `{service}` \
                  can be down{}, such as `{}`",
-                if trail.is_zero() { String::new() } else { format!(" plus {}", written_duration(trail)) },
-                written_duration(trail + SUGGESTED_WAIT)
+                if trail.is_zero() { String::new() } else { format!(" plus {}", format_duration(trail)) },
+                format_duration(trail + SUGGESTED_WAIT)
             ),
         })
     }

@@ -8,7 +8,7 @@ use super::subject;
 use crate::access::{DeclaredAcl, declared};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Cluster, Environment, Topic, Topology, User};
-use crate::platform::{FACTS, Fact, Lack, Platform};
+use crate::platform::{Limitation, Platform, RESTRICTIONS, Restriction};
 use crate::rule::Rule;
 use crate::source::{Location, Spanned};
 
@@ -88,7 +88,7 @@ environments:
 ",
 };
 
-const RIGHTS: Rule = Rule {
+const ACCESS: Rule = Rule {
     code: "platform::access",
     severity: Severity::Warning,
     summary: "`access` in a manifest with an environment whose platform or SASL mechanism does not use Kafka ACLs.",
@@ -156,14 +156,14 @@ access: {}
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, RIGHTS, USER, PRINCIPAL];
+pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, ACCESS, USER, PRINCIPAL];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, environment) in topology.current_environments() {
         findings.extend(iam_access(topology, environment));
         let Some(profile) = &environment.profile else { continue };
-        for fact in FACTS.iter().filter(|fact| fact.platform == profile.value) {
-            let found = asked(topology, environment, fact);
+        for restriction in RESTRICTIONS.iter().filter(|restriction| restriction.platform == profile.value) {
+            let found = conflicts(topology, environment, restriction);
             findings.extend(found.into_iter().map(|finding| {
                 let why = RULES.iter().find(|rule| rule.code == finding.code).map_or("", |rule| rule.why);
                 finding
@@ -171,43 +171,43 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                         profile.location,
                         format!("environment `{}` is on {}", environment.name, profile.value.name()),
                     )
-                    .note(format!("{why} Source: {}, as of {}.", fact.source, fact.read))
+                    .note(format!("{why} Source: {}, as of {}.", restriction.source, restriction.read))
             }));
         }
     }
 }
 
 /// The findings for the parts of a manifest that conflict with one restriction.
-fn asked(topology: &Topology, environment: &Environment, fact: &Fact) -> Vec<Diagnostic> {
-    let platform = fact.platform;
-    match &fact.lack {
-        Lack::Settings(known) => {
+fn conflicts(topology: &Topology, environment: &Environment, restriction: &Restriction) -> Vec<Diagnostic> {
+    let platform = restriction.platform;
+    match &restriction.limitation {
+        Limitation::Settings(known) => {
             let is_known =
                 |key: &str| known.iter().any(|known| key == *known || known.ends_with('.') && key.starts_with(known));
             settings(topology, |key, _| {
                 (!is_known(key)).then(|| format!("{} does not support this topic setting", platform.name()))
             })
         }
-        Lack::Most(limited, most) => settings(topology, |key, value| {
-            let is_above = key == *limited && value.parse::<i64>().is_ok_and(|value| value > *most);
-            is_above.then(|| format!("{} allows at most {most}", platform.name()))
+        Limitation::Max(limited, max) => settings(topology, |key, value| {
+            let is_above = key == *limited && value.parse::<i64>().is_ok_and(|value| value > *max);
+            is_above.then(|| format!("{} allows at most {max}", platform.name()))
         }),
-        Lack::MostByType { setting, smaller: (types, most), larger } => settings(topology, |key, value| {
-            let is_above = key == *setting && value.parse::<i64>().is_ok_and(|value| value > *most);
-            is_above.then(|| format!("{} allows at most {most} on {types}, and {larger} on others", platform.name()))
+        Limitation::MaxByType { setting, smaller: (types, max), larger } => settings(topology, |key, value| {
+            let is_above = key == *setting && value.parse::<i64>().is_ok_and(|value| value > *max);
+            is_above.then(|| format!("{} allows at most {max} on {types}, and {larger} on others", platform.name()))
         }),
-        Lack::PrincipalIds(prefixes) => principals(topology, platform, prefixes),
-        Lack::Replicas(number) => replicas(topology, platform, |found| found == *number, &format!("exactly {number}")),
-        Lack::LeastReplicas(least) => {
-            replicas(topology, platform, |found| found >= *least, &format!("at least {least}"))
+        Limitation::PrincipalIds(prefixes) => principals(topology, platform, prefixes),
+        Limitation::Replicas(number) => {
+            replicas(topology, platform, |found| found == *number, &format!("exactly {number}"))
         }
-        Lack::OddReplicas => replicas(topology, platform, |found| found % 2 == 1, "an odd number"),
-        Lack::Logins(known, why) => login(environment, |mechanism| known.contains(&mechanism), platform, why),
-        Lack::NoRights(instead) => rights(topology, platform, instead),
-        Lack::NoUsers(instead) => {
+        Limitation::MinReplicas(min) => replicas(topology, platform, |found| found >= *min, &format!("at least {min}")),
+        Limitation::OddReplicas => replicas(topology, platform, |found| found % 2 == 1, "an odd number"),
+        Limitation::Mechanisms(known, why) => login(environment, |mechanism| known.contains(&mechanism), platform, why),
+        Limitation::NoAcls(instead) => unsupported_acls(topology, platform, instead),
+        Limitation::NoUsers(instead) => {
             users(topology, |_| true, &format!("cannot be created by `apply` on {}", platform.name()), instead)
         }
-        Lack::OneMechanism => {
+        Limitation::OneMechanism => {
             let what = format!("cannot have two mechanisms on {}", platform.name());
             users(topology, |user| user.credentials.len() > 1, &what, "specify one `mechanism`")
         }
@@ -315,9 +315,9 @@ fn login(
     vec![LOGIN.finding(message).label(location, why.to_owned())]
 }
 
-fn rights(topology: &Topology, platform: Platform, instead: &str) -> Vec<Diagnostic> {
+fn unsupported_acls(topology: &Topology, platform: Platform, instead: &str) -> Vec<Diagnostic> {
     let Some(access) = &topology.access else { return Vec::new() };
-    let finding = RIGHTS
+    let finding = ACCESS
         .finding(format!("`access` has no effect on {}", platform.name()))
         .label(access.declared, "declared here")
         .help(instead);
@@ -330,13 +330,13 @@ fn iam_access(topology: &Topology, environment: &Environment) -> Option<Diagnost
     let (access, token) = (topology.access.as_ref()?, environment.authentication.cluster.token.as_ref()?);
     let is_serverless = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::MskServerless);
     (matches!(token.value, crate::ir::TokenSource::AwsMskIam { .. }) && !is_serverless).then(|| {
-        RIGHTS
+        ACCESS
             .finding(format!(
                 "`access` has no effect on the services of environment `{}`, which use IAM",
                 environment.name
             ))
             .label(access.declared, "declared here")
-            .label(token.location, "the services log in with IAM")
+            .label(token.location, "the services authenticate with IAM")
             .note(
                 "Amazon MSK stores Kafka ACLs, but does not apply them to IAM identities. Source: \
                  https://docs.aws.amazon.com/msk/latest/developerguide/iam-access-control.html.",

@@ -144,7 +144,8 @@ impl Policies {
                 let days_left = until.as_ref().zip(self.today).map(|(until, today)| until.value.days_since(today));
                 if !self.violating.contains(&(index, declaration.value)) {
                     let finding = EXEMPTION.finding(format!("{subject} is not needed"));
-                    findings.push(finding.label(declaration.location, "this follows the policy").help("remove it"));
+                    findings
+                        .push(finding.label(declaration.location, "this complies with the policy").help("remove it"));
                 } else if let Some(until) = until.as_ref().filter(|_| matches!(days_left, Some(0..=NOTICE_DAYS))) {
                     let finding = EXEMPTION.finding(format!("{subject} expires after {until}"));
                     findings.push(finding.label(until.location, "the last day").help("fix the violation before then"));
@@ -199,7 +200,7 @@ pub(super) fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Decl
         selected.extend(services.map(|(id, _)| (Declaration::Service(id), rules)));
     }
     if let Some(rules) = &policy.schemas {
-        let foreign = schemas_of_others(topology);
+        let foreign = external_schemas(topology);
         let schemas = topology.schemas().filter(|(id, _)| !foreign.contains(id));
         selected.extend(schemas.map(|(id, _)| (Declaration::Schema(id), rules)));
     }
@@ -248,7 +249,7 @@ fn unknown_settings(topology: &Topology, policy: &Policy, findings: &mut Vec<Dia
 }
 
 /// The schemas that only external topics use.
-fn schemas_of_others(topology: &Topology) -> BTreeSet<SchemaId> {
+fn external_schemas(topology: &Topology) -> BTreeSet<SchemaId> {
     let of = |is_external: bool| -> BTreeSet<SchemaId> {
         let topics = topology.topics.iter().filter(|topic| topic.external.is_some() == is_external);
         topics

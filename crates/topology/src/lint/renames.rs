@@ -97,11 +97,11 @@ fn services(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             findings.push(twice(first, service, was));
             continue;
         }
-        let circle = circle(service, &services);
+        let cycle = cycle(service, &services);
         match services.get(&was.value) {
             // A cycle is reported once, at the service whose name sorts first.
-            Some(_) if circle.iter().any(|other| other.name < service.name) => {}
-            Some(_) if !circle.is_empty() => findings.push(exchanged(was, &circle)),
+            Some(_) if cycle.iter().any(|other| other.name < service.name) => {}
+            Some(_) if !cycle.is_empty() => findings.push(swapped(was, &cycle)),
             Some(other) => findings.push(still_there(service, was, other)),
             None => {}
         }
@@ -109,7 +109,7 @@ fn services(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 }
 
 /// Whether `was` links two services to the same earlier service.
-pub(super) fn are_one(left: &Service, right: &Service) -> bool {
+pub(super) fn are_linked(left: &Service, right: &Service) -> bool {
     let earlier = |service: &Service| service.was.as_ref().map(|was| was.value.clone());
     let (was_left, was_right) = (earlier(left), earlier(right));
     (was_left.is_some() && was_left == was_right)
@@ -118,17 +118,17 @@ pub(super) fn are_one(left: &Service, right: &Service) -> bool {
 }
 
 /// The cycle of `was` references through this service, starting with it; empty if there is none.
-fn circle<'t>(start: &'t Service, services: &BTreeMap<&ServiceName, &'t Service>) -> Vec<&'t Service> {
-    let mut circle = vec![start];
+fn cycle<'t>(start: &'t Service, services: &BTreeMap<&ServiceName, &'t Service>) -> Vec<&'t Service> {
+    let mut cycle = vec![start];
     let mut at = start;
     while let Some(next) = at.was.as_ref().and_then(|was| services.get(&was.value)) {
         if next.name == start.name {
-            return circle;
+            return cycle;
         }
-        if circle.len() > services.len() {
+        if cycle.len() > services.len() {
             break;
         }
-        circle.push(next);
+        cycle.push(next);
         at = next;
     }
     Vec::new()
@@ -159,14 +159,14 @@ fn still_there(service: &Service, was: &Spanned<ServiceName>, other: &Service) -
         .help(format!("remove `was`, or remove `{was}`"))
 }
 
-fn exchanged(was: &Spanned<ServiceName>, circle: &[&Service]) -> Diagnostic {
-    let names: Vec<String> = circle.iter().map(|service| format!("`{}`", service.name)).collect();
-    let message = match circle {
+fn swapped(was: &Spanned<ServiceName>, cycle: &[&Service]) -> Diagnostic {
+    let names: Vec<String> = cycle.iter().map(|service| format!("`{}`", service.name)).collect();
+    let message = match cycle {
         [_] => format!("service {} is renamed from itself", names[0]),
         _ => format!("services {} swap their names", names.join(" and ")),
     };
     let finding = STILL_THERE.finding(message).label(was.location, "the previous name");
-    match circle {
+    match cycle {
         [_] => finding.help("remove `was`"),
         _ => finding.note("Each service would need a consumer group and code that are still in use.").help(
             "replace each `was` with the `group` that the service had, and swap their directories under `services/` \

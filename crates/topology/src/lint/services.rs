@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::renames;
+use super::{MAX_NAME_LENGTH, renames};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Consumer, Guarantee, OnError, Reading, Service, ServiceKind, Topic, TopicId, Topology};
 use crate::name::GroupId;
@@ -44,7 +44,7 @@ consumers: { log: { topics: [clicks] }, count: { topics: [clicks] } }
 ",
 };
 
-const BRIEF_RETENTION: Rule = Rule {
+const SHORT_RETENTION: Rule = Rule {
     code: "service::retries-outlast-retention",
     severity: Severity::Warning,
     summary: "A service that can retry one record for longer than the retention of its topic.",
@@ -120,10 +120,7 @@ consumers: { log: { topics: [clicks], downtime: 3d } }
 };
 
 pub(super) const RULES: &[Rule] =
-    &[IDLE_INSTANCES, SHARED_GROUP, BRIEF_RETENTION, DOWNTIME, FAILURE_TOPIC, EXACTLY_ONCE];
-
-/// Kafka's maximum length of a topic name.
-const LONGEST_NAME: usize = 249;
+    &[IDLE_INSTANCES, SHARED_GROUP, SHORT_RETENTION, DOWNTIME, FAILURE_TOPIC, EXACTLY_ONCE];
 
 /// A service that reads topics.
 struct Reader<'t> {
@@ -142,7 +139,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (id, reader) in readers {
         if topology.has_service(id) {
             findings.extend(idle_instances(topology, &reader));
-            findings.extend(brief_retention(&reader));
+            findings.extend(short_retention(&reader));
             let read: BTreeSet<TopicId> = reader.service.reads_as_group().map(|topic| topic.value).collect();
             findings.extend(read.into_iter().filter_map(|topic| missed_while_down(&reader, &topology[topic])));
         }
@@ -152,7 +149,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.extend(exactly_once(reader.service));
         match groups.get(&reader.reading.group) {
             // `renames` reports services that `was` links.
-            Some(first) if renames::are_one(first, reader.service) => {}
+            Some(first) if renames::are_linked(first, reader.service) => {}
             Some(first) => findings.push(shared_group(first, &reader)),
             None => {
                 groups.insert(&reader.reading.group, reader.service);
@@ -163,11 +160,11 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 
 fn idle_instances(topology: &Topology, reader: &Reader<'_>) -> Option<Diagnostic> {
     let widest = reader.topics.iter().max_by_key(|topic| topic.partitions.value)?;
-    let (instances, most) = (reader.service.instances.get(), topology.most_instances(reader.service));
-    if instances <= most {
+    let (instances, max) = (reader.service.instances.get(), topology.most_instances(reader.service));
+    if instances <= max {
         return None;
     }
-    let (idle, partitions) = (instances - most, widest.partitions.value.get());
+    let (idle, partitions) = (instances - max, widest.partitions.value.get());
     let noun = if partitions == 1 { "partition" } else { "partitions" };
     Some(
         IDLE_INSTANCES
@@ -179,7 +176,7 @@ fn idle_instances(topology: &Topology, reader: &Reader<'_>) -> Option<Diagnostic
             .label(reader.service.instances_location, format!("{instances} instances"))
             .label(widest.partitions.location, format!("topic `{}` has {partitions} {noun}", widest.name))
             .note("Kafka assigns each partition to one instance of a consumer group.")
-            .help(format!("write `instances: {most}`, or give the topic more partitions")),
+            .help(format!("write `instances: {max}`, or give the topic more partitions")),
     )
 }
 
@@ -227,14 +224,14 @@ fn taken_names(topics: &BTreeMap<&str, &Topic>, reader: &Reader<'_>) -> Vec<Diag
 fn long_group(reader: &Reader<'_>) -> Option<Diagnostic> {
     let group = reader.reading.group.as_str();
     let longest = reader.reading.failure_suffixes().map(|suffix| group.len() + suffix.len()).max()?;
-    (longest > LONGEST_NAME).then(|| {
+    (longest > MAX_NAME_LENGTH).then(|| {
         FAILURE_TOPIC
             .finding(format!("the group name of {} `{}` is too long", reader.service.noun(), reader.service.name))
             .label(
                 reader.service.declared,
                 format!("a retry or dead-letter topic name would have {longest} characters"),
             )
-            .note(format!("A topic name has at most {LONGEST_NAME} characters."))
+            .note(format!("A topic name has at most {MAX_NAME_LENGTH} characters."))
             .help("write a shorter `group`")
     })
 }
@@ -289,7 +286,7 @@ fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
     ];
     limits.into_iter().flatten().find_map(|(what, name, key, default_ms, default)| {
         // Unlimited retention is -1.
-        let (kept_ms, place, label) = match topic.config.get(name) {
+        let (retention_ms, place, label) = match topic.config.get(name) {
             Some(setting) => (setting.value.parse().ok()?, setting.location, format!("the retention of {what}")),
             None => (
                 default_ms,
@@ -298,7 +295,7 @@ fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
             ),
         };
         let (noun, service) = (reader.service.noun(), &reader.service.name);
-        (kept_ms < downtime.value.as_millis()).then(|| {
+        (retention_ms < downtime.value.as_millis()).then(|| {
             DOWNTIME
                 .finding(format!(
                     "{noun} `{service}` may be down for longer than topic `{}` retains {what}",
@@ -312,7 +309,7 @@ fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
     })
 }
 
-fn brief_retention(reader: &Reader<'_>) -> Option<Diagnostic> {
+fn short_retention(reader: &Reader<'_>) -> Option<Diagnostic> {
     let longest_retry_ms = longest_retry_ms(&reader.reading.on_error);
     let (topic, setting) = reader.topics.iter().find_map(|topic| {
         let setting = topic.config.get("retention.ms")?;
@@ -321,7 +318,7 @@ fn brief_retention(reader: &Reader<'_>) -> Option<Diagnostic> {
     })?;
     let seconds = longest_retry_ms / 1000;
     Some(
-        BRIEF_RETENTION
+        SHORT_RETENTION
             .finding(format!(
                 "{} `{}` can retry one record for longer than topic `{}` retains records",
                 reader.service.noun(),

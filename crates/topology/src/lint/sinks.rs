@@ -51,7 +51,7 @@ const COMPACTED: Rule = Rule {
     fix: amounts!("large\" }", ", cleanup: compact", ""),
 };
 
-const APART: Rule = Rule {
+const PARTITIONERS_DIFFER: Rule = Rule {
     code: "flow::partitioners-differ",
     severity: Severity::Warning,
     summary: "A stage that needs its input partitioned by key, but reads a topic that a sink writes with `partition`.",
@@ -84,7 +84,7 @@ processors: { sort: { flow: { amounts: { source: amounts }, out: { from: amounts
     fix: amounts!("large\" }", "", ""),
 };
 
-pub(super) const RULES: &[Rule] = &[UNLISTED, ROUTING, COMPACTED, APART];
+pub(super) const RULES: &[Rule] = &[UNLISTED, ROUTING, COMPACTED, PARTITIONERS_DIFFER];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let processors = topology.processors().map(|(_, processor)| processor);
@@ -97,7 +97,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let Some(partition) = &sink.partition else { continue };
         for topic in &sink.topics {
             let finding = compacted(stage, partition, &topology[topic.value]);
-            findings.extend(finding.or_else(|| apart(topology, partition, topic.value)));
+            findings.extend(finding.or_else(|| partitioners_differ(topology, partition, topic.value)));
         }
     }
 }
@@ -171,10 +171,10 @@ fn compacted(stage: &Stage, partition: &Expression, topic: &Topic) -> Option<Dia
     })
 }
 
-fn apart(topology: &Topology, partition: &Expression, topic: TopicId) -> Option<Diagnostic> {
+fn partitioners_differ(topology: &Topology, partition: &Expression, topic: TopicId) -> Option<Diagnostic> {
     let stage = topology.processors().find_map(|(_, processor)| needs_keys_of(processor, topic))?;
     Some(
-        APART
+        PARTITIONERS_DIFFER
             .finding(format!("stage `{}` needs topic `{}` to be partitioned by key", stage.name, topology[topic].name))
             .label(stage.declared, "this stage expects the default partitioning")
             .label(partition.location, "custom partitioning is set here")

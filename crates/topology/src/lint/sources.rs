@@ -6,7 +6,7 @@ use crate::ir::{Cluster, Guarantee, Operation, Processor, Service, Stage, Topic,
 use crate::rule::Rule;
 
 /// The throughput in bytes per second from which a repartition is reported.
-const HEAVY: f64 = 1e6;
+const HEAVY_BYTES_PER_SECOND: f64 = 1e6;
 
 /// An example manifest that counts clicks, given extra keys of the topic and of the processor, and the stages before
 /// the sink.
@@ -86,7 +86,7 @@ const HEAVY_REPARTITION: Rule = Rule {
     ),
 };
 
-const WEAK: Rule = Rule {
+const WEAK_DURABILITY: Rule = Rule {
     code: "flow::once-on-one-broker",
     severity: Severity::Warning,
     summary: "An exactly-once processor on an external cluster that writes to a topic where one broker alone can \
@@ -111,7 +111,7 @@ consumers: { log: { topics: [copies] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[EXPIRING, UNREACHABLE, ENRICHES_LATE, HEAVY_REPARTITION, WEAK];
+pub(super) const RULES: &[Rule] = &[EXPIRING, UNREACHABLE, ENRICHES_LATE, HEAVY_REPARTITION, WEAK_DURABILITY];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
@@ -127,14 +127,14 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         }
         let repartitions = processor.repartitions().into_keys();
         findings.extend(repartitions.filter_map(|stage| heavy(topology, processor, processor.stage(stage))));
-        findings.extend(weak(topology, service, processor));
+        findings.extend(weak_durability(topology, service, processor));
     }
 }
 
 fn expiring(stage: &Stage, topic: &Topic) -> Option<Diagnostic> {
-    let is_for_ever = topic.config.get("retention.ms").is_some_and(|retention| retention.value == "-1");
+    let is_unlimited = topic.config.get("retention.ms").is_some_and(|retention| retention.value == "-1");
     // A topic with both `compact` and `delete` expires its rows deliberately.
-    (!topic.tombstones && !is_for_ever).then(|| {
+    (!topic.tombstones && !is_unlimited).then(|| {
         EXPIRING
             .finding(format!("topic `{}` deletes rows that stage `{}` needs", topic.name, stage.name))
             .label(stage.declared, format!("read as a `{}` here", stage.operation.word()))
@@ -184,7 +184,7 @@ fn heavy(topology: &Topology, processor: &Processor, stage: &Stage) -> Option<Di
         processor.upstream(stage).find(|(_, stage)| stage.operation.has_state() || stage.inputs.is_empty())?;
     let traffic = topology[source.operation.source()?.value].traffic.as_ref()?;
     let bytes = traffic.rate * f64::from(traffic.size.unwrap_or(Traffic::SIZE));
-    (bytes >= HEAVY).then(|| {
+    (bytes >= HEAVY_BYTES_PER_SECOND).then(|| {
         HEAVY_REPARTITION
             .finding(format!("stage `{}` repartitions a large volume of data", stage.name))
             .label(stage.declared, "records are repartitioned by their new key")
@@ -194,7 +194,7 @@ fn heavy(topology: &Topology, processor: &Processor, stage: &Stage) -> Option<Di
     })
 }
 
-fn weak(topology: &Topology, service: &Service, processor: &Processor) -> Option<Diagnostic> {
+fn weak_durability(topology: &Topology, service: &Service, processor: &Processor) -> Option<Diagnostic> {
     let is_once = processor.has_state() || processor.reading.guarantee == Guarantee::ExactlyOnce;
     topology
         .current_environments()
@@ -214,7 +214,8 @@ fn weak(topology: &Topology, service: &Service, processor: &Processor) -> Option
         _ => None,
     })?;
     Some(
-        WEAK.finding(format!("committed transactions of `{}` can lose their writes to `{}`", service.name, topic.name))
+        WEAK_DURABILITY
+            .finding(format!("committed transactions of `{}` can lose their writes to `{}`", service.name, topic.name))
             .label(place, label)
             .label(service.declared, "this processor is exactly-once")
             .note("If the only broker that acknowledged a write is lost, part of a committed transaction is lost too.")

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use super::MAX_NAME_LENGTH;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Aggregate, Medium, Operation, Payload, Processor, Reading, Service, Stage, Topology, WindowShape};
 use crate::name::TopicName;
 use crate::rule::Rule;
-
-/// Kafka's maximum length of a topic name.
-const LONGEST_NAME: usize = 249;
 
 /// An example manifest that counts clicks with the given stage.
 macro_rules! clicks {
@@ -78,7 +76,7 @@ const SUPPRESSED: Rule = Rule {
     ),
 };
 
-const TRIED_LATER: Rule = Rule {
+const RETRY_TOPICS: Rule = Rule {
     code: "flow::state-out-of-order",
     severity: Severity::Error,
     summary: "`retry_topics` on a stateful processor.",
@@ -91,7 +89,7 @@ const TRIED_LATER: Rule = Rule {
     fix: clicks!("string", "      counts: { from: clicks, aggregate: count(), into: long }\n", ""),
 };
 
-const OWN_TOPIC: Rule = Rule {
+const INTERNAL_TOPIC_NAME: Rule = Rule {
     code: "flow::own-topic",
     severity: Severity::Error,
     summary: "An internal topic of a flow whose name is taken or too long.",
@@ -131,17 +129,17 @@ const STANDBY_WITHOUT_STATE: Rule = Rule {
 };
 
 pub(super) const RULES: &[Rule] =
-    &[NO_KEY, GAPS, SUPPRESSED, TRIED_LATER, OWN_TOPIC, NOT_ON_DISK, STANDBY_WITHOUT_STATE];
+    &[NO_KEY, GAPS, SUPPRESSED, RETRY_TOPICS, INTERNAL_TOPIC_NAME, NOT_ON_DISK, STANDBY_WITHOUT_STATE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     shared_topics(topology, findings);
     for (service, processor) in topology.processors() {
-        own_topics(topology, service, processor, findings);
+        internal_topic_names(topology, service, processor, findings);
         findings.extend(not_on_disk(service, processor));
         findings.extend(standby_without_state(service, processor));
     }
     for (service, processor) in topology.processors().filter(|(_, processor)| processor.has_state()) {
-        findings.extend(tried_later(service, &processor.reading));
+        findings.extend(stateful_retry_topics(service, &processor.reading));
         for stage in &processor.flow {
             if matches!(
                 stage.operation,
@@ -224,9 +222,9 @@ fn suppressed(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
     )
 }
 
-fn tried_later(service: &Service, reading: &Reading) -> Option<Diagnostic> {
+fn stateful_retry_topics(service: &Service, reading: &Reading) -> Option<Diagnostic> {
     (!reading.on_error.retry_topics.is_empty()).then(|| {
-        TRIED_LATER
+        RETRY_TOPICS
             .finding(format!("processor `{}` is stateful and cannot use retry topics", service.name))
             .label(service.declared, "this processor has `retry_topics`")
             .note("A retry topic delivers a record after later records, so state would be updated out of order.")
@@ -242,7 +240,7 @@ fn shared_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             let (stage, name) = (processor.stage(own.role.stage()), own.name.clone());
             let Some(first) = owners.insert(own.name, stage) else { continue };
             findings.push(
-                OWN_TOPIC
+                INTERNAL_TOPIC_NAME
                     .finding(format!(
                         "stages `{}` and `{}` would share the internal topic `{name}`",
                         first.name, stage.name
@@ -256,21 +254,21 @@ fn shared_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-fn own_topics(topology: &Topology, service: &Service, processor: &Processor, findings: &mut Vec<Diagnostic>) {
-    let longest = processor.own_topic_names().into_iter().max_by_key(String::len);
-    if let Some(name) = longest.filter(|name| name.len() > LONGEST_NAME) {
+fn internal_topic_names(topology: &Topology, service: &Service, processor: &Processor, findings: &mut Vec<Diagnostic>) {
+    let longest = processor.flow_topic_names().into_iter().max_by_key(String::len);
+    if let Some(name) = longest.filter(|name| name.len() > MAX_NAME_LENGTH) {
         findings.push(
-            OWN_TOPIC
+            INTERNAL_TOPIC_NAME
                 .finding(format!("internal topic names of processor `{}` are too long", service.name))
                 .label(service.declared, format!("an internal topic name would have {} characters", name.len()))
-                .note(format!("A topic name has at most {LONGEST_NAME} characters."))
+                .note(format!("A topic name has at most {MAX_NAME_LENGTH} characters."))
                 .help("use a shorter `group` or shorter stage names"),
         );
     }
     for own in topology.flow_topics(service) {
         let taken = topology.topics.iter().find(|topic| topic.name == own.name);
         findings.extend(taken.map(|topic| {
-            OWN_TOPIC
+            INTERNAL_TOPIC_NAME
                 .finding(format!(
                     "topic `{}` has the name of an internal topic of processor `{}`",
                     topic.name, service.name

@@ -19,11 +19,11 @@ use crate::diagnostic::Diagnostic;
 use crate::testing::{SHOP, chapters, load_manifest, load_section, render};
 
 /// The rendered lint findings of a manifest, given without its first two lines.
-fn narrate(section: &str) -> String {
+fn rendered(section: &str) -> String {
     let loaded = load_section(section);
     let topology = loaded.topology.as_ref().expect("the manifest is a mapping");
     let read = render(&loaded.sources, &loaded.diagnostics);
-    assert_eq!(read, "", "reading the manifest found something");
+    assert_eq!(read, "", "the manifest has load errors");
     render(&loaded.sources, &lint(topology))
 }
 
@@ -81,12 +81,12 @@ fn the_example_has_no_finding() {
 
 #[test]
 fn an_empty_topology_has_no_finding() {
-    assert_eq!(narrate(""), "");
+    assert_eq!(rendered(""), "");
 }
 
 #[test]
-fn says_what_is_not_used() {
-    insta::assert_snapshot!(narrate(
+fn reports_unused_declarations() {
+    insta::assert_snapshot!(rendered(
         "\
 schemas: { order: schemas/order.avsc }
 topics: { a: { value: string }, b: { value: string }, c: { value: string } }
@@ -105,8 +105,8 @@ fn a_schema_that_only_another_one_uses_is_used() {
 }
 
 #[test]
-fn says_what_is_wrong_with_topics() {
-    insta::assert_snapshot!(narrate(
+fn reports_topic_errors() {
+    insta::assert_snapshot!(rendered(
         "\
 topics:
   a.b: { value: string }
@@ -122,8 +122,8 @@ consumers: { log: { topics: [a.b, a_b, __consumer_offsets, wide, state, risky] }
 }
 
 #[test]
-fn says_what_is_wrong_with_replication() {
-    insta::assert_snapshot!(narrate(
+fn reports_replication_errors() {
+    insta::assert_snapshot!(rendered(
         "\
 environments:
   small: { cluster: { provider: kafka, version: \"4.3.1\", brokers: 1 } }
@@ -141,8 +141,8 @@ consumers: { log: { topics: [three, two, one] } }
 }
 
 #[test]
-fn replicas_that_nobody_asked_for_are_called_the_default() {
-    insta::assert_snapshot!(narrate(
+fn the_default_replication_factor_is_labelled_as_a_default() {
+    insta::assert_snapshot!(rendered(
         "\
 environments: { local: { cluster: { provider: kafka, version: \"4.3.1\", brokers: 1 } } }
 topics: { clicks: { value: string } }
@@ -161,12 +161,12 @@ topics: { a: { value: string }, b: { value: string }, c: { value: string }, d: {
 producers: { web: { topics: [a, b, c, d] } }
 consumers: { log: { topics: [a, b, c, d] } }
 ";
-    insta::assert_snapshot!(narrate(section));
+    insta::assert_snapshot!(rendered(section));
 }
 
 #[test]
-fn says_what_is_wrong_with_settings() {
-    insta::assert_snapshot!(narrate(&clicks(
+fn reports_config_errors() {
+    insta::assert_snapshot!(rendered(&clicks(
         "config: { log.retention.ms: 1d, segment.bytes: 1KiB, min.cleanable.dirty.ratio: 1.5, cleanup.policy: [compress], \
          preallocate: maybe, compression.gzip.level: 0, flush.messages: many, foo: 1, \
          leader.replication.throttled.replicas: a, max.message.bytes: 3GiB, message.timestamp.type: createtime }"
@@ -174,9 +174,9 @@ fn says_what_is_wrong_with_settings() {
 }
 
 #[test]
-fn settings_as_kafka_takes_them_have_no_finding() {
+fn valid_settings_have_no_finding() {
     assert_eq!(
-        narrate(&clicks(
+        rendered(&clicks(
             "config: { retention.ms: 7d, segment.bytes: 16MiB, min.cleanable.dirty.ratio: 0.2, cleanup.policy: \"delete\", \
              preallocate: true, compression.type: zstd, leader.replication.throttled.replicas: \"0:1,1:2\", retention.bytes: -1 }"
         )),
@@ -185,7 +185,7 @@ fn settings_as_kafka_takes_them_have_no_finding() {
 }
 
 #[test]
-fn a_vendor_knows_its_own_settings() {
+fn vendor_settings_are_not_validated() {
     let settings = clicks("config: { confluent.value.schema.validation: true }");
     assert_eq!(codes(&settings), ["topic::unknown-config"]);
     let external = "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b:9092\"] } } }\n";
@@ -193,7 +193,7 @@ fn a_vendor_knows_its_own_settings() {
 }
 
 #[test]
-fn partitions_of_several_topics_keep_as_many_instances_busy() {
+fn partitions_of_all_topics_count_towards_active_instances() {
     let with = |instances: u32| {
         codes(&format!(
             "topics: {{ clicks: {{ value: string, partitions: 3 }}, views: {{ value: string, partitions: 2 }} }}\n\
@@ -205,7 +205,7 @@ fn partitions_of_several_topics_keep_as_many_instances_busy() {
 }
 
 #[test]
-fn a_global_table_keeps_no_instance_busy() {
+fn a_global_table_does_not_count_towards_active_instances() {
     let text = "\
 topics:
   clicks: { key: string, value: string, partitions: 1 }
@@ -226,8 +226,8 @@ consumers: { log: { topics: [named] } }
 }
 
 #[test]
-fn says_what_is_wrong_with_services() {
-    insta::assert_snapshot!(narrate(
+fn reports_service_errors() {
+    insta::assert_snapshot!(rendered(
         "\
 topics: { clicks: { value: string, partitions: 2, retention: 10s }, views: { value: string, partitions: 1, retention: 1w } }
 producers: { web: { topics: [clicks, views] } }
@@ -240,8 +240,8 @@ consumers:
 }
 
 #[test]
-fn says_how_records_go_in_a_circle() {
-    insta::assert_snapshot!(narrate(
+fn reports_cycles() {
+    insta::assert_snapshot!(rendered(
         "\
 topics: { a: { value: string }, b: { value: string }, c: { value: string } }
 producers: { web: { topics: [a] } }
@@ -255,7 +255,7 @@ processors:
 }
 
 #[test]
-fn a_long_line_of_processors_is_no_circle() {
+fn a_long_chain_of_processors_is_not_a_cycle() {
     let mut section = String::from("topics:\n");
     for index in 0..2000 {
         let _ = writeln!(section, "  t{index}: {{ value: string }}");
@@ -272,8 +272,8 @@ fn a_long_line_of_processors_is_no_circle() {
 }
 
 #[test]
-fn says_what_is_wrong_with_stages() {
-    insta::assert_snapshot!(narrate(
+fn reports_stage_errors() {
+    insta::assert_snapshot!(rendered(
         "\
 schemas: { order: schemas/order.avsc, payment: schemas/payment.avsc }
 topics:
@@ -295,7 +295,7 @@ consumers: { log: { topics: [payments, numbered] } }
 }
 
 #[test]
-fn nobody_has_to_read_what_was_only_looked_at() {
+fn the_output_of_a_peek_may_be_unused() {
     let section = filter("amount > 0.0");
     let seen = |operation: &str| {
         section.replace("      out:", &format!("      seen: {{ from: picked, {operation} }}\n      out:"))
@@ -306,8 +306,8 @@ fn nobody_has_to_read_what_was_only_looked_at() {
 }
 
 #[test]
-fn says_what_is_wrong_with_an_else() {
-    insta::assert_snapshot!(narrate(
+fn reports_else_errors() {
+    insta::assert_snapshot!(rendered(
         "\
 topics: { totals: { value: long }, others: { value: long } }
 producers: { web: { topics: [totals] } }
@@ -327,8 +327,8 @@ consumers: { log: { topics: [others] } }
 }
 
 #[test]
-fn says_what_is_wrong_with_a_fold() {
-    insta::assert_snapshot!(narrate(
+fn reports_fold_errors() {
+    insta::assert_snapshot!(rendered(
         "\
 topics:
   totals: { key: string, value: long }
@@ -353,8 +353,8 @@ consumers: { log: { topics: [sums] } }
 }
 
 #[test]
-fn says_what_is_wrong_with_environments() {
-    insta::assert_snapshot!(narrate(
+fn reports_environment_errors() {
+    insta::assert_snapshot!(rendered(
         "\
 environments:
   old: { cluster: { provider: kafka, version: \"3.2.0\" } }
@@ -378,7 +378,7 @@ consumers: { billing: { topics: [orders] } }
 }
 
 #[test]
-fn findings_are_in_the_order_of_their_places_and_always_the_same() {
+fn findings_are_deterministic_and_in_source_order() {
     let section = filter("amout > 0 && status == \"x\"") + "defaults: { topics: { replication_factor: 9 } }\n";
     let first = found(&section);
     let places: Vec<_> = first.iter().map(|finding| finding.labels[0].location).collect();
@@ -400,9 +400,9 @@ fn ten_thousand_topics_with_one_cause_are_one_finding() {
 }
 
 #[test]
-fn says_what_is_wrong_with_earlier_names() {
+fn reports_rename_errors() {
     let consumers = |consumers: &str| {
-        narrate(&format!(
+        rendered(&format!(
             "topics: {{ a: {{ value: string }} }}\nproducers: {{ web: {{ topics: [a] }} }}\nconsumers:\n{consumers}"
         ))
     };

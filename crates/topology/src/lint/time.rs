@@ -46,7 +46,7 @@ const LONG_GRACE: Rule = Rule {
     fix: windows!("tumbling: 1m, grace: 10s", ""),
 };
 
-const NO_LETTERS: Rule = Rule {
+const NO_DLQ: Rule = Rule {
     code: "flow::late-without-dlq",
     severity: Severity::Error,
     summary: "`late: dead_letter` in a processor without a dead-letter topic, or together with a `late` stage.",
@@ -110,7 +110,7 @@ consumers: { log: { topics: [counts] } }
 ",
 };
 
-const FORGOTTEN: Rule = Rule {
+const OUTLASTS_TOPIC: Rule = Rule {
     code: "flow::window-outlasts-topic",
     severity: Severity::Warning,
     summary: "A window or join whose duration, including grace, exceeds the retention of its source topic.",
@@ -140,7 +140,7 @@ consumers: { log: { topics: [counts] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[UNEVEN, LONG_GRACE, NO_LETTERS, WAITS, NEEDLESS_IDLE, APPEND_TIME, FORGOTTEN];
+pub(super) const RULES: &[Rule] = &[UNEVEN, LONG_GRACE, NO_DLQ, WAITS, NEEDLESS_IDLE, APPEND_TIME, OUTLASTS_TOPIC];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
@@ -151,23 +151,23 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                 let is_required =
                     || super::ordering::required_grace(topology, processor, StageId(index)) > window.length();
                 findings.extend(long_grace(stage, window).filter(|_| !is_required()));
-                findings.extend(no_letters(processor, stage, window));
+                findings.extend(no_dlq(processor, stage, window));
             }
             let Some(span) = span(stage) else { continue };
             for source in sources(processor, StageId(index)) {
                 findings.extend(append_time(topology, stage, source));
-                findings.extend(forgotten(topology, (stage, span), source));
+                findings.extend(outlasts_topic(topology, (stage, span), source));
             }
         }
     }
 }
 
 /// Reports a window with `late: dead_letter` whose late records cannot be dead-lettered.
-fn no_letters(processor: &Processor, stage: &Stage, window: &Window) -> Option<Diagnostic> {
+fn no_dlq(processor: &Processor, stage: &Stage, window: &Window) -> Option<Diagnostic> {
     if window.late.value != Lateness::DeadLetter {
         return None;
     }
-    let finding = |message: String| NO_LETTERS.finding(message).label(window.late.location, "late records fail");
+    let finding = |message: String| NO_DLQ.finding(message).label(window.late.location, "late records fail");
     let reads_late = |other: &&Stage| {
         matches!(other.operation, Operation::Late) && processor.inputs(other).any(|read| read.name == stage.name)
     };
@@ -275,15 +275,15 @@ fn append_time(topology: &Topology, stage: &Stage, source: &Stage) -> Option<Dia
     )
 }
 
-fn forgotten(topology: &Topology, (stage, span): (&Stage, Duration), source: &Stage) -> Option<Diagnostic> {
+fn outlasts_topic(topology: &Topology, (stage, span): (&Stage, Duration), source: &Stage) -> Option<Diagnostic> {
     let topic = &topology[source.operation.source()?.value];
     let retention = topic.config.get("retention.ms")?;
-    let kept = Duration::from_millis(retention.value.parse().ok()?);
-    (kept < span).then(|| {
-        FORGOTTEN
+    let retained = Duration::from_millis(retention.value.parse().ok()?);
+    (retained < span).then(|| {
+        OUTLASTS_TOPIC
             .finding(format!("stage `{}` spans more time than topic `{}` retains", stage.name, topic.name))
             .label(stage.declared, format!("{span:?}, including the grace period"))
-            .label(retention.location, format!("{kept:?}"))
+            .label(retention.location, format!("{retained:?}"))
             .note("`replay` and `processors reset` would not find all records of even one window.")
             .help("increase the retention of the topic")
     })

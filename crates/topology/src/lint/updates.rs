@@ -70,8 +70,8 @@ const SUPPRESS: Rule = Rule {
     code: "flow::suppress-of-several",
     severity: Severity::Warning,
     summary: "A `suppress` whose input can have several rows or windows for a key.",
-    why: "`suppress` emits the last value of each key. It tells windows apart only if nothing but filters and maps lie between it and \
-          the aggregate. Otherwise one window or row replaces the others.",
+    why: "`suppress` emits the last value of each key. It distinguishes windows only if just filters and maps are \
+          between it and the aggregate. Otherwise one window or row replaces the others.",
     example: sales!(
         "minutes: { from: sales, window: { tumbling: 1m }, aggregate: count(), into: long }",
         "shops: { from: minutes, key_by: \"&key[..2]\" }",
@@ -90,34 +90,32 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, processor) in topology.processors() {
         let retractions = topology.retractions(processor);
         for (index, stage) in processor.flow.iter().enumerate() {
-            let site = Site { processor, retractions: &retractions, id: StageId(index), stage };
+            let context = StageContext { processor, retractions: &retractions, id: StageId(index), stage };
             findings.extend(match &stage.operation {
                 Operation::Aggregate(aggregate) => {
-                    site.updating_inputs().find_map(|input| site.aggregate(aggregate, &input))
+                    context.updating_inputs().find_map(|input| context.aggregate(aggregate, &input))
                 }
                 Operation::Join(Join { within: Some(_), .. }) => {
-                    site.updating_inputs().find_map(|input| site.stream_join(&input))
+                    context.updating_inputs().find_map(|input| context.stream_join(&input))
                 }
-                Operation::Join(join) => site.lookup(join),
-                Operation::Filter { .. } => site.filter().or_else(|| site.filter_of_merge()),
-                Operation::KeyBy { .. } => site.key_by(),
-                Operation::Merge => site.merge(),
-                Operation::Suppress { .. } => site.suppress(),
+                Operation::Join(join) => context.lookup(join),
+                Operation::Filter { .. } => context.filter().or_else(|| context.filter_of_merge()),
+                Operation::KeyBy { .. } => context.key_by(),
+                Operation::Merge => context.merge(),
+                Operation::Suppress { .. } => context.suppress(),
                 _ => None,
             });
         }
     }
 }
 
-/// The stage that is checked.
-struct Site<'p> {
+struct StageContext<'p> {
     processor: &'p Processor,
     retractions: &'p Retractions,
     id: StageId,
     stage: &'p Stage,
 }
 
-/// An updating input.
 struct UpdatingInput<'p> {
     position: usize,
     id: Spanned<StageId>,
@@ -126,7 +124,7 @@ struct UpdatingInput<'p> {
     origin: &'p Stage,
 }
 
-impl<'p> Site<'p> {
+impl<'p> StageContext<'p> {
     fn mode(&self, stage: StageId) -> ChangelogMode {
         self.retractions.modes[stage.0]
     }
@@ -158,7 +156,7 @@ impl<'p> Site<'p> {
         let is_windowed = aggregate.window.as_ref().is_some_and(|window| !input.updates.stay_within(window));
         let fix = match function {
             _ if input.is_of_windows() => input.emit_final(),
-            _ if self.stage.is_cogroup() => "aggregate each input by itself, and `join` the results".to_owned(),
+            _ if self.stage.is_cogroup() => "aggregate each input separately, and `join` the results".to_owned(),
             _ if is_windowed => format!("put the `window` and the functions on the input of `{}`", input.origin.name),
             _ if input.updates.retractions_lost_in.is_some() => self.restore_retractions(input),
             Function::Fold => "add `remove = ...` to the `fold`, such as `remove = before - amount`".to_owned(),
@@ -338,5 +336,5 @@ fn to_table(Stage { name, .. }: &Stage) -> String {
 }
 
 fn or_to_stream(Stage { name, .. }: &Stage) -> String {
-    format!("; if each update is meant as a record, read `{name}-updates: {{ to_stream: {name} }}`")
+    format!("; if each update should count as a record, read `{name}-updates: {{ to_stream: {name} }}`")
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use schema::avro::{NamedKind, Type, TypeId};
 
-use super::flows::Flows;
+use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::{Operation, SchemaId, TopicId, Topology};
 use crate::rule::Rule;
@@ -77,9 +77,9 @@ pub(crate) fn depends_on_grants(code: &str) -> bool {
     [NO_CONSUMER.code, NO_PRODUCER.code, UNUSED_TOPIC.code].contains(&code)
 }
 
-pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnostic>) {
+pub(super) fn check(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
     unused_schemas(topology, findings);
-    unused_topics(topology, flows, findings);
+    unused_topics(topology, users, findings);
 }
 
 fn unused_schemas(topology: &Topology, findings: &mut Vec<Diagnostic>) {
@@ -152,17 +152,17 @@ fn named_types(schema: &Type, found: &mut Vec<TypeId>) {
     }
 }
 
-fn unused_topics(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnostic>) {
+fn unused_topics(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
     let written: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.write)).collect();
     let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
     for (id, topic) in topology.topics() {
         let name = &topic.name;
         // The owner of an external topic provides its other side.
-        let sides = [flows.is_written(id) || written.contains(&id), flows.is_read(id) || read.contains(&id)];
+        let sides = [users.is_written(id) || written.contains(&id), users.is_read(id) || read.contains(&id)];
         if sides == [true, true] || (topic.external.is_some() && sides.contains(&true)) {
             continue;
         }
-        let finding = match (flows.is_written(id), flows.is_read(id)) {
+        let finding = match (users.is_written(id), users.is_read(id)) {
             (true, true) => continue,
             (true, false) => NO_CONSUMER
                 .finding(format!("topic `{name}` has no consumer"))

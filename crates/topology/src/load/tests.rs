@@ -4,7 +4,7 @@ use crate::ir::{Mapping, Operation, Payload};
 use crate::testing::{SHOP, load_manifest, render};
 
 #[test]
-fn the_example_is_whole() {
+fn the_example_loads_without_errors() {
     let loaded = load_manifest(SHOP);
     assert_eq!(render(&loaded.sources, &loaded.diagnostics), "");
     assert!(loaded.is_whole());
@@ -36,7 +36,7 @@ fn the_example_is_whole() {
 }
 
 #[test]
-fn a_cut_example_never_panics() {
+fn a_truncated_example_never_panics() {
     for end in 0..SHOP.len() {
         let loaded = load_manifest(&SHOP.as_bytes()[..end]);
         render(&loaded.sources, &loaded.diagnostics);
@@ -45,7 +45,7 @@ fn a_cut_example_never_panics() {
 
 #[test]
 fn a_garbled_example_never_panics() {
-    let mut random = Random(0x9e37_79b9_7f4a_7c15);
+    let mut random = Rng(0x9e37_79b9_7f4a_7c15);
     for _ in 0..500 {
         let mut bytes = SHOP.as_bytes().to_vec();
         for _ in 0..=random.below(4) {
@@ -64,9 +64,9 @@ fn a_garbled_example_never_panics() {
 }
 
 /// A deterministic xorshift generator.
-struct Random(u64);
+struct Rng(u64);
 
-impl Random {
+impl Rng {
     fn below(&mut self, limit: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;

@@ -73,7 +73,7 @@ fn topics<'t>(
         let topic = |value| {
             let item = Field { value, ..field };
             if value.text().contains(['*', '?']) {
-                return beginning::<TopicName, _>(&item, "topic", findings);
+                return prefix_pattern::<TopicName, _>(&item, "topic", findings);
             }
             declared.find(&item, findings).map(|id| Spanned::new(Granted::One(id.value), id.location))
         };
@@ -84,14 +84,14 @@ fn topics<'t>(
 
 fn group(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Granted<GroupId>>> {
     if field.value.text().contains(['*', '?']) {
-        return beginning::<GroupId, _>(field, "group", findings);
+        return prefix_pattern::<GroupId, _>(field, "group", findings);
     }
     let id: Spanned<GroupId> = field.name("group", findings)?;
     Some(Spanned::new(Granted::One(id.value), id.location))
 }
 
 /// Reads a prefix that ends with `*`. Kafka supports no other patterns.
-fn beginning<N: std::str::FromStr, T>(
+fn prefix_pattern<N: std::str::FromStr, T>(
     field: &Field<'_>,
     noun: &str,
     findings: &mut Findings,

@@ -74,7 +74,7 @@ fn read(
             findings.push(both_names(key, current));
             continue;
         }
-        if let Some(finding) = refusal(&code, rules, findings) {
+        if let Some(finding) = code_error(&code, rules, findings) {
             findings.push(finding);
             continue;
         }
@@ -90,7 +90,7 @@ fn read(
 }
 
 /// The error for a code that cannot be allowed, if any.
-fn refusal(code: &Spanned<String>, rules: &[&Rule], findings: &mut Findings) -> Option<Diagnostic> {
+fn code_error(code: &Spanned<String>, rules: &[&Rule], findings: &mut Findings) -> Option<Diagnostic> {
     let Some(rule) = rules.iter().find(|rule| rule.code == code.value) else {
         let message = format!("`{}` is not a known lint code", Shortened(&code.value));
         let finding = Diagnostic::error("allow::unknown-code", message).label(code.location, "no such code");

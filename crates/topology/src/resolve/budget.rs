@@ -6,13 +6,12 @@ use crate::grammar::COST;
 use crate::ir::Budget;
 
 /// In US dollars per month.
-const LARGEST: f64 = 1e9;
+const MAX_DOLLARS: f64 = 1e9;
 
-/// Reads `cost`.
 pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Option<Budget> {
     let fields = Fields::read(&COST, None, field.key, field.value, findings)?;
     let provider = fields.require("provider", "aws-msk", findings).and_then(|field| field.word(findings));
     let budget = fields.require("budget", "1000", findings)?;
-    let dollars = budget.decimal(1.0..=LARGEST, findings)?;
+    let dollars = budget.decimal(1.0..=MAX_DOLLARS, findings)?;
     Some(Budget { provider: provider?, dollars, declared: budget.location() })
 }

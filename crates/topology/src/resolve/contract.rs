@@ -9,7 +9,7 @@
 //! * `file`: paths and file contents.
 //! * [`draft`]: an entry of `schemas`, read but not parsed.
 //! * [`settings`], [`rules`]: the registry settings of a subject.
-//! * [`references`]: resolves references to files; [`itself`]: self-references.
+//! * [`references`]: resolves references to files; [`self_reference`]: self-references.
 //! * [`avro`], [`document`]: parses schemas to types.
 
 pub(super) mod file;
@@ -17,7 +17,7 @@ mod draft;
 mod settings;
 mod rules;
 mod references;
-mod itself;
+mod self_reference;
 mod avro;
 mod document;
 #[cfg(test)]

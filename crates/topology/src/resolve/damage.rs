@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::include::Included;
 use crate::findings::Findings;
-use crate::ir::Damage;
-use crate::ir::{Schema, Topology};
+use crate::ir::{Damage, Schema, Topology};
 use crate::source::{FileId, Location, Sources};
 use crate::syntax::{Kind, Tree, Value, walk};
 
@@ -21,7 +20,6 @@ const REFERRING_KEYS: [&str; 5] = ["topics", "produces", "flow", "state", "upcas
 /// The keys of a topic on which the types and the state of a flow depend.
 const STRUCTURAL_KEYS: [&str; 4] = ["key", "value", "partitions", "cleanup"];
 
-/// A key with its value.
 type Entry<'t> = (Value<'t>, Value<'t>);
 
 /// The start positions of findings.

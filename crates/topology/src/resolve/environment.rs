@@ -116,7 +116,7 @@ fn defining<'p, 't>(
 fn default(place: Location) -> Environment {
     let brokers = Spanned::new(cluster::default_brokers(), place);
     Environment {
-        name: "local".parse().expect("`local` is a name"),
+        name: "local".parse().expect("`local` is a valid name"),
         declared: place,
         profile: None,
         cluster: Cluster::Embedded(EmbeddedCluster { brokers, ephemeral: false }),

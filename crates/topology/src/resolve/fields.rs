@@ -23,7 +23,6 @@ pub(super) use value::name;
 pub(super) struct Subject<'t> {
     /// The kind of declaration.
     pub(super) noun: &'static str,
-    /// Its name.
     pub(super) name: Option<&'t str>,
 }
 
@@ -64,8 +63,8 @@ pub(super) struct Shortened<'t>(pub(super) &'t str);
 
 impl fmt::Display for Shortened<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const LONGEST: usize = 60;
-        match self.0.char_indices().nth(LONGEST) {
+        const MAX_CHARS: usize = 60;
+        match self.0.char_indices().nth(MAX_CHARS) {
             Some((cut, _)) => write!(f, "{}…", &self.0[..cut]),
             None => f.write_str(self.0),
         }

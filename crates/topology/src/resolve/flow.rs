@@ -10,13 +10,13 @@
 //! * [`enrich`]: calls to external systems.
 //! * [`sink`]: output topics and partitions.
 //! * [`functions`]: the `functions` file.
-//! * [`decided`]: event-sourced aggregates, which have a fixed flow.
+//! * [`event_sourced`]: event-sourced aggregates, which have a fixed flow.
 //! * [`order`]: the topological order.
 //! * [`mod@test`]: manifest tests.
 
 mod aggregate;
 mod arguments;
-mod decided;
+mod event_sourced;
 mod enrich;
 mod functions;
 mod join;
@@ -28,7 +28,7 @@ mod test;
 
 use std::cell::RefCell;
 
-pub(super) use decided::aggregate;
+pub(super) use event_sourced::aggregate;
 use indexmap::IndexMap;
 use order::Order;
 
@@ -55,7 +55,6 @@ pub(super) struct Scope<'s, 't> {
     pub(super) choices: &'s RefCell<Vec<Choice>>,
 }
 
-/// Reads the keys of a processor.
 pub(super) fn processor<'t>(
     fields: &Fields<'t>,
     name: Option<&ServiceName>,

@@ -7,7 +7,7 @@ use crate::ir::{Command, Implementation};
 use crate::source::{Location, Sources, Spanned};
 
 /// The keys that the runtime of a generated service implements.
-const OF_RUNTIME: [&str; 5] = ["outbox", "concurrency", "batch", "deadline", "on_error"];
+const RUNTIME_KEYS: [&str; 5] = ["outbox", "concurrency", "batch", "deadline", "on_error"];
 
 /// Reads how a producer or consumer is implemented.
 pub(super) fn resolve(fields: &Fields<'_>, sources: &Sources, findings: &mut Findings) -> Option<Implementation> {
@@ -21,7 +21,7 @@ pub(super) fn resolve(fields: &Fields<'_>, sources: &Sources, findings: &mut Fin
     };
     let of_launch: &[&str] =
         if external.is_some() { &["command", "image", "ready", "ports", "resources", "kubernetes"] } else { &[] };
-    for field in OF_RUNTIME.iter().chain(of_launch).filter_map(|key| fields.get(key)) {
+    for field in RUNTIME_KEYS.iter().chain(of_launch).filter_map(|key| fields.get(key)) {
         let (key, cause_key) = (field.key_name(), cause.key_name());
         let message = format!("`{key}` of {} cannot be used with `{cause_key}`", fields.subject);
         let why = if of_launch.contains(&key) {

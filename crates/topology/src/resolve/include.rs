@@ -25,7 +25,7 @@ use crate::source::{FileId, Location};
 use crate::syntax::{self, Kind, Tree};
 
 /// The nesting limit for includes. Symbolic links can form a loop whose paths never repeat.
-const DEEPEST: usize = 32;
+const MAX_DEPTH: usize = 32;
 
 /// An included file.
 #[derive(Debug)]
@@ -70,7 +70,7 @@ impl Loader<'_, '_, '_> {
         let Some((key, value)) = entries.iter().find(|(key, _)| key.text() == "include") else { return };
         for item in (Field { subject: Subject { noun: "the manifest", name: None }, key, value }).one_or_many() {
             let Some(paths) = self.paths(&item) else {
-                self.findings.break_off();
+                self.findings.mark_incomplete();
                 continue;
             };
             for path in paths {
@@ -108,7 +108,7 @@ impl Loader<'_, '_, '_> {
     }
 
     fn include(&mut self, path: String, item: &Field<'_>) {
-        if self.chain.contains(&path) || self.chain.len() > DEEPEST {
+        if self.chain.contains(&path) || self.chain.len() > MAX_DEPTH {
             return self.findings.push(cycle(item, &self.chain, &path));
         }
         let entries = self.entries.entry(path.clone()).or_default();
@@ -116,7 +116,7 @@ impl Loader<'_, '_, '_> {
         if entries.len() > 1 {
             return;
         }
-        let Some((source, text)) = self.read(&path, item) else { return self.findings.break_off() };
+        let Some((source, text)) = self.read(&path, item) else { return self.findings.mark_incomplete() };
         let text: &str = self.texts.alloc(text);
         if is_blank(text) {
             return;

@@ -11,7 +11,7 @@ use crate::source::Spanned;
 use crate::syntax::Kind;
 
 /// The largest number that Kubernetes accepts in these fields.
-const LARGEST: u32 = i32::MAX.unsigned_abs();
+const MAX_NUMBER: u32 = i32::MAX.unsigned_abs();
 
 /// A kind of name in Kubernetes.
 struct NameRule {
@@ -78,7 +78,7 @@ fn read_autoscaling(field: &Field<'_>, settings: &mut KubernetesSettings, findin
     }
     let Some(fields) = mapping(&AUTOSCALING, field, findings) else { return };
     let [min, max, threshold] =
-        ["min", "max", "lag_threshold"].map(|key| fields.get(key)?.number(1..=LARGEST, findings));
+        ["min", "max", "lag_threshold"].map(|key| fields.get(key)?.number(1..=MAX_NUMBER, findings));
     if let (Some(min), Some(max)) = (&min, &max)
         && min.value > max.value
     {
@@ -139,7 +139,7 @@ fn constraint(item: &Field<'_>, findings: &mut Findings) -> Option<SpreadConstra
     let fields = mapping(&SPREAD, item, findings)?;
     let key = fields.require("topology_key", "topology.kubernetes.io/zone", findings);
     let key = key.and_then(|field| LABEL_KEY.read(&field, findings));
-    let max_skew = fields.get("max_skew").and_then(|field| field.number(1..=LARGEST, findings));
+    let max_skew = fields.get("max_skew").and_then(|field| field.number(1..=MAX_NUMBER, findings));
     let is_required = fields.get("required").and_then(|field| field.flag(findings)).unwrap_or(false);
     Some(SpreadConstraint { topology_key: key?.value, max_skew: max_skew.map_or(1, |skew| skew.value), is_required })
 }

@@ -38,7 +38,6 @@ pub(super) struct Names<'s, 't> {
 /// The keys that select the declarations to which the rules apply.
 const SELECTORS: [&str; 4] = ["matching", "with_cleanup", "with_operation", "internal"];
 
-/// Reads a bound.
 type ReadBound = fn(&Field<'_>, &mut Findings) -> Option<u64>;
 
 pub(super) fn resolve<'t>(section: &Section<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Vec<Policy> {
@@ -271,7 +270,7 @@ fn principal(field: &Field<'_>, names: &Names<'_, '_>, findings: &mut Findings) 
 fn date(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Date>> {
     const EXPECTED: &str = "an existing date such as `2027-03-31`";
     let text = field.text(EXPECTED, findings)?;
-    match unit::moment(&format!("{}T00:00:00Z", text.value)).and_then(|millis| Date::of_unix_time(millis / 1000)) {
+    match unit::timestamp(&format!("{}T00:00:00Z", text.value)).and_then(|millis| Date::of_unix_time(millis / 1000)) {
         Some(date) => Some(Spanned::new(date, text.location)),
         None => field.mismatch(EXPECTED, findings),
     }

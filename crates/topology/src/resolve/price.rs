@@ -27,7 +27,7 @@ const PRICE: Shape = Shape {
 };
 
 /// The highest accepted price in US dollars, far above any hourly or monthly price.
-const HIGHEST: f64 = 1e9;
+const MAX_PRICE: f64 = 1e9;
 
 /// Reads as many prices of a file as possible; `None` if the file is not a mapping.
 pub(crate) fn prices(tree: &Tree<'_>, findings: &mut Findings) -> Option<Prices> {
@@ -78,7 +78,7 @@ fn range(field: &Field<'_>, findings: &mut Findings) -> Option<(f64, Option<f64>
     let text = field.text(EXPECTED, findings)?.value;
     let dollars = |text: &str| {
         let is_decimal = text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
-        text.parse::<f64>().ok().filter(|dollars| is_decimal && *dollars <= HIGHEST)
+        text.parse::<f64>().ok().filter(|dollars| is_decimal && *dollars <= MAX_PRICE)
     };
     let range = match text.split_once("..") {
         None => dollars(text).map(|price| (price, Some(price))),
@@ -109,7 +109,7 @@ fn date(field: &Field<'_>, findings: &mut Findings) -> Option<String> {
         7 => "-01",
         _ => "",
     };
-    if unit::moment(&format!("{text}{rest}T00:00:00Z")).is_some() {
+    if unit::timestamp(&format!("{text}{rest}T00:00:00Z")).is_some() {
         return Some(text.to_owned());
     }
     let message = format!("`date` of {} is `{}`, which is not a date", field.subject, Shortened(text));

@@ -33,7 +33,7 @@ impl<'t> Roots<'t> {
         for root in included.iter().filter_map(|file| file.tree.root()) {
             match Fields::of_root(&INCLUDED, root, findings) {
                 Some(fields) => roots.push((fields, root.location())),
-                None => findings.break_off(),
+                None => findings.mark_incomplete(),
             }
         }
         Self(roots)

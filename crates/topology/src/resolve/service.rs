@@ -26,13 +26,13 @@ use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
 
 /// Far more than one machine can run.
-const MOST_INSTANCES: u32 = 1000;
+const MAX_INSTANCES: u32 = 1000;
 /// Far more than any service needs.
-const MOST_RETRIES: u32 = 1_000_000;
+const MAX_RETRIES: u32 = 1_000_000;
 /// Far more concurrent calls than one process needs.
-pub(super) const MOST_AT_A_TIME: u32 = 10_000;
+pub(super) const MAX_CONCURRENCY: u32 = 10_000;
 /// The number of records that the runtime polls from the client at once.
-const LARGEST_BATCH: u32 = 1024;
+const MAX_BATCH: u32 = 1024;
 /// The names of generated crates that are not services.
 const RESERVED: [&str; 3] = ["events", "runtime", "codec"];
 
@@ -85,7 +85,6 @@ fn is_infrastructure(text: &str) -> bool {
     text == "registry" || text == "cluster" || is_node("broker-") || is_node("zookeeper-")
 }
 
-/// The services of all files.
 pub(super) struct Services<'t> {
     /// Producers, aggregates, processors and consumers, in this order.
     pub(super) list: Vec<Service>,
@@ -178,7 +177,7 @@ fn service<'t>(
 /// The values of a service or of its override that can differ by environment.
 pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> ServiceSettings {
     ServiceSettings {
-        instances: fields.get("instances").and_then(|field| field.count(MOST_INSTANCES, findings)),
+        instances: fields.get("instances").and_then(|field| field.count(MAX_INSTANCES, findings)),
         internal_retention: internal::retention(fields, findings),
         principal: fields.get("principal").and_then(|field| field.name("principal", findings)),
         image: fields.get("image").and_then(|field| implementation::image(&field, findings)),
@@ -205,9 +204,9 @@ fn consumer<'t>(
 ) -> Option<ServiceKind> {
     let produces = fields.get("produces").and_then(|field| list(&field, scope.declared, findings)).unwrap_or_default();
     let topics = topics_of(fields, scope.declared, findings);
-    let concurrency = fields.get("concurrency").and_then(|field| field.count(MOST_AT_A_TIME, findings));
+    let concurrency = fields.get("concurrency").and_then(|field| field.count(MAX_CONCURRENCY, findings));
     let concurrency = concurrency.map(|count| count.value);
-    let batch = fields.get("batch").and_then(|field| field.count(LARGEST_BATCH, findings)).map(|count| count.value);
+    let batch = fields.get("batch").and_then(|field| field.count(MAX_BATCH, findings)).map(|count| count.value);
     let deadline = fields.get("deadline").and_then(|field| deadline(&field, findings));
     let reading = reading(fields, scope.topology, name, findings);
     Some(ServiceKind::Consumer(Consumer { reading: reading?, topics: topics?, produces, deadline, concurrency, batch }))
@@ -317,7 +316,7 @@ fn on_error(fields: &Fields<'_>, findings: &mut Findings) -> OnError {
     let Some(fields) = Fields::read(&ON_ERROR, field.subject.name, field.key, field.value, findings) else {
         return on_error;
     };
-    if let Some(retries) = fields.get("retries").and_then(|field| field.number(0..=MOST_RETRIES, findings)) {
+    if let Some(retries) = fields.get("retries").and_then(|field| field.number(0..=MAX_RETRIES, findings)) {
         on_error.retries = retries.value;
     }
     if let Some((min, max)) = fields.get("backoff").and_then(|field| backoff(&field, findings)) {

@@ -25,7 +25,7 @@ const ORDERS: &str = "schemas: { order: schemas/order.avsc, payment: schemas/pay
                       topics:\n  orders: { key: string, value: order }\n  payments: { key: string, value: payment }\n";
 
 #[test]
-fn a_variable_where_none_is_filled_in_is_one_finding() {
+fn a_misplaced_variable_is_one_finding() {
     let cluster = |rest: &str| format!("environments: {{ e: {{ cluster: {{ provider: external, {rest} }} }} }}\n");
     let topic = |rest: &str| format!("topics: {{ a: {{ value: string, {rest} }} }}\n");
     for section in [
@@ -77,13 +77,13 @@ fn control_characters_of_names_are_escaped() {
 }
 
 #[test]
-fn what_may_stand_behind_a_break_is_not_reported_as_missing() {
+fn nothing_is_reported_as_missing_after_a_syntax_error() {
     let loaded = load_manifest("topology: shop\nproducers:\n  p: { topics: [orders], instances: 0 }\ntopics: {\n");
     assert_eq!(codes(&loaded).into_iter().collect::<Vec<_>>(), [("manifest::out-of-range", 1), ("yaml::syntax", 1)]);
 }
 
 #[test]
-fn suggestions_for_ten_thousand_wrong_names_take_no_minutes() {
+fn suggestions_for_ten_thousand_wrong_names_are_fast() {
     let topics = repeat(0..10_000, |topic| format!("  topic-{topic}: {{ value: string }}\n"));
     let names = repeat(0..10_000, |topic| format!("      - topik-{topic}\n"));
     let text = format!("topics:\n{topics}producers:\n  p:\n    topics:\n{names}");
@@ -107,7 +107,7 @@ fn durations_and_sizes_have_units() {
     assert_eq!(unit::bytes("1.5MB"), Ok(1_500_000));
     assert_eq!(unit::bytes("1.1KiB"), Err(UnitError::Fraction("bytes")));
     assert_eq!(unit::rate("1.5/s"), Ok(1.5));
-    assert_eq!(unit::moment("1970-01-01T01:00:01+0100"), Some(1000));
+    assert_eq!(unit::timestamp("1970-01-01T01:00:01+0100"), Some(1000));
     assert_eq!(unit::duration("7 months"), Err(UnitError::UnknownUnit("months".to_owned())));
     assert_eq!(unit::duration("99999999999999999999d"), Err(UnitError::TooLarge));
     assert_eq!(unit::duration("9999999999999999d"), Err(UnitError::TooLarge));

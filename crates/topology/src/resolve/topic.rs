@@ -23,16 +23,15 @@ pub(super) use payload::Payloads;
 use payload::{strategies, validate};
 
 /// Kafka stores the partition count as an `int32`, and the replication factor as an `int16`.
-const MOST_PARTITIONS: u32 = i32::MAX.unsigned_abs();
-const MOST_REPLICAS: u32 = i16::MAX.unsigned_abs() as u32;
+const MAX_PARTITIONS: u32 = i32::MAX.unsigned_abs();
+const MAX_REPLICAS: u32 = i16::MAX.unsigned_abs() as u32;
 
 /// Kafka's topic configuration.
 type Config = IndexMap<String, Spanned<String>>;
 
 /// The keys that only the owner of a topic can set.
-const OF_OWNER: [&str; 5] = ["was", "validate", "protected", "replication_factor", "retention"];
+const OWNER_KEYS: [&str; 5] = ["was", "validate", "protected", "replication_factor", "retention"];
 
-/// The topics of all files.
 pub(super) struct Topics<'t> {
     pub(super) list: Vec<Topic>,
     /// The settings that each topic declares itself.
@@ -41,7 +40,6 @@ pub(super) struct Topics<'t> {
     pub(super) only_in: OnlyIn<'t, TopicId>,
 }
 
-/// Reads `defaults`.
 pub(super) fn defaults(field: Option<Field<'_>>, findings: &mut Findings) -> TopicSettings {
     let fields = field.and_then(|field| Fields::read(&DEFAULTS, None, field.key, field.value, findings));
     let field = fields.and_then(|fields| fields.get("topics"));
@@ -141,10 +139,10 @@ pub(super) fn own_settings(
     let traffic = fields.get("traffic").and_then(|field| traffic::resolve(name, &field, base, findings));
     let own = TopicSettings { protected, traffic, ..settings(fields, findings) };
     if let Some(external) = external {
-        let keys = OF_OWNER.iter().filter_map(|key| fields.get(key));
+        let keys = OWNER_KEYS.iter().filter_map(|key| fields.get(key));
         let config = fields.get("config").and_then(|field| field.named_entries(findings)).unwrap_or_default();
         let config = config.into_iter().filter(|entry| !Topic::CLIENT_CONFIG.contains(&entry.key_name()));
-        keys.chain(config).for_each(|field| findings.push(of_owner(name, &field, external)));
+        keys.chain(config).for_each(|field| findings.push(owner_only_key(name, &field, external)));
     }
     own
 }
@@ -158,7 +156,7 @@ fn reserved_name(declared: Location) -> Diagnostic {
         .help("declare it with `external: true` and `cleanup: compact` to read it, or use `access.acls` to give access to it")
 }
 
-fn of_owner(topic: &str, field: &Field<'_>, external: Location) -> Diagnostic {
+fn owner_only_key(topic: &str, field: &Field<'_>, external: Location) -> Diagnostic {
     let message = format!("`{}` does not apply to the external topic `{}`", field.key_name(), Shortened(topic));
     Diagnostic::error("topic::external-setting", message)
         .label(field.key.location(), "only the topic's owner sets this")
@@ -173,8 +171,8 @@ fn of_owner(topic: &str, field: &Field<'_>, external: Location) -> Diagnostic {
 /// The settings that `defaults` can have too.
 fn settings(fields: &Fields<'_>, findings: &mut Findings) -> TopicSettings {
     TopicSettings {
-        partitions: fields.get("partitions").and_then(|field| field.count(MOST_PARTITIONS, findings)),
-        replication_factor: fields.get("replication_factor").and_then(|field| field.count(MOST_REPLICAS, findings)),
+        partitions: fields.get("partitions").and_then(|field| field.count(MAX_PARTITIONS, findings)),
+        replication_factor: fields.get("replication_factor").and_then(|field| field.count(MAX_REPLICAS, findings)),
         config: config(fields, findings),
         ..TopicSettings::default()
     }

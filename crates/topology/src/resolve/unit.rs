@@ -93,7 +93,7 @@ pub(super) fn rate(text: &str) -> Result<f64, UnitError> {
 }
 
 /// Parses a timestamp such as `2026-01-01T00:01:30Z`, in epoch milliseconds.
-pub(super) fn moment(text: &str) -> Option<i64> {
+pub(super) fn timestamp(text: &str) -> Option<i64> {
     let nanos = OffsetDateTime::parse(&with_rfc_3339_offset(text), &Rfc3339).ok()?.unix_timestamp_nanos();
     i64::try_from(nanos.div_euclid(1_000_000)).ok()
 }

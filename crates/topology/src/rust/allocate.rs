@@ -82,7 +82,7 @@ pub(super) fn types(avro: &Schemas, unions: &mut [Union]) -> BTreeMap<TypeId, Ty
             paths.insert(*id, TypePath { modules: modules.clone(), ident, at_root: false });
         }
     }
-    place_formers(&paths, unions);
+    place_former_names(&paths, unions);
     let mut all: Vec<&mut TypePath> =
         paths.values_mut().chain(unions.iter_mut().filter_map(|union| union.former.as_mut())).collect();
     mark_unique(&mut all);
@@ -90,7 +90,6 @@ pub(super) fn types(avro: &Schemas, unions: &mut [Union]) -> BTreeMap<TypeId, Ty
     paths
 }
 
-/// The variants of every enum.
 pub(super) fn symbols(avro: &Schemas) -> BTreeMap<TypeId, Vec<String>> {
     let mut variants = BTreeMap::new();
     for (id, named) in avro.iter() {
@@ -160,7 +159,7 @@ fn module_name(part: &str) -> String {
 }
 
 /// Places every union beside its record, under the name that earlier releases gave it.
-fn place_formers(paths: &BTreeMap<TypeId, TypePath>, unions: &mut [Union]) {
+fn place_former_names(paths: &BTreeMap<TypeId, TypePath>, unions: &mut [Union]) {
     let mut taken: BTreeMap<&[String], BTreeSet<String>> = BTreeMap::new();
     for path in paths.values() {
         let in_module = taken.entry(&path.modules).or_insert_with(|| reserved().collect());

@@ -170,7 +170,7 @@ impl JsonTypes {
             roots.insert(id, root);
         }
         let mut types = Self { definitions: reader.definitions, roots, fallbacks: reader.fallbacks };
-        types.give_up_ambiguous();
+        types.replace_ambiguous_enums();
         types.name();
         types
     }
@@ -222,7 +222,7 @@ impl JsonTypes {
 
     /// Deserialization takes the first matching branch. If an earlier branch would match a value of a later one and
     /// lose part of it, the enum is replaced by arbitrary JSON.
-    fn give_up_ambiguous(&mut self) {
+    fn replace_ambiguous_enums(&mut self) {
         let is_ambiguous = |branches: &[(String, Shape)]| {
             branches
                 .iter()

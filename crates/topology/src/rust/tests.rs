@@ -57,7 +57,7 @@ fn names_change_their_case() {
 }
 
 #[test]
-fn who_is_written_as_its_identifier_keeps_it() {
+fn a_name_that_equals_its_identifier_keeps_it() {
     let idents = |names: &[&str]| allocate(names, snake_case, &BTreeSet::new());
     assert_eq!(idents(&["fooBar", "foo_bar", "FOO_BAR"]), ["foo_bar_3", "foo_bar", "foo_bar_2"]);
     assert_eq!(idents(&["Self", "self"]), ["self_", "self_2"]);
@@ -109,7 +109,7 @@ fn a_union_is_an_option_or_an_enum_named_after_its_field() {
 }
 
 #[test]
-fn a_union_says_what_of_its_field_it_is_and_keeps_its_former_name() {
+fn a_union_in_a_collection_gets_a_suffix_and_keeps_its_former_name() {
     let schemas = schemas(&[r#"{"type": "record", "name": "a.Order", "fields": [
         {"name": "lines", "type": {"type": "array", "items": ["string", "int"]}},
         {"name": "notes", "type": ["null", {"type": "map", "values": ["string", "int"]}]},
@@ -134,7 +134,7 @@ fn a_union_says_what_of_its_field_it_is_and_keeps_its_former_name() {
 }
 
 #[test]
-fn only_what_has_no_size_otherwise_is_boxed() {
+fn only_infinitely_sized_types_are_boxed() {
     let schemas = schemas(&[r#"{"type": "record", "name": "A", "fields": [
         {"name": "b", "type": ["null", {"type": "record", "name": "B", "fields": [{"name": "a", "type": ["null", "A"]}]}]},
         {"name": "many", "type": {"type": "array", "items": "A"}},

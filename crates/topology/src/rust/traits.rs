@@ -112,11 +112,10 @@ pub(super) struct Recursion {
 impl Recursion {
     /// Whether a field of type `field` in `record` must be boxed.
     pub(super) fn needs_box(&self, record: TypeId, field: TypeId) -> bool {
-        self.in_place.are_in_one_circle(record, field)
+        self.in_place.are_in_one_cycle(record, field)
     }
 }
 
-/// Finds the recursive records.
 pub(super) fn recursion(avro: &Schemas) -> Recursion {
     Recursion { in_place: Components::of(avro, Through::Unions), nesting: Components::of(avro, Through::Everything) }
 }
@@ -177,7 +176,7 @@ impl Components {
         self.recursive.contains(&id)
     }
 
-    fn are_in_one_circle(&self, a: TypeId, b: TypeId) -> bool {
+    fn are_in_one_cycle(&self, a: TypeId, b: TypeId) -> bool {
         self.is_recursive(a) && self.of.get(&a) == self.of.get(&b)
     }
 }

@@ -6,7 +6,7 @@ use crate::testing::load_section;
 const CLUSTER: &str = "cluster: { provider: external, bootstrap_servers: 'b:1' }";
 
 #[test]
-fn no_source_has_a_secret_whatever_else_is_wrong() {
+fn secrets_are_concealed_despite_other_errors() {
     for rest in [
         "registry: { url: 'https://ada:MARKER@r' }",
         "registry: { url: 'https://ada:a/MARKER@r', token: MARKER }",

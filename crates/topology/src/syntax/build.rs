@@ -40,7 +40,7 @@ fn build<'t>(mut builder: Builder<'t, '_>) -> Tree<'t> {
             Ok((event, span)) => builder.take(event, builder.span(span)),
             Err(error) => {
                 let opened = builder.open.last().map(|open| builder.location(open.span));
-                Err(Stop::BreaksOff(Box::new(errors::of(&error, file, text, opened))))
+                Err(Stop::Truncated(Box::new(errors::of(&error, file, text, opened))))
             }
         };
         match next {
@@ -49,9 +49,9 @@ fn build<'t>(mut builder: Builder<'t, '_>) -> Tree<'t> {
                 builder.findings.push(*finding);
                 break;
             }
-            Err(Stop::BreaksOff(finding)) => {
+            Err(Stop::Truncated(finding)) => {
                 builder.findings.push(*finding);
-                builder.break_off();
+                builder.truncate_at_error();
                 break;
             }
         }
@@ -64,7 +64,7 @@ enum Stop {
     /// The document is complete.
     Finished(Box<Diagnostic>),
     /// The rest of the document is unreadable.
-    BreaksOff(Box<Diagnostic>),
+    Truncated(Box<Diagnostic>),
 }
 
 struct Builder<'t, 'f> {
@@ -95,7 +95,6 @@ enum Shape {
     Sequence,
 }
 
-/// An anchored node.
 struct Anchor {
     node: u32,
     /// The number of nodes that an alias of it expands to; `None` while the node is open.
@@ -162,7 +161,7 @@ impl<'t, 'f> Builder<'t, 'f> {
     fn start(&mut self, shape: Shape, span: Span, anchor: usize, tag: Option<&Tag>) -> Result<(), Stop> {
         self.check_tag(tag, span);
         if self.open.len() == limit::DEPTH {
-            return Err(Stop::BreaksOff(Box::new(errors::too_deep(self.location(span)))));
+            return Err(Stop::Truncated(Box::new(errors::too_deep(self.location(span)))));
         }
         let node = self.add(span, Content::Unusable);
         if anchor != 0 {
@@ -327,11 +326,11 @@ impl<'t, 'f> Builder<'t, 'f> {
 
     /// Keeps what was complete at a syntax error: whole sections, and whole entries of the open section. Deeper nodes
     /// are likely truncated or misread, and so is a scalar just before the error.
-    fn break_off(&mut self) {
-        const KEPT: usize = 2;
+    fn truncate_at_error(&mut self) {
+        const RETAINED_DEPTH: usize = 2;
         self.findings.truncate(self.tree.file);
-        if self.open.len() > KEPT {
-            self.open.truncate(KEPT);
+        if self.open.len() > RETAINED_DEPTH {
+            self.open.truncate(RETAINED_DEPTH);
         } else if let Some(open) = self.open.last_mut() {
             let nodes = &self.tree.nodes;
             let is_scalar = |link: &Link| matches!(nodes[link.node as usize].content, Content::Scalar(_));

@@ -19,7 +19,7 @@ fn with_tree<T>(text: &str, look: impl FnOnce(Value<'_>) -> T) -> T {
 }
 
 fn child<'t>(value: Value<'t>, name: &str) -> Value<'t> {
-    let Kind::Mapping(entries) = value.kind() else { panic!("{value:?} is no mapping") };
+    let Kind::Mapping(entries) = value.kind() else { panic!("{value:?} is not a mapping") };
     entries.iter().find(|(key, _)| key.text() == name).expect("the key is there").1
 }
 
@@ -35,12 +35,12 @@ fn scalar(text: &str) -> (String, Option<String>) {
             let verbatim = scalar.verbatim.as_ref().map(|verbatim| text[verbatim.span(whole).range()].to_owned());
             (scalar.text.to_string(), verbatim)
         }
-        other => panic!("{other:?} is no scalar"),
+        other => panic!("{other:?} is not a scalar"),
     })
 }
 
 #[test]
-fn every_value_knows_its_bytes() {
+fn every_value_has_its_byte_range() {
     let text = "é: ☃\nlist: [1, \"zwei\" , {three: 3}]\nblock:\n  - a # comment\n  - b\n# end\n";
     with_tree(text, |root| {
         assert_eq!(slice(text, child(root, "é")), "☃");
@@ -53,7 +53,7 @@ fn every_value_knows_its_bytes() {
 }
 
 #[test]
-fn nothing_after_a_key_is_null() {
+fn an_absent_value_is_null() {
     for text in ["a:\nb: 1\n", "a: ~\n", "a: null\n", "{a: , b: 1}", "{a}"] {
         with_tree(text, |root| assert!(matches!(child(root, "a").kind(), Kind::Null), "{text:?}"));
     }
@@ -62,7 +62,7 @@ fn nothing_after_a_key_is_null() {
 }
 
 #[test]
-fn text_knows_where_its_letters_are() {
+fn scalars_map_their_characters_to_the_file() {
     let verbatim = |text: &str| scalar(text).1;
     assert_eq!(verbatim("a: x > 1\n").as_deref(), Some("x > 1"));
     assert_eq!(verbatim("a: \"x > 1\"\n").as_deref(), Some("x > 1"));
@@ -78,7 +78,7 @@ fn text_knows_where_its_letters_are() {
 }
 
 #[test]
-fn an_alias_is_its_value_and_knows_where_it_is_used() {
+fn an_alias_has_the_anchored_value_and_its_own_location() {
     let text = "a: &x {n: 1}\nb: *x\n";
     with_tree(text, |root| {
         let (a, b) = (child(root, "a"), child(root, "b"));
@@ -91,7 +91,7 @@ fn an_alias_is_its_value_and_knows_where_it_is_used() {
 }
 
 #[test]
-fn merge_keys_add_what_is_not_there() {
+fn merge_keys_add_only_missing_keys() {
     let text = "base: &base {n: 1, m: 2}\nmore: &more {m: 3, o: 4}\na: {<<: [*base, *more], n: 0}\nb:\n  <<: *base\n";
     with_tree(text, |root| {
         let a = child(root, "a");
@@ -103,7 +103,7 @@ fn merge_keys_add_what_is_not_there() {
 }
 
 #[test]
-fn what_is_whole_before_a_break_is_kept() {
+fn complete_entries_before_a_syntax_error_are_kept() {
     let text = "topics:\n  a: {value: string}\n  b: {value: [\nconsumers: 1\n";
     let mut sources = Sources::default();
     let mut findings = Findings::new();
@@ -164,7 +164,7 @@ fn a_byte_order_mark_at_the_start_is_fine() {
 }
 
 #[test]
-fn a_text_may_hold_look_alikes_of_a_space() {
+fn a_string_may_contain_look_alikes_of_a_space() {
     let text = "a: Note:\u{a0}x\u{202f}y\nb: \"c:\u{a0}d\"\n\"k:\u{a0}e\": |\n  f:\u{a0}g\n";
     with_tree(text, |root| {
         assert_eq!(child(root, "a").text(), "Note:\u{a0}x\u{202f}y");
@@ -173,7 +173,7 @@ fn a_text_may_hold_look_alikes_of_a_space() {
 }
 
 #[test]
-fn windows_lines_are_fine() {
+fn crlf_line_endings_are_accepted() {
     let text = "a: one\r\nb:\r\n  - two\r\n";
     with_tree(text, |root| {
         assert_eq!(child(root, "a").text(), "one");
@@ -224,7 +224,7 @@ fn snapshots_of_broken_yaml() {
 }
 
 #[test]
-fn snapshots_of_yaml_that_means_nothing() {
+fn snapshots_of_valid_but_unusable_yaml() {
     let texts = [
         ("empty", ""),
         ("comments only", "# nothing here\n"),

@@ -69,7 +69,7 @@ fn load(manifest: &str, edit: &dyn Fn(&str) -> String) -> Topology {
     };
     let loaded = crate::load::load("topology.yaml", edit(manifest), &read);
     assert!(loaded.is_whole(), "{}\n{:?}", edit(manifest), loaded.diagnostics);
-    loaded.topology.expect("it is whole")
+    loaded.topology.expect("the manifest has no errors")
 }
 
 /// The messages and notes of the findings about state that have at least this severity.
@@ -265,7 +265,7 @@ fn lint_plan_and_the_service_refuse_an_edit_that_would_strand_or_misread_pending
 }
 
 #[test]
-fn a_renamed_sink_is_still_owed_its_pending_results() {
+fn pending_results_follow_a_renamed_sink() {
     let rename = |text: &str| {
         text.replace("late: *t", "later: { key: string, value: long, was: late }").replace("sink: late", "sink: later")
     };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::{SHORTER, revert_or_allow};
 use crate::diagnostic::Diagnostic;
-use crate::ir::{InternalKind, Topology, written_duration};
+use crate::ir::{InternalKind, Topology, format_duration};
 use crate::name::TopicName;
 use crate::source::Location;
 
@@ -60,5 +60,5 @@ fn retentions(topology: &Topology) -> BTreeMap<TopicName, Retention> {
 }
 
 fn described(millis: u64) -> String {
-    if millis == u64::MAX { "unlimited".to_owned() } else { written_duration(Duration::from_millis(millis)) }
+    if millis == u64::MAX { "unlimited".to_owned() } else { format_duration(Duration::from_millis(millis)) }
 }

@@ -27,7 +27,8 @@ fn messages_since(manifest: &str, edits: &[(&str, &str)]) -> Vec<String> {
         assert!(text.contains(old), "{old}");
         text.replace(old, new)
     });
-    let [new, old] = [edited.as_str(), manifest].map(|text| load_section(text).topology.expect("it is a mapping"));
+    let [new, old] =
+        [edited.as_str(), manifest].map(|text| load_section(text).topology.expect("the manifest is a mapping"));
     against(&new, &old, Promise::default(), &mut |file| file).into_iter().map(|found| found.message).collect()
 }
 
@@ -70,7 +71,7 @@ fn renamed_environments_on_one_cluster_are_paired_by_their_prefixes_or_else_in_o
 }
 
 #[test]
-fn every_way_to_retain_less_is_reported() {
+fn every_reduction_of_retention_is_reported() {
     for (old, new, expected) in [
         ("35d", "1h", "the retention of topic `readings` is reduced from 35d to 1h"),
         ("24", "24, retention: 1h", "is reduced from 35d to 1h in environment `prod`"),
@@ -99,7 +100,10 @@ fn a_rename_needs_was() {
         ["the retention of topic `samples` is reduced from 35d to 1d"]
     );
     let retype = ("value: string", "value: int");
-    assert_eq!(messages(&[rename, retype]), ["topic `samples` appears to replace `readings`, which has other types"]);
+    assert_eq!(
+        messages(&[rename, retype]),
+        ["topic `samples` appears to replace `readings`, which has different key or value types"]
+    );
     assert_eq!(messages(&[rename, retype, ("monitor: { topics: [samples, ", "monitor: { topics: [")]), NONE);
     assert_eq!(
         messages(&[rename, retype, ("35d", "35d, was: readings")]),

@@ -57,7 +57,7 @@ impl Application<'_> {
                             settings: Vec::new(),
                         });
                     }
-                    Payload::Unknown(why) => draft.leave(payload.place, &format!("the schema of the {side}"), &of, why),
+                    Payload::Unknown(why) => draft.skip(payload.place, &format!("the schema of the {side}"), &of, why),
                 }
             }
         }
@@ -93,7 +93,7 @@ impl Application<'_> {
             ("null", ..) => Payload::Plain("none"),
             _ if is_framed && kind == "object" => {
                 let title = value.get("title").and_then(Value::as_str).map(str::to_owned);
-                Payload::Schema(Format::Json, self.whole(value).to_string(), title)
+                Payload::Schema(Format::Json, self.self_contained(value).to_string(), title)
             }
             _ => Payload::Unknown(
                 "the document specifies no registry, and a manifest declares schemas only for records that carry a \
@@ -103,15 +103,15 @@ impl Application<'_> {
     }
 
     /// Makes a JSON Schema self-contained by adding the schemas of the document that it references.
-    fn whole(&self, mut schema: Value) -> Value {
+    fn self_contained(&self, mut schema: Value) -> Value {
         let mut wanted = BTreeSet::new();
-        point_inside(&mut schema, &mut wanted);
+        localize_references(&mut schema, &mut wanted);
         let mut definitions = serde_json::Map::new();
         while let Some(name) = wanted.pop_first() {
             let Some(node) = self.find(&format!("#/components/schemas/{name}")) else { continue };
             let mut found = Value::from(node);
             let mut more = BTreeSet::new();
-            point_inside(&mut found, &mut more);
+            localize_references(&mut found, &mut more);
             definitions.insert(name, found);
             wanted.extend(more.into_iter().filter(|name| !definitions.contains_key(name)));
         }
@@ -127,7 +127,7 @@ impl Application<'_> {
 
 /// Rewrites references to the document's schemas so that they point to this schema's definitions, and collects their
 /// names.
-fn point_inside(schema: &mut Value, names: &mut BTreeSet<String>) {
+fn localize_references(schema: &mut Value, names: &mut BTreeSet<String>) {
     match schema {
         Value::Object(members) => {
             for (key, value) in members {
@@ -139,11 +139,11 @@ fn point_inside(schema: &mut Value, names: &mut BTreeSet<String>) {
                     *value = format!("#/definitions/{name}").into();
                     names.insert(name);
                 } else {
-                    point_inside(value, names);
+                    localize_references(value, names);
                 }
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(|item| point_inside(item, names)),
+        Value::Array(items) => items.iter_mut().for_each(|item| localize_references(item, names)),
         _ => {}
     }
 }

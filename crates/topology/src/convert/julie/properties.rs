@@ -54,7 +54,7 @@ pub(super) struct Properties(BTreeMap<String, String>);
 
 impl Properties {
     /// Whether a document is a result of [`parse`], or a YAML file with the same keys.
-    pub(super) fn is_one(document: &Node) -> bool {
+    pub(super) fn is_properties_file(document: &Node) -> bool {
         let Kind::Map(entries) = &document.kind else { return false };
         entries.iter().any(|(key, _)| [ROOT, "topology.", "julie."].iter().any(|start| key.text.starts_with(start)))
     }
@@ -67,7 +67,7 @@ impl Properties {
                 || LISTS.iter().any(|list| key.text.starts_with(list));
             let what = format!("`{}`", key.text);
             match node.part() {
-                _ if !is_used => draft.leave(key.place, &what, "", "it configures JulieOps itself"),
+                _ if !is_used => draft.skip(key.place, &what, "", "it configures JulieOps itself"),
                 Ok(value) => drop(self.0.insert(key.text, value)),
                 Err(why) => draft.unresolved(key.place, &what, "", &why),
             }

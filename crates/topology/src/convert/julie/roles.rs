@@ -2,7 +2,7 @@
 
 use super::properties::{CONNECT_CREATES, CONTROL_CENTER_TOPICS, Properties};
 use super::template::render;
-use super::{NO_PLACE, RBAC, UNKNOWN};
+use super::{NO_EQUIVALENT, RBAC, UNKNOWN};
 use crate::access::Operation::{All, Create, Describe, DescribeConfigs, IdempotentWrite, Read, Write};
 use crate::access::Resource::{self, Group, Topic, TransactionalId};
 use crate::convert::acls::{self, Grantee, Rule, Target};
@@ -78,7 +78,7 @@ fn each(nodes: Vec<Node>, draft: &mut Draft, mut read: impl FnMut(&mut Section, 
         let mut section = Section::of(format!("`{named}`"), node, draft);
         let grantee =
             Grantee { place: section.place, of: section.of.clone(), principal: section.required("principal") };
-        section.leave("metadata", NO_PLACE, draft);
+        section.skip("metadata", NO_EQUIVALENT, draft);
         read(&mut section, grantee, draft);
         section.end(UNKNOWN, draft);
     }
@@ -123,7 +123,7 @@ pub(super) fn applications(project: &mut Section, prefix: &Part, properties: &Pr
         let id = application.optional("applicationId").unwrap_or_else(|| prefix.clone());
         grantee.allow(&[All], &Target::prefixed(Topic, id.clone()), draft);
         grantee.allow(&[All], &Target::prefixed(Group, id), draft);
-        application.leave("ksqlDbId", RBAC, draft);
+        application.skip("ksqlDbId", RBAC, draft);
     });
     each(access_control(project, "connectors", draft), draft, |connect, grantee, draft| {
         listed_topics(connect, &grantee, draft);
@@ -135,8 +135,8 @@ pub(super) fn applications(project: &mut Section, prefix: &Part, properties: &Pr
         if properties.is_on(CONNECT_CREATES) {
             grantee.allow(&[Create], &Target::cluster(), draft);
         }
-        connect.leave("cluster_id", RBAC, draft);
-        connect.leave("connectors", RBAC, draft);
+        connect.skip("cluster_id", RBAC, draft);
+        connect.skip("connectors", RBAC, draft);
     });
 }
 
@@ -168,7 +168,7 @@ pub(super) fn components(platform: &mut Section, properties: &Properties, draft:
         grantee.allow(&[All], &Target::prefixed(Topic, internal.clone()), draft);
         grantee.allow(&[All], &Target::literal(Topic, id.map(|id| id + "ksql_processing_log")), draft);
         grantee.allow(&[All], &Target::prefixed(Group, internal), draft);
-        server.leave("owner", RBAC, draft);
+        server.skip("owner", RBAC, draft);
     });
 }
 
@@ -180,7 +180,7 @@ fn instances(platform: &mut Section, key: &str, draft: &mut Draft) -> Vec<Node> 
     }
     let mut component = Section::of(format!("`{key}`"), node, draft);
     let instances = component.items("instances");
-    component.leave("rbac", RBAC, draft);
+    component.skip("rbac", RBAC, draft);
     component.end(UNKNOWN, draft);
     instances
 }

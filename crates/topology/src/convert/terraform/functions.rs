@@ -5,9 +5,9 @@ use super::instance::{Instance, decode_yaml};
 use super::value::{Fault, Members, Outcome, Value};
 
 /// Terraform's own limit for `range`.
-const LONGEST_RANGE: i64 = 1024;
+const MAX_RANGE_LENGTH: i64 = 1024;
 /// The limit on the combinations of `setproduct`, and on the bytes that a string function returns.
-const LARGEST_RESULT: usize = 1 << 20;
+const MAX_RESULT_SIZE: usize = 1 << 20;
 
 pub(super) fn call(name: &str, arguments: &[Value], instance: &Instance<'_>) -> Outcome {
     Ok(match (name, arguments) {
@@ -95,7 +95,7 @@ fn on_strings(name: &str, arguments: &[Value]) -> Outcome {
     if let ("join", [separator, list]) = (name, arguments) {
         let (separator, items) = (separator.as_text()?, list.as_items()?);
         let texts = items.iter().map(Value::as_text).collect::<Result<Vec<_>, _>>()?;
-        let fits = separator.len().saturating_mul(items.len()) <= LARGEST_RESULT;
+        let fits = separator.len().saturating_mul(items.len()) <= MAX_RESULT_SIZE;
         return fits.then(|| Value::text(texts.join(&separator))).ok_or_else(unsupported);
     }
     let texts = arguments.iter().map(Value::as_text).collect::<Result<Vec<_>, _>>().map_err(|_| unsupported())?;
@@ -113,7 +113,7 @@ fn on_strings(name: &str, arguments: &[Value]) -> Outcome {
         // A pattern between slashes is a regular expression.
         ("replace", [text, from, to])
             if !(from.len() > 1 && from.starts_with('/') && from.ends_with('/'))
-                && text.len().saturating_mul(to.len()) <= LARGEST_RESULT =>
+                && text.len().saturating_mul(to.len()) <= MAX_RESULT_SIZE =>
         {
             Value::text(text.replace(from, to))
         }
@@ -145,7 +145,7 @@ fn flatten(items: &[Value]) -> Result<Vec<Value>, Fault> {
 }
 
 fn range(start: i64, end: i64) -> Outcome {
-    if !end.checked_sub(start).is_some_and(|length| (0..=LONGEST_RANGE).contains(&length)) {
+    if !end.checked_sub(start).is_some_and(|length| (0..=MAX_RANGE_LENGTH).contains(&length)) {
         return Err(Fault::unknown("the import evaluates only ascending ranges of up to 1,024 numbers"));
     }
     Ok(Value::List((start..end).map(Value::Integer).collect()))
@@ -155,7 +155,7 @@ fn product(lists: &[Value]) -> Outcome {
     let mut rows: Vec<Vec<Value>> = vec![Vec::new()];
     for list in lists {
         let items = list.as_items()?;
-        if rows.len().saturating_mul(items.len()) > LARGEST_RESULT {
+        if rows.len().saturating_mul(items.len()) > MAX_RESULT_SIZE {
             return Err(Fault::unknown("`setproduct` produces too many combinations"));
         }
         let extended = |row: &Vec<Value>| {

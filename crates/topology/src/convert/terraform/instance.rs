@@ -105,7 +105,6 @@ impl<'c> Instance<'c> {
         Self { configuration, module, root, path, calls, providers: None, inputs, values }
     }
 
-    /// The values of a variable file.
     pub(super) fn constants(configuration: &Configuration<'_>, file: &Block) -> Members {
         let module = Module::default();
         arguments(file, &Scope::new(&Instance::root(configuration, "", &module, Members::new())))
@@ -119,7 +118,7 @@ impl<'c> Instance<'c> {
                 continue;
             }
             if kind != "module" && !resources::is_read(kind) {
-                draft.leave(block.place, &format!("`{address}`"), "", resources::NOT_READ);
+                draft.skip(block.place, &format!("`{address}`"), "", resources::NOT_READ);
                 continue;
             }
             let expanded = self.repetitions(block).and_then(|repetitions| {

@@ -113,11 +113,11 @@ fn addressed(file: FileId, body: &Body, draft: &mut Draft) -> Vec<(String, Block
                 let arguments = [("value".to_owned(), (place, expression))].into();
                 (format!("local.{name}"), Block { place, arguments, nested: BTreeMap::new() })
             })),
-            ("provider", _) => draft.leave(place, "`provider`", "", "cluster addresses belong in `environments`"),
+            ("provider", _) => draft.skip(place, "`provider`", "", "cluster addresses belong in `environments`"),
             (kind @ ("resource" | "module"), _) => {
                 draft.unresolved(place, &format!("a `{kind}` block"), "", "it has the wrong number of labels");
             }
-            (kind, _) => draft.leave(place, &format!("`{kind}`"), "", "it configures Terraform itself"),
+            (kind, _) => draft.skip(place, &format!("`{kind}`"), "", "it configures Terraform itself"),
         }
     }
     found

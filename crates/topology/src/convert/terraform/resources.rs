@@ -8,8 +8,8 @@ use crate::convert::{quotas, subjects};
 use crate::ir::{ScramMechanism, Trait};
 
 pub(super) const NOT_READ: &str = "only topics, ACLs, users, quotas and schemas of the two Kafka providers are read";
-const TERRAFORMS_OWN: &str = "it configures Terraform itself";
-const NO_PLACE: &str = "the manifest has no equivalent";
+const CONFIGURES_TERRAFORM: &str = "it configures Terraform itself";
+const NO_EQUIVALENT: &str = "the manifest has no equivalent";
 
 type Reader = fn(&mut Section, &mut Draft) -> Result<(), String>;
 
@@ -45,14 +45,14 @@ pub(super) fn read(kind: &str, address: &str, arguments: Node, draft: &mut Draft
     }
     drop((resource.take("id"), resource.take("dynamic")));
     for key in ["lifecycle", "provisioner", "connection", "timeouts"] {
-        resource.leave(key, TERRAFORMS_OWN, draft);
+        resource.skip(key, CONFIGURES_TERRAFORM, draft);
     }
     for key in ["schema_registry_cluster", "rest_endpoint", "credentials"] {
-        resource.leave(key, "cluster addresses belong in `environments`", draft);
+        resource.skip(key, "cluster addresses belong in `environments`", draft);
     }
     let of = resource.of.clone();
     for (key, _) in resource.into_entries().into_iter().filter(|(_, value)| !matches!(value.kind, Kind::Null)) {
-        draft.leave(key.place, &format!("`{}`", key.text), &of, NO_PLACE);
+        draft.skip(key.place, &format!("`{}`", key.text), &of, NO_EQUIVALENT);
     }
 }
 
@@ -73,7 +73,7 @@ fn topic(topic: &mut Section, [name, partitions]: [&str; 2], draft: &mut Draft) 
             let why = "Terraform does not enforce these values, but `apply` would; compare them with the cluster";
             draft.unresolved(lifecycle.place, "`ignore_changes`", &topic.of, why);
         }
-        lifecycle.end(TERRAFORMS_OWN, draft);
+        lifecycle.end(CONFIGURES_TERRAFORM, draft);
     }
     if let Some(found) = draft.topic(&declared) {
         found.protected = protected;
@@ -107,14 +107,14 @@ fn quota(quota: &mut Section, draft: &mut Draft) -> Result<(), String> {
         "user" => Trait::User,
         "client-id" => Trait::ClientId,
         "ip" => {
-            quota.leave("config", "a manifest has no quotas for IP addresses, and leaves them as they are", draft);
+            quota.skip("config", "a manifest has no quotas for IP addresses, and never changes them", draft);
             return Ok(());
         }
         other => return Err(format!("`{other}` is not an entity type of quotas")),
     };
     let mut limits = quota.inner("config", draft);
     quotas::take(&[(entity, name)], &mut limits, draft);
-    limits.end(NO_PLACE, draft);
+    limits.end(NO_EQUIVALENT, draft);
     Ok(())
 }
 
@@ -129,10 +129,10 @@ fn user(user: &mut Section, draft: &mut Draft) -> Result<(), String> {
     credentials.insert(mechanism, iterations);
     if credentials.values().any(|other| *other != iterations) {
         let why = "a manifest has one iteration count for both mechanisms of a user; the higher one is used";
-        draft.leave(user.place, "the lower `scram_iterations`", &user.of, why);
+        draft.skip(user.place, "the lower `scram_iterations`", &user.of, why);
     }
     for key in ["password", "password_wo"] {
-        user.leave(key, "a manifest refers to a password by its environment variable", draft);
+        user.skip(key, "a manifest refers to a password by its environment variable", draft);
     }
     Ok(())
 }
@@ -145,8 +145,8 @@ fn schema(subject: &mut Section, draft: &mut Draft) -> Result<(), String> {
     for node in subject.items("schema_reference") {
         let mut reference = Section::of(subject.of.clone(), node, draft);
         references.push((reference.required("name")?, reference.required("subject_name")?));
-        reference.leave("version", "a manifest always references the latest version", draft);
-        reference.end(NO_PLACE, draft);
+        reference.skip("version", "a manifest always references the latest version", draft);
+        reference.end(NO_EQUIVALENT, draft);
     }
     draft.schemas.push(DeclaredSubject { place, name, format, text, references, settings: Vec::new() });
     Ok(())

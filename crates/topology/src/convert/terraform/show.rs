@@ -26,7 +26,7 @@ pub(super) fn read(document: &Json, place: Location, draft: &mut Draft) {
             return;
         }
         if !resources::is_read(kind) {
-            return draft.leave(place, &format!("resources of type `{kind}`"), "", resources::NOT_READ);
+            return draft.skip(place, &format!("resources of type `{kind}`"), "", resources::NOT_READ);
         }
         // Only a state file names the alias.
         if let Some(provider) = resource["provider"].as_str().filter(|_| kind.starts_with("kafka_")) {

@@ -9,7 +9,7 @@ const NARROW_GAP: i64 = 8;
 /// The number of passes. More passes change little.
 const SWEEPS: usize = 12;
 /// The weight of a bend inside a long edge, relative to a bend at its end.
-const LONG: i64 = 6;
+const LONG_EDGE_WEIGHT: i64 = 6;
 
 pub(super) fn find(slots: &mut [Slot], rows: &Rows) {
     for row in rows {
@@ -42,7 +42,7 @@ fn straighten(slots: &mut [Slot], row: &[usize], sides: std::ops::Range<usize>) 
             distance += i64::midpoint(before.height, slot.height) + 1 + gap;
         }
         distances.push(distance);
-        let (sum, weight) = wanted(slots, *index, sides.clone());
+        let (sum, weight) = target_position(slots, *index, sides.clone());
         blocks.push((sum - distance * weight, weight, 1));
         merge(&mut blocks);
     }
@@ -69,10 +69,10 @@ fn merge(blocks: &mut Vec<(i64, i64, usize)>) {
 
 /// The weighted target position of a slot according to its neighbours, and the weight. A slot without neighbours stays
 /// where it is.
-fn wanted(slots: &[Slot], index: usize, sides: std::ops::Range<usize>) -> (i64, i64) {
+fn target_position(slots: &[Slot], index: usize, sides: std::ops::Range<usize>) -> (i64, i64) {
     let slot = &slots[index];
     let neighbours = slot.neighbours[sides].iter().flatten().map(|neighbour| &slots[*neighbour]);
-    let weigh = |neighbour: &Slot| if slot.is_passage && neighbour.is_passage { LONG } else { 1 };
+    let weigh = |neighbour: &Slot| if slot.is_passage && neighbour.is_passage { LONG_EDGE_WEIGHT } else { 1 };
     let all = neighbours.map(|neighbour| (neighbour.y * weigh(neighbour), weigh(neighbour)));
     let (sum, weight) = all.fold((0, 0), |(sum, weight), (y, more)| (sum + y, weight + more));
     if weight == 0 { (slot.y, 1) } else { (sum, weight) }

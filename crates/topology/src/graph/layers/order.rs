@@ -22,10 +22,10 @@ pub(super) fn find(slots: &mut [Slot], rows: &Rows) -> Rows {
         let count = rows.len();
         for index in 0..count {
             let row = &mut rows[if sweep % 2 == 0 { index } else { count - 1 - index }];
-            row.sort_by_cached_key(|slot| wanted(slots, *slot, sweep % 2));
+            row.sort_by_cached_key(|slot| barycenter(slots, *slot, sweep % 2));
             number(slots, row);
         }
-        exchange(slots, &mut rows);
+        swap_adjacent(slots, &mut rows);
         let crossings = crossings(slots, &rows);
         if crossings < best.0 {
             best = (crossings, rows.clone());
@@ -41,7 +41,7 @@ fn number(slots: &mut [Slot], row: &[usize]) {
 }
 
 /// The mean position of a slot's neighbours on one side, in thousandths; its own position if it has none.
-fn wanted(slots: &[Slot], slot: usize, side: usize) -> i64 {
+fn barycenter(slots: &[Slot], slot: usize, side: usize) -> i64 {
     let neighbours = &slots[slot].neighbours[side];
     let sum: i64 = neighbours.iter().map(|neighbour| slots[*neighbour].y * 1000).sum();
     let count = i64::try_from(neighbours.len()).unwrap_or(i64::MAX);
@@ -49,7 +49,7 @@ fn wanted(slots: &[Slot], slot: usize, side: usize) -> i64 {
 }
 
 /// Swaps adjacent slots of a layer if that reduces crossings.
-fn exchange(slots: &mut [Slot], rows: &mut Rows) {
+fn swap_adjacent(slots: &mut [Slot], rows: &mut Rows) {
     for row in rows {
         for position in 1..row.len() {
             let (upper, lower) = (row[position - 1], row[position]);
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn crossings_are_counted_and_undone() {
+    fn crossings_are_counted_and_removed() {
         let edges = [(0, 2), (1, 1), (2, 0), (0, 1)];
         let (mut slots, rows) = slots([3, 3], &edges);
         assert_eq!(count(&mut slots, &rows), 4);

@@ -8,7 +8,7 @@ use super::block::{Block, Point};
 use super::card::{DETAIL, health_attribute};
 use super::{Escaped, MARGIN, line};
 use crate::graph::layers::Layout;
-use crate::graph::letters::width;
+use crate::graph::text_width::width;
 use crate::graph::{Edge, EdgeKind, EdgeOverlay, Overlay};
 
 const HEAD_LENGTH: i64 = 7;
@@ -50,8 +50,8 @@ impl<'a> Arrows<'a> {
                 side.dedup();
                 let last = i64::try_from(side.len()).unwrap_or(i64::MAX) - 1;
                 let range = block.port_range().min(last * PORT_GAP);
-                let port = |place: i64| if last == 0 { 0 } else { place * range / last - range / 2 };
-                ports.extend((0..).zip(side).map(|(place, neighbour)| ((index, neighbour), port(place))));
+                let port = |embedding: i64| if last == 0 { 0 } else { embedding * range / last - range / 2 };
+                ports.extend((0..).zip(side).map(|(embedding, neighbour)| ((index, neighbour), port(embedding))));
             }
         }
         let mut usage = BTreeMap::new();

@@ -1,8 +1,8 @@
 //! The units of layout: the card of a node, or a box around the cards of a group.
 
 use super::card::{Card, DETAIL};
-use super::{Escaped, Place, line};
-use crate::graph::letters::width;
+use super::{Embedding, Escaped, line};
+use crate::graph::text_width::width;
 use crate::graph::{Group, Node, NodeKind, Overlay};
 
 /// The distance between a box and its cards, and between the cards.
@@ -73,9 +73,9 @@ impl<'g> Block<'g> {
     }
 
     /// Draws the block with its upper left corner at `x` and `y`.
-    pub(super) fn draw(&self, out: &mut String, Point { x, y }: Point, width: i64, place: Place) {
+    pub(super) fn draw(&self, out: &mut String, Point { x, y }: Point, width: i64, embedding: Embedding) {
         let (id, title, nodes, columns) = match &self.content {
-            Content::Node(card) => return card.draw(out, Point { x, y: y + card.footnote_height() }, width, place),
+            Content::Node(card) => return card.draw(out, Point { x, y: y + card.footnote_height() }, width, embedding),
             Content::Group { id, title, nodes, columns } => (id, Escaped(title), nodes, *columns),
         };
         line(
@@ -92,7 +92,7 @@ impl<'g> Block<'g> {
         let mut y = y + PADDING + TITLE;
         for row in nodes.chunks(columns) {
             for (node, column) in row.iter().zip(0..) {
-                node.draw(out, Point { x: x + PADDING + column * (each + PADDING), y }, each, place);
+                node.draw(out, Point { x: x + PADDING + column * (each + PADDING), y }, each, embedding);
             }
             y += highest(row) + PADDING;
         }

@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use super::block::Point;
-use super::{Escaped, Place, line};
-use crate::graph::letters::{Line, lines};
+use super::{Embedding, Escaped, line};
+use crate::graph::text_width::{Line, lines};
 use crate::graph::{Health, Mark, Node, NodeKind, NodeOverlay};
 
 const NAME: Font =
@@ -70,7 +70,7 @@ impl<'g> Card<'g> {
         height(&self.footnote, DETAIL)
     }
 
-    pub(super) fn draw(&self, out: &mut String, Point { x, y }: Point, width: i64, place: Place) {
+    pub(super) fn draw(&self, out: &mut String, Point { x, y }: Point, width: i64, embedding: Embedding) {
         let (node, height, centre) = (self.node, self.height(), x + width / 2);
         let radius = if node.kind == NodeKind::Topic { 23 } else { 8 };
         let stroke = match node.mark {
@@ -87,9 +87,9 @@ impl<'g> Card<'g> {
             text(&self.footnote, DETAIL, Point { x: centre, y: y + height + 4 }),
             icon(self.overlay.health, Point { x: x + width - radius / 3, y: y + radius / 4 }),
         ];
-        let (element, attributes) = match place {
-            Place::File => ("g", String::new()),
-            Place::Page => {
+        let (element, attributes) = match embedding {
+            Embedding::File => ("g", String::new()),
+            Embedding::Page => {
                 let link = self.overlay.link.clone().unwrap_or_else(|| format!("#{}", node.id));
                 let (link, id, name) = (Escaped(&link), Escaped(&node.id), Escaped(&node.label[0]));
                 ("a", format!(" href=\"{link}\" data-node=\"{id}\" data-name=\"{name}\""))

@@ -10,10 +10,10 @@ pub(super) fn skeleton(topology: &Topology, processor: &Processor, name: &str) -
     let (stage, state) = processor.aggregate()?;
     let command = processor.inputs(stage).next()?.value;
     let types = Types { topology, rust: RustTypes::new(&topology.avro) };
-    let (id, command, state) = (types.lent(stage.key), types.lent(command), types.owned(state));
+    let (id, command, state) = (types.borrowed(stage.key), types.borrowed(command), types.owned(state));
     let has_old = !processor.upcasts().is_empty();
     let event = if has_old { format!("{name}Event") } else { types.owned(stage.value) };
-    let event_lent = if has_old { event.clone() } else { types.lent(stage.value) };
+    let borrowed_event = if has_old { event.clone() } else { types.borrowed(stage.value) };
     let upcasts = processor.upcasts().iter().map(|upcast| {
         let method = format!("upcast_{}", ident::snake_case(topology[upcast.old.value].name.as_str()));
         let [old, new] = [&upcast.old, &upcast.new].map(|schema| types.owned(Payload::Schema(schema.value)));
@@ -32,7 +32,7 @@ impl Aggregate for {name} {{
         // Return the events that result from the command, or a rejection.
     }}
 
-    fn evolve(state: Option<{state}>, event: &{event_lent}) -> {state} {{
+    fn evolve(state: Option<{state}>, event: &{borrowed_event}) -> {state} {{
         // Return the state after the event.
     }}
 {}}}",
@@ -75,7 +75,7 @@ impl Types<'_> {
     }
 
     /// The borrowed form of a type.
-    fn lent(&self, payload: Payload) -> String {
+    fn borrowed(&self, payload: Payload) -> String {
         match payload {
             Payload::String => "str".to_owned(),
             Payload::Bytes => "[u8]".to_owned(),

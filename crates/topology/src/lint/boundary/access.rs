@@ -48,9 +48,9 @@ const DENIES: &str = "denies access to";
 impl Resources {
     fn of(topology: &Topology, needs: &[Need]) -> Self {
         let mut all: BTreeMap<Resource, Vec<Known>> = BTreeMap::new();
-        let rests = rests(topology);
+        let prefix_extensions = prefix_extensions(topology);
         let mut add = |resource, name: String, pattern, target: Target| {
-            let names: Vec<String> = rests.iter().map(|rest| format!("{rest}{name}")).collect();
+            let names: Vec<String> = prefix_extensions.iter().map(|rest| format!("{rest}{name}")).collect();
             let target = Target { topic: (resource == Resource::Topic).then_some(name), ..target };
             let known = names.into_iter().map(|name| Known { name, pattern, target: target.clone() });
             all.entry(resource).or_default().extend(known);
@@ -109,7 +109,7 @@ fn prefixes(topology: &Topology) -> BTreeSet<&str> {
 
 /// The suffixes by which one environment's prefix extends another's. With such a suffix, an environment can name the
 /// resources of the other.
-fn rests(topology: &Topology) -> BTreeSet<&str> {
+fn prefix_extensions(topology: &Topology) -> BTreeSet<&str> {
     let (prefixes, mut found) = (prefixes(topology), BTreeSet::from([""]));
     for own in &prefixes {
         found.extend(prefixes.iter().copied().filter_map(|other| other.strip_prefix(*own)));
@@ -148,7 +148,8 @@ fn renames(checker: &mut Checker<'_>, resources: &Resources) {
 /// The name of an unprefixed topic can equal the prefixed name of another topic in some environment.
 fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
-    for prefix in prefixes(topology).into_iter().chain(rests(topology)).filter(|prefix| !prefix.is_empty()) {
+    for prefix in prefixes(topology).into_iter().chain(prefix_extensions(topology)).filter(|prefix| !prefix.is_empty())
+    {
         for (id, topic) in topology.topics() {
             let was = topic.was.iter().map(|was| (&was.value, was.location));
             for (name, location) in was.chain([(&topic.name, topic.declared)]) {

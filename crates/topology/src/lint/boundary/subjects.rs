@@ -9,7 +9,6 @@ use super::{Checker, Effect, Target};
 use crate::ir::{Action, Declaration, SchemaId, Settings, Side, Topology};
 use crate::source::{FileId, Location, Spanned};
 
-/// One use of a subject.
 struct Use {
     by: Declaration,
     location: Location,

@@ -2,7 +2,7 @@
 
 use schema::avro::{Logical, NamedKind};
 
-use super::infer::{Made, converts};
+use super::infer::{Inferred, converts};
 use super::rules::{AGGREGATE_TYPE, FOLD_SESSIONS};
 use super::scope::Types;
 use super::target;
@@ -21,7 +21,7 @@ pub(super) struct Call<'a> {
     pub(super) empty_by: Option<(Location, &'static str)>,
     pub(super) argument: Option<&'a Expression>,
     /// The type of the argument, if it is known.
-    pub(super) takes: Option<Made>,
+    pub(super) takes: Option<Inferred>,
     /// The result field; `None` if the function computes the whole value.
     pub(super) field: Option<&'a Spanned<String>>,
 }
@@ -51,7 +51,7 @@ pub(super) fn format(stage: &Stage, aggregate: &Aggregate, types: &Types<'_>) ->
     Some(
         AGGREGATE_TYPE
             .finding(format!("aggregate of stage `{}` cannot store {what} of schema `{}`", stage.name, schema.name))
-            .label(place, "this has another type")
+            .label(place, "this type is not supported")
             .note(
                 "In Protobuf and JSON Schema, an aggregate function can compute a signed integer, a floating-point number, a \
                  boolean, a string, bytes, or a list of those.",
@@ -80,32 +80,35 @@ pub(super) fn sessions(outcome: &Outcome, stage: &Stage, window: Option<&Window>
 
 /// The location and the reason if a function may receive no record. `rank` is the second argument of `max_by` or
 /// `min_by`.
-pub(super) fn may_be_empty(outcome: &Outcome, rank: Option<&(&Expression, Made)>) -> Option<(Location, &'static str)> {
+pub(super) fn may_be_empty(
+    outcome: &Outcome,
+    rank: Option<&(&Expression, Inferred)>,
+) -> Option<(Location, &'static str)> {
     let Outcome::Function { filter, .. } = outcome else { return None };
     let filtered = filter.as_ref().map(|filter| (filter.location, "no record may pass this"));
-    let null = rank.filter(|(_, made)| made.is_nullable()).map(|(by, _)| (by.location, "this may be null"));
+    let null = rank.filter(|(_, inferred)| inferred.is_nullable()).map(|(by, _)| (by.location, "this may be null"));
     filtered.or(null)
 }
 
 /// Checks that the second argument of `max_by` or `min_by` can be compared.
-pub(super) fn rank(function: Function, by: &Expression, made: &Made, types: &Types<'_>) -> Option<Diagnostic> {
+pub(super) fn rank(function: Function, by: &Expression, inferred: &Inferred, types: &Types<'_>) -> Option<Diagnostic> {
     use RustType as R;
-    let Made::Rust(rust) = made.not_null()? else { return None };
+    let Inferred::Rust(rust) = inferred.not_null()? else { return None };
     let is_ordered = matches!(rust, R::Bool | R::String | R::Bytes | R::Logical(_)) || is_number(&rust);
     (!is_ordered).then(|| {
         AGGREGATE_TYPE
             .finding(format!("`{}` cannot compare its second argument", function.name()))
-            .label(by.location, format!("this evaluates to {}", made.describe(types)))
+            .label(by.location, format!("this evaluates to {}", inferred.describe(types)))
             .help("pass a number, a string, a time, or a tuple of those")
     })
 }
 
 pub(super) fn check(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_>) -> Option<Diagnostic> {
-    let wanted = wanted(call.field, into, types)?;
+    let expected = expected(call.field, into, types)?;
     let place = call.field.map(|field| field.location);
     let place = place.or(call.argument.map(|argument| argument.location)).unwrap_or(stage.declared);
-    let finding = unfit(call, &wanted, types, place).or_else(|| unstorable(&wanted, types, place));
-    finding.or_else(|| takes_other(call, &wanted, types)).or_else(|| without_value(call, stage, into, types))
+    let finding = wrong_result(call, &expected, types, place).or_else(|| unstorable(&expected, types, place));
+    finding.or_else(|| wrong_argument(call, &expected, types)).or_else(|| without_value(call, stage, into, types))
 }
 
 /// Some functions have no result until they receive a value: while their argument is null, or while their input of a
@@ -141,10 +144,10 @@ fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_
                 .help(target),
         );
     }
-    let argument = call.argument.filter(|_| call.takes.as_ref().is_some_and(Made::is_nullable))?;
+    let argument = call.argument.filter(|_| call.takes.as_ref().is_some_and(Inferred::is_nullable))?;
     Some(
         AGGREGATE_TYPE
-            .finding(format!("`{name}` of stage `{}` may be null, and its result cannot be", stage.name))
+            .finding(format!("`{name}` of stage `{}` may be null, but its result is not nullable", stage.name))
             .label(argument.location, "this may be null")
             .label(declared.unwrap_or(stage.declared), "the result cannot be null")
             .note(format!("As in SQL, `{name}` ignores nulls, and is null while all of its values are."))
@@ -153,13 +156,13 @@ fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_
 }
 
 /// A union of null and several other types has no encoding outside of its record.
-fn unstorable(wanted: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
-    match wanted {
+fn unstorable(expected: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
+    match expected {
         RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner) => unstorable(inner, types, place),
         RustType::Union(id) if types.rust.union(*id).null.is_some() => Some(
             AGGREGATE_TYPE
                 .finding("an aggregate cannot store a union of null and several other types")
-                .label(place, format!("this has type `{}`", types.rust.display(wanted)))
+                .label(place, format!("this has type `{}`", types.rust.display(expected)))
                 .help("wrap the union in a record, or aggregate the whole value with `last(event)` and `map` it"),
         ),
         _ => None,
@@ -167,7 +170,7 @@ fn unstorable(wanted: &RustType, types: &Types<'_>, place: Location) -> Option<D
 }
 
 /// The type that a function's result must have, without a surrounding `Option`; `None` if it is unknown.
-fn wanted(field: Option<&Spanned<String>>, into: Payload, types: &Types<'_>) -> Option<RustType> {
+fn expected(field: Option<&Spanned<String>>, into: Payload, types: &Types<'_>) -> Option<RustType> {
     let rust_type = match (field, into) {
         (None, _) => types.payload(into)?,
         (Some(field), Payload::Schema(schema)) => target(field, schema, types)?.0,
@@ -179,15 +182,15 @@ fn wanted(field: Option<&Spanned<String>>, into: Payload, types: &Types<'_>) -> 
     })
 }
 
-fn unfit(call: &Call<'_>, wanted: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
+fn wrong_result(call: &Call<'_>, expected: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
     let (fits, makes) = match call.typed_as {
-        Function::Count | Function::CountDistinct | Function::Sum => (is_number(wanted), "a number"),
-        Function::Average => (*wanted == RustType::F64, "a `double`"),
-        Function::Collect => (matches!(wanted, RustType::Vec(_)), "a list"),
-        Function::Min | Function::Max => (has_order(wanted, types), "an ordered type"),
+        Function::Count | Function::CountDistinct | Function::Sum => (is_number(expected), "a number"),
+        Function::Average => (*expected == RustType::F64, "a `double`"),
+        Function::Collect => (matches!(expected, RustType::Vec(_)), "a list"),
+        Function::Min | Function::Max => (has_order(expected, types), "an ordered type"),
         Function::First | Function::Last | Function::Fold | Function::MinBy | Function::MaxBy => (true, ""),
     };
-    let display = types.rust.display(wanted);
+    let display = types.rust.display(expected);
     (!fits).then(|| {
         AGGREGATE_TYPE
             .finding(format!("`{}` returns {makes}, not `{display}`", call.function.name()))
@@ -197,20 +200,21 @@ fn unfit(call: &Call<'_>, wanted: &RustType, types: &Types<'_>, place: Location)
 }
 
 /// Reports an argument whose type does not suit the function.
-fn takes_other(call: &Call<'_>, wanted: &RustType, types: &Types<'_>) -> Option<Diagnostic> {
-    let (argument, made) = (call.argument?, call.takes.as_ref()?);
-    let wanted = match (call.typed_as, wanted) {
+fn wrong_argument(call: &Call<'_>, expected: &RustType, types: &Types<'_>) -> Option<Diagnostic> {
+    let (argument, inferred) = (call.argument?, call.takes.as_ref()?);
+    let expected = match (call.typed_as, expected) {
         (Function::Collect, RustType::Vec(item)) => item,
-        _ => wanted,
+        _ => expected,
     };
-    let takes_nulls = call.function == Function::Fold || matches!(wanted, RustType::Option(..));
-    let value = if takes_nulls { made.clone() } else { made.not_null()? };
+    let takes_nulls = call.function == Function::Fold || matches!(expected, RustType::Option(..));
+    let value = if takes_nulls { inferred.clone() } else { inferred.not_null()? };
     // A `bool` converts to a number, but as the result of a `fold` it is most likely an accidental comparison.
-    let compares = call.function == Function::Fold && matches!(value, Made::Rust(RustType::Bool)) && is_number(wanted);
+    let compares =
+        call.function == Function::Fold && matches!(value, Inferred::Rust(RustType::Bool)) && is_number(expected);
     let name = call.function.name();
     let (message, help) = match (call.function, &value) {
-        (Function::Average, Made::Whole | Made::Point) => return None,
-        (Function::Average, Made::Rust(rust)) if is_number(rust) => return None,
+        (Function::Average, Inferred::Integer | Inferred::Float) => return None,
+        (Function::Average, Inferred::Rust(rust)) if is_number(rust) => return None,
         (Function::Average, _) => {
             (format!("`{name}` takes a number"), "pass a number, for example by casting with `as f64`".to_owned())
         }
@@ -219,20 +223,20 @@ fn takes_other(call: &Call<'_>, wanted: &RustType, types: &Types<'_>) -> Option<
             "pass an integer, such as the result of `to_bits()`".to_owned(),
         ),
         (Function::Count | Function::CountDistinct, _) => return None,
-        _ if !compares && converts(&value, wanted) != Some(false) => return None,
-        (Function::MinBy | Function::MaxBy, _) if matches!(wanted, RustType::Vec(_)) => (
+        _ if !compares && converts(&value, expected) != Some(false) => return None,
+        (Function::MinBy | Function::MaxBy, _) if matches!(expected, RustType::Vec(_)) => (
             format!("`{name}` returns one value, not a list"),
             "add the length of the list, such as `limit = 10`".to_owned(),
         ),
         _ => (
             format!("the argument of `{name}` does not match its result type"),
-            format!("pass an expression of type `{}`", types.rust.display(wanted)),
+            format!("pass an expression of type `{}`", types.rust.display(expected)),
         ),
     };
     Some(
         AGGREGATE_TYPE
             .finding(message)
-            .label(argument.location, format!("this evaluates to {}", made.describe(types)))
+            .label(argument.location, format!("this evaluates to {}", inferred.describe(types)))
             .help(help),
     )
 }
@@ -255,11 +259,11 @@ fn has_order(rust: &RustType, types: &Types<'_>) -> bool {
 }
 
 /// Whether a type has floating-point numbers outside of a record, where they have no `Hash`.
-fn has_floats(made: &Made) -> bool {
-    match made {
-        Made::Rust(RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner)) => {
-            has_floats(&Made::Rust((**inner).clone()))
+fn has_floats(inferred: &Inferred) -> bool {
+    match inferred {
+        Inferred::Rust(RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner)) => {
+            has_floats(&Inferred::Rust((**inner).clone()))
         }
-        _ => matches!(made, Made::Point | Made::Rust(RustType::F32 | RustType::F64)),
+        _ => matches!(inferred, Inferred::Float | Inferred::Rust(RustType::F32 | RustType::F64)),
     }
 }

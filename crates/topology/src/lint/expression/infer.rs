@@ -13,94 +13,96 @@ use crate::rust::RustType;
 
 /// The inferred type of an expression.
 #[derive(Clone, Debug)]
-pub(super) enum Made {
+pub(super) enum Inferred {
     /// An integer literal without a suffix.
-    Whole,
+    Integer,
     /// A floating-point literal without a suffix.
-    Point,
+    Float,
     /// `usize`, from `len()` and `count()`.
     Size,
     /// `None`.
     Nothing,
     /// `Some(..)`, with the type of its content if that is known.
-    Something(Option<Box<Made>>),
+    Something(Option<Box<Inferred>>),
     /// A type that fields can have.
     Rust(RustType),
 }
 
 /// Whether an inferred type matches the expected type; `None` if that cannot be decided.
-pub(super) fn fits(made: &Made, wanted: &RustType) -> Option<bool> {
-    if matches!(wanted, RustType::Union(_)) && matches!(made, Made::Nothing | Made::Something(_)) {
+pub(super) fn fits(inferred: &Inferred, expected: &RustType) -> Option<bool> {
+    if matches!(expected, RustType::Union(_)) && matches!(inferred, Inferred::Nothing | Inferred::Something(_)) {
         return None;
     }
-    let option = match wanted {
+    let option = match expected {
         RustType::Option(inner, _) => Some(&**inner),
         _ => None,
     };
-    match made {
-        Made::Whole => Some(matches!(wanted, RustType::I32 | RustType::I64)),
-        Made::Point => Some(matches!(wanted, RustType::F32 | RustType::F64)),
-        Made::Size => Some(false),
-        Made::Nothing => Some(option.is_some()),
-        Made::Something(inner) => match (option, inner) {
+    match inferred {
+        Inferred::Integer => Some(matches!(expected, RustType::I32 | RustType::I64)),
+        Inferred::Float => Some(matches!(expected, RustType::F32 | RustType::F64)),
+        Inferred::Size => Some(false),
+        Inferred::Nothing => Some(option.is_some()),
+        Inferred::Something(inner) => match (option, inner) {
             (None, _) => Some(false),
             // Inside an `Option`, `&str` and `String` cannot be distinguished here.
             (Some(RustType::String), _) | (_, None) => None,
-            (Some(wanted), Some(inner)) => fits(inner, wanted),
+            (Some(expected), Some(inner)) => fits(inner, expected),
         },
-        Made::Rust(made) => same(made, wanted),
+        Inferred::Rust(inferred) => same(inferred, expected),
     }
 }
 
 /// Whether `Into` converts an inferred type to the expected type; `None` if that cannot be decided.
-pub(super) fn converts(made: &Made, wanted: &RustType) -> Option<bool> {
+pub(super) fn converts(inferred: &Inferred, expected: &RustType) -> Option<bool> {
     use RustType as R;
     let inside = |logical: &Logical| match logical {
         Logical::Date | Logical::TimeMillis => Some(R::I32),
         Logical::Uuid | Logical::Decimal { .. } => None,
         _ => Some(R::I64),
     };
-    match (made, wanted) {
-        (Made::Whole | Made::Rust(R::I32), R::I64 | R::F64)
-        | (Made::Rust(R::F32), R::F64)
-        | (Made::Rust(R::Bool), R::I32 | R::I64 | R::F32 | R::F64)
-        | (Made::Rust(R::String), R::Bytes) => Some(true),
-        (Made::Rust(R::Logical(logical)), number) | (Made::Rust(number), R::Logical(logical))
+    match (inferred, expected) {
+        (Inferred::Integer | Inferred::Rust(R::I32), R::I64 | R::F64)
+        | (Inferred::Rust(R::F32), R::F64)
+        | (Inferred::Rust(R::Bool), R::I32 | R::I64 | R::F32 | R::F64)
+        | (Inferred::Rust(R::String), R::Bytes) => Some(true),
+        (Inferred::Rust(R::Logical(logical)), number) | (Inferred::Rust(number), R::Logical(logical))
             if inside(logical).as_ref() == Some(number) =>
         {
             Some(true)
         }
-        (Made::Whole, R::Logical(logical)) => Some(inside(logical).is_some()),
+        (Inferred::Integer, R::Logical(logical)) => Some(inside(logical).is_some()),
         // Each branch of a union converts to the union.
-        (Made::Rust(R::Union(_) | R::Option(..)), R::Union(_)) => fits(made, wanted),
+        (Inferred::Rust(R::Union(_) | R::Option(..)), R::Union(_)) => fits(inferred, expected),
         (_, R::Union(_)) => None,
-        (Made::Rust(made), R::Option(inner, _)) if !matches!(made, R::Option(..)) => same(made, inner),
-        (Made::Whole | Made::Point, R::Option(inner, _)) => fits(made, inner),
-        _ => fits(made, wanted),
+        (Inferred::Rust(inferred), R::Option(inner, _)) if !matches!(inferred, R::Option(..)) => same(inferred, inner),
+        (Inferred::Integer | Inferred::Float, R::Option(inner, _)) => fits(inferred, inner),
+        _ => fits(inferred, expected),
     }
 }
 
-fn same(made: &RustType, wanted: &RustType) -> Option<bool> {
+fn same(inferred: &RustType, expected: &RustType) -> Option<bool> {
     use RustType as R;
-    match (made, wanted) {
-        (R::Option(made, _), R::Option(wanted, _))
-        | (R::Vec(made), R::Vec(wanted))
-        | (R::Boxed(made), R::Boxed(wanted))
-        | (R::Map(made), R::Map(wanted)) => same(made, wanted),
+    match (inferred, expected) {
+        (R::Option(inferred, _), R::Option(expected, _))
+        | (R::Vec(inferred), R::Vec(expected))
+        | (R::Boxed(inferred), R::Boxed(expected))
+        | (R::Map(inferred), R::Map(expected)) => same(inferred, expected),
         // A box is not distinguished from its content.
         (R::Boxed(boxed), other) | (other, R::Boxed(boxed)) => same(boxed, other).filter(|is_same| !is_same),
-        _ => Some(made == wanted),
+        _ => Some(inferred == expected),
     }
 }
 
 /// Whether two operands have compatible types for comparison and arithmetic; `None` if that cannot be decided.
-pub(super) fn agree(left: &Made, right: &Made) -> Option<bool> {
+pub(super) fn agree(left: &Inferred, right: &Inferred) -> Option<bool> {
     match (left, right) {
-        (Made::Whole | Made::Size, Made::Whole | Made::Size) | (Made::Point, Made::Point) => Some(true),
-        (Made::Point, Made::Whole | Made::Size) | (Made::Whole | Made::Size, Made::Point) => Some(false),
-        (Made::Nothing | Made::Something(_), _) | (_, Made::Nothing | Made::Something(_)) => None,
-        (Made::Rust(rust), _) | (_, Made::Rust(rust)) if is_open(rust) => None,
-        (Made::Rust(rust), other) | (other, Made::Rust(rust)) => fits(other, rust),
+        (Inferred::Integer | Inferred::Size, Inferred::Integer | Inferred::Size)
+        | (Inferred::Float, Inferred::Float) => Some(true),
+        (Inferred::Float, Inferred::Integer | Inferred::Size)
+        | (Inferred::Integer | Inferred::Size, Inferred::Float) => Some(false),
+        (Inferred::Nothing | Inferred::Something(_), _) | (_, Inferred::Nothing | Inferred::Something(_)) => None,
+        (Inferred::Rust(rust), _) | (_, Inferred::Rust(rust)) if is_open(rust) => None,
+        (Inferred::Rust(rust), other) | (other, Inferred::Rust(rust)) => fits(other, rust),
     }
 }
 
@@ -109,7 +111,7 @@ fn is_open(rust: &RustType) -> bool {
     matches!(rust, RustType::Logical(_) | RustType::Bytes | RustType::Unit)
 }
 
-impl Made {
+impl Inferred {
     /// Whether it is an `Option`.
     pub(super) fn is_nullable(&self) -> bool {
         matches!(self, Self::Nothing | Self::Something(_) | Self::Rust(RustType::Option(..)))
@@ -128,8 +130,8 @@ impl Made {
     /// The type for messages, in backticks.
     pub(super) fn describe(&self, types: &Types<'_>) -> String {
         match self {
-            Self::Whole => "an integer".to_owned(),
-            Self::Point => "a floating-point number".to_owned(),
+            Self::Integer => "an integer".to_owned(),
+            Self::Float => "a floating-point number".to_owned(),
             Self::Size => "`usize`".to_owned(),
             Self::Nothing => "`None`".to_owned(),
             Self::Something(_) => "an `Option`".to_owned(),
@@ -139,15 +141,17 @@ impl Made {
     }
 
     /// A help text that converts an expression of this type to the expected type.
-    pub(super) fn conversion(&self, text: &str, wanted: &RustType, name: &str) -> Option<String> {
+    pub(super) fn conversion(&self, text: &str, expected: &RustType, name: &str) -> Option<String> {
         let is_literal = text.bytes().all(|byte| byte.is_ascii_digit());
-        Some(match (self, wanted) {
-            (Self::Whole, RustType::F32 | RustType::F64) if is_literal => format!("write `{text}.0`"),
+        Some(match (self, expected) {
+            (Self::Integer, RustType::F32 | RustType::F64) if is_literal => format!("write `{text}.0`"),
             (Self::Rust(RustType::I32), RustType::I64 | RustType::F64) | (Self::Rust(RustType::F32), RustType::F64) => {
                 format!("write `{name}::from(...)`")
             }
-            (Self::Whole | Self::Point | Self::Size, _) if is_number(wanted) => format!("write `(...) as {name}`"),
-            (Self::Rust(made), _) if is_number(made) && is_number(wanted) => format!("write `(...) as {name}`"),
+            (Self::Integer | Self::Float | Self::Size, _) if is_number(expected) => format!("write `(...) as {name}`"),
+            (Self::Rust(inferred), _) if is_number(inferred) && is_number(expected) => {
+                format!("write `(...) as {name}`")
+            }
             (Self::Rust(RustType::Option(_, _)), _) => {
                 "provide a value for `None`, for example with `unwrap_or_default()`".to_owned()
             }
@@ -167,16 +171,16 @@ pub(super) struct Infer<'s> {
 
 impl Infer<'_> {
     /// The type of an expression, if it can be inferred.
-    pub(super) fn made(&self, expression: &Expr) -> Option<Made> {
+    pub(super) fn inferred(&self, expression: &Expr) -> Option<Inferred> {
         self.within(expression, 24)
     }
 
-    fn within(&self, expression: &Expr, depth: usize) -> Option<Made> {
+    fn within(&self, expression: &Expr, depth: usize) -> Option<Inferred> {
         let depth = depth.checked_sub(1)?;
         match expression {
             Expr::Paren(inner) => self.within(&inner.expr, depth),
             Expr::Reference(inner) => self.within(&inner.expr, depth),
-            Expr::Lit(literal) => made_of_literal(&literal.lit),
+            Expr::Lit(literal) => literal_type(&literal.lit),
             Expr::Path(path) => self.path(path),
             Expr::Unary(unary) => self.unary(unary, depth),
             Expr::Binary(binary) => self.binary(binary, depth),
@@ -184,8 +188,8 @@ impl Infer<'_> {
             Expr::MethodCall(call) => self.method(call, depth),
             Expr::Call(call) => self.call(call, depth),
             Expr::Cast(cast) => cast_type(&cast.ty),
-            Expr::Struct(made) => match self.scope.types.find(made.path.segments.iter())? {
-                Defined::Record(id) => Some(Made::Rust(RustType::Named(id))),
+            Expr::Struct(inferred) => match self.scope.types.find(inferred.path.segments.iter())? {
+                Defined::Record(id) => Some(Inferred::Rust(RustType::Named(id))),
                 _ => None,
             },
             Expr::Macro(called) => macro_type(&called.mac),
@@ -193,39 +197,39 @@ impl Infer<'_> {
         }
     }
 
-    fn path(&self, path: &syn::ExprPath) -> Option<Made> {
+    fn path(&self, path: &syn::ExprPath) -> Option<Inferred> {
         if let Some(ident) = path.path.get_ident() {
             let name = ident.to_string();
             return match name.as_str() {
                 _ if self.locals.contains(&name) => None,
-                "None" => Some(Made::Nothing),
-                _ => self.scope.name(&name).map(Made::Rust),
+                "None" => Some(Inferred::Nothing),
+                _ => self.scope.name(&name).map(Inferred::Rust),
             };
         }
         let enclosing = path.path.segments.iter().take(path.path.segments.len() - 1);
         let last = path.path.segments.last()?.ident.to_string();
         match self.scope.types.find(enclosing)? {
             Defined::Enum(id) if self.scope.types.rust.symbols(id).contains(&last) => {
-                Some(Made::Rust(RustType::Named(id)))
+                Some(Inferred::Rust(RustType::Named(id)))
             }
             _ => None,
         }
     }
 
-    fn unary(&self, unary: &syn::ExprUnary, depth: usize) -> Option<Made> {
-        let made = self.within(&unary.expr, depth)?;
-        let keeps_the_type = match (unary.op, &made) {
-            (UnOp::Not(_), Made::Rust(rust)) => *rust == RustType::Bool,
-            (UnOp::Neg(_), Made::Rust(rust)) => is_number(rust),
-            (UnOp::Deref(_), _) | (UnOp::Neg(_), Made::Whole | Made::Point) => true,
+    fn unary(&self, unary: &syn::ExprUnary, depth: usize) -> Option<Inferred> {
+        let inferred = self.within(&unary.expr, depth)?;
+        let keeps_the_type = match (unary.op, &inferred) {
+            (UnOp::Not(_), Inferred::Rust(rust)) => *rust == RustType::Bool,
+            (UnOp::Neg(_), Inferred::Rust(rust)) => is_number(rust),
+            (UnOp::Deref(_), _) | (UnOp::Neg(_), Inferred::Integer | Inferred::Float) => true,
             _ => false,
         };
-        keeps_the_type.then_some(made)
+        keeps_the_type.then_some(inferred)
     }
 
-    fn binary(&self, binary: &syn::ExprBinary, depth: usize) -> Option<Made> {
+    fn binary(&self, binary: &syn::ExprBinary, depth: usize) -> Option<Inferred> {
         if is_comparison(&binary.op) || is_logical(&binary.op) {
-            return Some(Made::Rust(RustType::Bool));
+            return Some(Inferred::Rust(RustType::Bool));
         }
         if !is_arithmetic(&binary.op) {
             return None;
@@ -233,27 +237,29 @@ impl Infer<'_> {
         let left = self.within(&binary.left, depth)?;
         let right = self.within(&binary.right, depth)?;
         match (left, right) {
-            (Made::Whole, Made::Whole) => Some(Made::Whole),
-            (Made::Point, Made::Point) => Some(Made::Point),
-            (Made::Size, Made::Whole | Made::Size) | (Made::Whole, Made::Size) => Some(Made::Size),
-            (Made::Rust(rust), other) | (other, Made::Rust(rust))
+            (Inferred::Integer, Inferred::Integer) => Some(Inferred::Integer),
+            (Inferred::Float, Inferred::Float) => Some(Inferred::Float),
+            (Inferred::Size, Inferred::Integer | Inferred::Size) | (Inferred::Integer, Inferred::Size) => {
+                Some(Inferred::Size)
+            }
+            (Inferred::Rust(rust), other) | (other, Inferred::Rust(rust))
                 if is_number(&rust) && fits(&other, &rust) == Some(true) =>
             {
-                Some(Made::Rust(rust))
+                Some(Inferred::Rust(rust))
             }
             _ => None,
         }
     }
 
-    fn field(&self, field: &syn::ExprField, depth: usize) -> Option<Made> {
+    fn field(&self, field: &syn::ExprField, depth: usize) -> Option<Inferred> {
         let syn::Member::Named(name) = &field.member else { return None };
-        let Made::Rust(RustType::Named(id)) = self.within(&field.base, depth)? else { return None };
+        let Inferred::Rust(RustType::Named(id)) = self.within(&field.base, depth)? else { return None };
         let fields = self.scope.types.rust.fields(id);
-        fields.iter().find(|field| name == &field.ident).map(|field| Made::Rust(field.rust_type.clone()))
+        fields.iter().find(|field| name == &field.ident).map(|field| Inferred::Rust(field.rust_type.clone()))
     }
 
     /// Infers the result of standard-library methods whose name determines their return type for any receiver.
-    fn method(&self, call: &ExprMethodCall, depth: usize) -> Option<Made> {
+    fn method(&self, call: &ExprMethodCall, depth: usize) -> Option<Inferred> {
         let receiver = || self.within(&call.receiver, depth);
         match call.method.to_string().as_str() {
             "is_some"
@@ -271,71 +277,71 @@ impl Infer<'_> {
             | "all"
             | "eq"
             | "ne"
-            | "eq_ignore_ascii_case" => Some(Made::Rust(RustType::Bool)),
+            | "eq_ignore_ascii_case" => Some(Inferred::Rust(RustType::Bool)),
             // No variable is an iterator, and a Protobuf message has a method for each optional field.
             "count" if matches!(*call.receiver, Expr::Path(_)) => None,
-            "len" | "count" => Some(Made::Size),
-            "to_string" | "to_uppercase" | "to_lowercase" => Some(Made::Rust(RustType::String)),
+            "len" | "count" => Some(Inferred::Size),
+            "to_string" | "to_uppercase" | "to_lowercase" => Some(Inferred::Rust(RustType::String)),
             "clone" | "to_owned" => receiver(),
-            "trim" | "as_str" => receiver().filter(|made| matches!(made, Made::Rust(RustType::String))),
+            "trim" | "as_str" => receiver().filter(|inferred| matches!(inferred, Inferred::Rust(RustType::String))),
             "abs" | "round" | "floor" | "ceil" | "trunc" | "sqrt" | "max" | "min" => {
-                receiver().filter(|made| matches!(made, Made::Rust(RustType::F32 | RustType::F64)))
+                receiver().filter(|inferred| matches!(inferred, Inferred::Rust(RustType::F32 | RustType::F64)))
             }
             "unwrap_or" | "unwrap_or_default" => match receiver()? {
-                Made::Rust(RustType::Option(inner, _)) => Some(Made::Rust(*inner)),
+                Inferred::Rust(RustType::Option(inner, _)) => Some(Inferred::Rust(*inner)),
                 _ => None,
             },
             _ => None,
         }
     }
 
-    fn call(&self, call: &syn::ExprCall, depth: usize) -> Option<Made> {
+    fn call(&self, call: &syn::ExprCall, depth: usize) -> Option<Inferred> {
         let Expr::Path(function) = &*call.func else { return None };
         let is_some = function.path.is_ident("Some") && call.args.len() == 1;
-        is_some.then(|| Made::Something(call.args.first().and_then(|inner| self.within(inner, depth)).map(Box::new)))
+        is_some
+            .then(|| Inferred::Something(call.args.first().and_then(|inner| self.within(inner, depth)).map(Box::new)))
     }
 }
 
-fn made_of_literal(literal: &Lit) -> Option<Made> {
+fn literal_type(literal: &Lit) -> Option<Inferred> {
     match literal {
-        Lit::Bool(_) => Some(Made::Rust(RustType::Bool)),
-        Lit::Str(_) => Some(Made::Rust(RustType::String)),
-        Lit::Int(number) if number.suffix().is_empty() => Some(Made::Whole),
-        Lit::Float(number) if number.suffix().is_empty() => Some(Made::Point),
+        Lit::Bool(_) => Some(Inferred::Rust(RustType::Bool)),
+        Lit::Str(_) => Some(Inferred::Rust(RustType::String)),
+        Lit::Int(number) if number.suffix().is_empty() => Some(Inferred::Integer),
+        Lit::Float(number) if number.suffix().is_empty() => Some(Inferred::Float),
         Lit::Int(number) => primitive(number.suffix()),
         Lit::Float(number) => primitive(number.suffix()),
         _ => None,
     }
 }
 
-fn cast_type(wanted: &syn::Type) -> Option<Made> {
-    let syn::Type::Path(path) = wanted else { return None };
+fn cast_type(expected: &syn::Type) -> Option<Inferred> {
+    let syn::Type::Path(path) = expected else { return None };
     primitive(&path.path.get_ident()?.to_string())
 }
 
-fn primitive(name: &str) -> Option<Made> {
+fn primitive(name: &str) -> Option<Inferred> {
     Some(match name {
-        "i32" => Made::Rust(RustType::I32),
-        "i64" => Made::Rust(RustType::I64),
-        "f32" => Made::Rust(RustType::F32),
-        "f64" => Made::Rust(RustType::F64),
-        "usize" => Made::Size,
+        "i32" => Inferred::Rust(RustType::I32),
+        "i64" => Inferred::Rust(RustType::I64),
+        "f32" => Inferred::Rust(RustType::F32),
+        "f64" => Inferred::Rust(RustType::F64),
+        "usize" => Inferred::Size,
         _ => return None,
     })
 }
 
-fn macro_type(called: &syn::Macro) -> Option<Made> {
+fn macro_type(called: &syn::Macro) -> Option<Inferred> {
     if called.path.is_ident("matches") {
-        return Some(Made::Rust(RustType::Bool));
+        return Some(Inferred::Rust(RustType::Bool));
     }
-    called.path.is_ident("format").then_some(Made::Rust(RustType::String))
+    called.path.is_ident("format").then_some(Inferred::Rust(RustType::String))
 }
 
 fn is_number(rust: &RustType) -> bool {
     matches!(rust, RustType::I32 | RustType::I64 | RustType::F32 | RustType::F64)
 }
 
-/// The comparison operators.
 pub(super) fn is_comparison(op: &BinOp) -> bool {
     matches!(op, BinOp::Eq(_) | BinOp::Ne(_) | BinOp::Lt(_) | BinOp::Le(_) | BinOp::Gt(_) | BinOp::Ge(_))
 }

@@ -2,7 +2,7 @@
 
 use schema::avro::{Logical, NamedKind};
 
-use super::infer::{Made, converts};
+use super::infer::{Inferred, converts};
 use super::rules::{NULL_KEY, RESULT_TYPE};
 use super::scope::Types;
 use crate::diagnostic::Diagnostic;
@@ -26,11 +26,11 @@ pub(super) enum Purpose {
 /// Reports an expression whose type certainly does not suit its purpose, and a new key that may be null.
 pub(super) fn check(
     stage: &Stage,
-    (expression, made): (&Expression, &Made),
+    (expression, inferred): (&Expression, &Inferred),
     purpose: Purpose,
     types: &Types<'_>,
 ) -> Option<Diagnostic> {
-    let value = made.not_null();
+    let value = inferred.not_null();
     let (suits, what, help) = match purpose {
         Purpose::NewKey(key) => {
             let help = format!("{}, or name the type of the new key with `into`", key_help(key, types));
@@ -42,29 +42,29 @@ pub(super) fn check(
         }
         Purpose::Header => {
             let help = "convert it to a string, such as with `format!` or `.clone().unwrap_or_default()`";
-            (is_displayed(made, types), "a header", help.to_owned())
+            (is_displayed(inferred, types), "a header", help.to_owned())
         }
         Purpose::Time => {
             let help = "write a timestamp, or epoch milliseconds as an `i64`";
             (value.is_none_or(|value| is_time(&value)), "`time`", help.to_owned())
         }
-        Purpose::Partition => (is_integer(made), "`partition`", "write an integer that cannot be null".to_owned()),
+        Purpose::Partition => (is_integer(inferred), "`partition`", "write an integer that cannot be null".to_owned()),
         Purpose::Topic => {
-            let is_string = matches!(made, Made::Rust(RustType::String));
+            let is_string = matches!(inferred, Inferred::Rust(RustType::String));
             (is_string, "`choose`", "write a string with the name of a topic".to_owned())
         }
     };
     if !suits {
         // If null is allowed, the mismatch is in the type inside the `Option`.
         let takes_null = matches!(purpose, Purpose::NewKey(_) | Purpose::ForeignKey(_) | Purpose::Time);
-        let wrong = made.not_null().filter(|_| takes_null).unwrap_or_else(|| made.clone());
+        let wrong = inferred.not_null().filter(|_| takes_null).unwrap_or_else(|| inferred.clone());
         let finding = RESULT_TYPE
             .finding(format!("{what} of stage `{}` cannot be {}", stage.name, wrong.describe(types)))
-            .label(expression.location, format!("this evaluates to {}", made.describe(types)))
+            .label(expression.location, format!("this evaluates to {}", inferred.describe(types)))
             .note("The generated crate would not compile.");
         return Some(finding.help(help));
     }
-    (matches!(purpose, Purpose::NewKey(_)) && made.is_nullable()).then(|| null_key(stage, expression))
+    (matches!(purpose, Purpose::NewKey(_)) && inferred.is_nullable()).then(|| null_key(stage, expression))
 }
 
 fn null_key(stage: &Stage, expression: &Expression) -> Diagnostic {
@@ -82,44 +82,49 @@ fn null_key(stage: &Stage, expression: &Expression) -> Diagnostic {
 fn key_help(key: Payload, types: &Types<'_>) -> String {
     match (key, types.payload(key)) {
         (Payload::String, _) => "convert it to a string".to_owned(),
-        (_, Some(wanted)) => format!("write an expression of type `{}`", types.rust.display(&wanted)),
+        (_, Some(expected)) => format!("write an expression of type `{}`", types.rust.display(&expected)),
         (_, None) => "write a record of the key schema".to_owned(),
     }
 }
 
-fn is_key(value: &Made, key: Payload, types: &Types<'_>) -> bool {
+fn is_key(value: &Inferred, key: Payload, types: &Types<'_>) -> bool {
     match (key, types.payload(key)) {
         (Payload::String, _) => is_displayed(value, types),
-        (_, Some(wanted)) => converts(value, &wanted) != Some(false),
+        (_, Some(expected)) => converts(value, &expected) != Some(false),
         // Only an Avro record can be wrapped as one of several schemas. A primitive value is never a message or an
         // object.
-        (Payload::OneOf(_), None) => matches!(value, Made::Rust(RustType::Named(_))),
+        (Payload::OneOf(_), None) => matches!(value, Inferred::Rust(RustType::Named(_))),
         (_, None) => types.has_no_fields(key),
     }
 }
 
 /// Whether a type may implement `Display`.
-fn is_displayed(made: &Made, types: &Types<'_>) -> bool {
+fn is_displayed(inferred: &Inferred, types: &Types<'_>) -> bool {
     use RustType as R;
-    match made {
-        Made::Rust(R::Named(id)) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
-        Made::Nothing
-        | Made::Something(_)
-        | Made::Rust(R::Unit | R::Bytes | R::Option(..) | R::Vec(_) | R::Map(_) | R::Boxed(_) | R::Union(_)) => false,
+    match inferred {
+        Inferred::Rust(R::Named(id)) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
+        Inferred::Nothing
+        | Inferred::Something(_)
+        | Inferred::Rust(R::Unit | R::Bytes | R::Option(..) | R::Vec(_) | R::Map(_) | R::Boxed(_) | R::Union(_)) => {
+            false
+        }
         _ => true,
     }
 }
 
-fn is_time(made: &Made) -> bool {
+fn is_time(inferred: &Inferred) -> bool {
     use RustType as R;
-    match made {
-        Made::Rust(R::Logical(logical)) => {
+    match inferred {
+        Inferred::Rust(R::Logical(logical)) => {
             matches!(logical, Logical::TimestampMillis | Logical::TimestampMicros | Logical::TimestampNanos)
         }
-        _ => matches!(made, Made::Whole | Made::Rust(R::I64)),
+        _ => matches!(inferred, Inferred::Integer | Inferred::Rust(R::I64)),
     }
 }
 
-fn is_integer(made: &Made) -> bool {
-    matches!(made, Made::Whole | Made::Size | Made::Rust(RustType::I32 | RustType::I64 | RustType::Bool))
+fn is_integer(inferred: &Inferred) -> bool {
+    matches!(
+        inferred,
+        Inferred::Integer | Inferred::Size | Inferred::Rust(RustType::I32 | RustType::I64 | RustType::Bool)
+    )
 }

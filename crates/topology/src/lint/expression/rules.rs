@@ -255,8 +255,8 @@ pub(super) const NULL_KEY: Rule = Rule {
     severity: Severity::Warning,
     summary: "A `key_by` whose expression may be null.",
     why: "The stage drops a record whose new key is null, as Kafka Streams does when it groups or joins. `GROUP BY` \
-          in SQL puts nulls into a group of their own: for that, use a key schema with a nullable field, or replace \
-          null with a value.",
+          in SQL puts nulls into a separate group: for that, use a key schema with a nullable field, or replace null \
+          with a value.",
     example: key_by!("note"),
     fix: key_by!("note.as_deref().unwrap_or(\"none\")"),
 };

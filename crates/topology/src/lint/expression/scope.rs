@@ -36,7 +36,7 @@ pub(super) struct Variable {
 
 /// The names that are in scope in one expression.
 #[derive(Clone, Copy)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Scope<'s> {
     pub(super) types: &'s Types<'s>,
     pub(super) event: Payload,
@@ -44,9 +44,9 @@ pub(super) struct Scope<'s> {
     /// The record type of `event`.
     pub(super) record: Option<TypeId>,
     /// Further names, whose types only the compiler knows: `window`, `before` and `other`, or `state` and `stage`.
-    pub(super) also: &'s [&'static str],
+    pub(super) extra_names: &'s [&'static str],
     /// Whether the expression covers all records of a key, so that `event` is not in scope.
-    pub(super) is_of_all: bool,
+    pub(super) covers_all_records: bool,
     /// The type of the joined record, and whether it is optional.
     pub(super) other: Option<(Payload, bool)>,
     /// Whether `event` is optional.
@@ -125,10 +125,10 @@ impl<'s> Scope<'s> {
         self.record.map_or(&[], |record| self.types.rust.fields(record))
     }
 
-    /// Whether the type of the value or of the key is unknown. A scope without a value is never opaque.
+    /// Whether the type of the value, the key or the joined record is unknown. The names in scope are known regardless.
     pub(super) fn is_opaque(&self) -> bool {
         let is_known = |payload| self.payload(payload).is_some();
-        let is_key_known = self.is_of_all || is_known(self.key);
+        let is_key_known = self.covers_all_records || is_known(self.key);
         !is_known(self.event) || !is_key_known || self.other.is_some_and(|(other, _)| !is_known(other))
     }
 
@@ -156,11 +156,11 @@ impl<'s> Scope<'s> {
         if let Some(field) = self.field(name) {
             return field.rust_type;
         }
-        let optional = |made, is_optional| {
-            if is_optional { RustType::Option(Box::new(made), NullPlace::First) } else { made }
+        let optional = |inferred, is_optional| {
+            if is_optional { RustType::Option(Box::new(inferred), NullPlace::First) } else { inferred }
         };
         match name {
-            "event" if self.is_of_all => None,
+            "event" if self.covers_all_records => None,
             "event" => self.payload(self.event).map(|event| optional(event, self.is_optional)),
             "other" => self.other.and_then(|(other, is_optional)| Some(optional(self.payload(other)?, is_optional))),
             "key" => self.payload(self.key),
@@ -170,13 +170,13 @@ impl<'s> Scope<'s> {
 
     /// Whether a name is in scope.
     pub(super) fn has(&self, name: &str) -> bool {
-        let is_there = name == "key"
-            || self.also.contains(&name)
+        let is_in_scope = name == "key"
+            || self.extra_names.contains(&name)
             || (self.other.is_some() && name == "other")
             || (!self.settings.is_empty() && name == Setting::VARIABLE)
             || self.context.has(name)
             || (self.has_headers && name == "header");
-        is_there || self.functions.is_some_and(|functions| functions.contains(name)) || self.name(name).is_some()
+        is_in_scope || self.functions.is_some_and(|functions| functions.contains(name)) || self.name(name).is_some()
     }
 
     fn payload(&self, payload: Payload) -> Option<RustType> {

@@ -3,7 +3,7 @@
 use schema::near::nearest;
 use syn::{Expr, ExprField, Ident, Member};
 
-use super::infer::{Infer, Made};
+use super::infer::{Infer, Inferred};
 use super::rules::UNKNOWN_FIELD;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
@@ -12,9 +12,9 @@ use crate::rust::RustType;
 
 impl Infer<'_> {
     /// The type of `settings.name`, if record fields can have that type too.
-    pub(super) fn setting(&self, access: &ExprField) -> Option<Made> {
+    pub(super) fn setting(&self, access: &ExprField) -> Option<Inferred> {
         let name = self.setting_name(access)?;
-        Some(Made::Rust(match self.scope.settings.iter().find(|setting| *name == setting.field())?.kind {
+        Some(Inferred::Rust(match self.scope.settings.iter().find(|setting| *name == setting.field())?.kind {
             SettingKind::String => RustType::String,
             SettingKind::Int => RustType::I64,
             SettingKind::Float => RustType::F64,

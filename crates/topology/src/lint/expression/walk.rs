@@ -7,7 +7,7 @@ use syn::spanned::Spanned as _;
 use syn::visit::{self, Visit};
 use syn::{Expr, Member, Pat};
 
-use super::infer::{Infer, Made, agree, fits, is_arithmetic, is_comparison, is_logical};
+use super::infer::{Infer, Inferred, agree, fits, is_arithmetic, is_comparison, is_logical};
 use super::rules::{ASSIGNMENT, MISSING_FIELD, OPERAND_TYPE, UNKNOWN_FIELD, UNKNOWN_NAME, UNKNOWN_VARIANT};
 use super::scope::{Defined, Scope};
 use crate::alias;
@@ -24,24 +24,24 @@ pub(super) fn check(
     expression: &Expression,
     scope: &Scope<'_>,
     findings: &mut Vec<Diagnostic>,
-) -> Option<Made> {
+) -> Option<Inferred> {
     let mut locals = Locals::default();
     locals.visit_expr(syntax);
     let infer = Infer { scope, locals: locals.names };
     let first = findings.len();
     let mut walk = Walk { infer, expression, has_items: locals.has_items, findings };
     walk.visit_expr(syntax);
-    if let (Expr::Path(path), true) = (syntax, scope.is_of_all)
+    if let (Expr::Path(path), true) = (syntax, scope.covers_all_records)
         && let Some(ident) = path.path.get_ident()
     {
         walk.uncalled(ident);
     }
-    let made = walk.infer.made(syntax);
+    let inferred = walk.infer.inferred(syntax);
     if !expression.verbatim.as_ref().is_some_and(Verbatim::is_unbroken) {
         // A fix would have to reproduce the folding and escapes of the YAML scalar.
         findings[first..].iter_mut().for_each(|finding| finding.fix = None);
     }
-    made
+    inferred
 }
 
 /// The names that an expression itself binds.
@@ -103,8 +103,8 @@ impl<'ast> Visit<'ast> for Walk<'_> {
     }
 
     fn visit_expr_field(&mut self, field: &'ast syn::ExprField) {
-        if let (Member::Named(name), Some(Made::Rust(RustType::Named(id)))) =
-            (&field.member, self.infer.made(&field.base))
+        if let (Member::Named(name), Some(Inferred::Rust(RustType::Named(id)))) =
+            (&field.member, self.infer.inferred(&field.base))
         {
             let types = self.infer.scope.types;
             let fields = types.rust.fields(id);
@@ -116,12 +116,12 @@ impl<'ast> Visit<'ast> for Walk<'_> {
         visit::visit_expr_field(self, field);
     }
 
-    fn visit_expr_struct(&mut self, made: &'ast syn::ExprStruct) {
-        if let Some(Defined::Record(id)) = self.infer.scope.types.find(made.path.segments.iter()) {
+    fn visit_expr_struct(&mut self, inferred: &'ast syn::ExprStruct) {
+        if let Some(Defined::Record(id)) = self.infer.scope.types.find(inferred.path.segments.iter()) {
             let types = self.infer.scope.types;
-            self.literal(made, types.rust.fields(id), &types.name(id));
+            self.literal(inferred, types.rust.fields(id), &types.name(id));
         }
-        visit::visit_expr_struct(self, made);
+        visit::visit_expr_struct(self, inferred);
     }
 
     fn visit_expr_assign(&mut self, assign: &'ast syn::ExprAssign) {
@@ -176,11 +176,12 @@ impl Walk<'_> {
             self.findings.push(finding.help("declare them next to `flow`, such as `settings: { limit: 100 }`"));
             return;
         }
-        if let Some([label, note, help]) = unavailable(&name).filter(|_| name == "header" || !scope.is_of_all) {
+        if let Some([label, note, help]) = unavailable(&name).filter(|_| name == "header" || !scope.covers_all_records)
+        {
             self.findings.push(finding.label(self.at(ident), label).note(note).help(help));
             return;
         }
-        if name == "state" && scope.also.contains(&alias::STATE_VARIABLE) {
+        if name == "state" && scope.extra_names.contains(&alias::STATE_VARIABLE) {
             let old = alias::STATE_VARIABLE;
             self.findings.push(
                 finding
@@ -190,7 +191,7 @@ impl Walk<'_> {
             );
             return;
         }
-        if scope.also.contains(&"other") {
+        if scope.extra_names.contains(&"other") {
             self.findings.push(
                 finding
                     .label(self.at(ident), "`merge` has no access to a record")
@@ -199,8 +200,8 @@ impl Walk<'_> {
             );
             return;
         }
-        if scope.is_of_all {
-            let seen = if scope.also.is_empty() { "`key`" } else { "`key` and `window`" };
+        if scope.covers_all_records {
+            let seen = if scope.extra_names.is_empty() { "`key`" } else { "`key` and `window`" };
             self.findings.push(
                 finding
                     .label(self.at(ident), "this can differ between the records of a key")
@@ -215,7 +216,7 @@ impl Walk<'_> {
         let fields = scope.fields();
         let functions = scope.functions.into_iter().flatten().map(String::as_str);
         let candidates = fields.iter().map(|field| field.ident.as_str()).chain(["event", "key"]);
-        let candidates = candidates.chain(scope.also.iter().copied()).chain(functions);
+        let candidates = candidates.chain(scope.extra_names.iter().copied()).chain(functions);
         self.findings.push(match nearest(&name, candidates) {
             Some(near) => finding.help(format!("did you mean `{near}`?")).fix(self.at(ident), near),
             None if scope.is_optional => {
@@ -244,7 +245,7 @@ impl Walk<'_> {
     /// the same name.
     fn uncalled(&mut self, ident: &syn::Ident) {
         let (name, scope) = (ident.to_string(), self.infer.scope);
-        let is_variable = name == "key" || scope.also.contains(&name.as_str());
+        let is_variable = name == "key" || scope.extra_names.contains(&name.as_str());
         if !is_variable && scope.functions.is_some_and(|functions| functions.contains(&name)) {
             let finding = UNKNOWN_NAME
                 .finding(format!("`{name}` is not a value in this expression"))
@@ -304,21 +305,21 @@ impl Walk<'_> {
         });
     }
 
-    fn literal(&mut self, made: &syn::ExprStruct, fields: &[RustField], record: &str) {
+    fn literal(&mut self, inferred: &syn::ExprStruct, fields: &[RustField], record: &str) {
         let mut given = BTreeSet::new();
-        for field in &made.fields {
+        for field in &inferred.fields {
             if let Member::Named(name) = &field.member {
                 self.member(name, fields, record);
                 given.insert(name.to_string());
             }
         }
         let missing: Vec<_> = fields.iter().filter(|field| !given.contains(&field.ident)).collect();
-        if let (Some(first), None) = (missing.first(), &made.rest) {
+        if let (Some(first), None) = (missing.first(), &inferred.rest) {
             let others = missing.len() - 1;
             let more = if others == 0 { String::new() } else { format!(" and {others} more") };
             let finding = MISSING_FIELD
                 .finding(format!("`{record} {{ ... }}` is missing the field `{}`{more}", first.ident))
-                .label(self.at(&made.path), "this value")
+                .label(self.at(&inferred.path), "this value")
                 .note(
                     "Rust requires a value for every field. A default in the schema applies only when old records are \
                      read.",
@@ -329,19 +330,21 @@ impl Walk<'_> {
     }
 
     fn condition(&mut self, side: &Expr) {
-        let Some(made) = self.infer.made(side) else { return };
-        if fits(&made, &RustType::Bool) == Some(false) {
+        let Some(inferred) = self.infer.inferred(side) else { return };
+        if fits(&inferred, &RustType::Bool) == Some(false) {
             let finding = OPERAND_TYPE
                 .finding("`&&` and `||` need boolean operands")
-                .label(self.at(side), format!("this is {}", made.describe(self.infer.scope.types)))
+                .label(self.at(side), format!("this is {}", inferred.describe(self.infer.scope.types)))
                 .help("write a comparison");
             self.findings.push(finding);
         }
     }
 
     fn operands(&mut self, binary: &syn::ExprBinary) {
-        let (Some(left), Some(right)) = (self.infer.made(&binary.left), self.infer.made(&binary.right)) else { return };
-        let is_text = |made: &Made| matches!(made, Made::Rust(RustType::String));
+        let (Some(left), Some(right)) = (self.infer.inferred(&binary.left), self.infer.inferred(&binary.right)) else {
+            return;
+        };
+        let is_text = |inferred: &Inferred| matches!(inferred, Inferred::Rust(RustType::String));
         if agree(&left, &right) != Some(false) || (is_arithmetic(&binary.op) && (is_text(&left) || is_text(&right))) {
             return;
         }
@@ -355,7 +358,7 @@ impl Walk<'_> {
             ))
             .label(self.at(&binary.left), format!("this is {}", left.describe(types)))
             .label(self.at(&binary.right), format!("this is {}", right.describe(types)));
-        let finding = match mend(&left, &right, &binary.right, types) {
+        let finding = match replacement_operand(&left, &right, &binary.right, types) {
             Some((replacement, is_certain)) => {
                 let finding = finding.help(format!("write `{replacement}`"));
                 if is_certain { finding.fix(self.at(&binary.right), replacement) } else { finding }
@@ -392,20 +395,25 @@ fn unavailable(name: &str) -> Option<[&'static str; 3]> {
 }
 
 /// A replacement for the right operand, and whether it is certainly correct.
-fn mend(left: &Made, right: &Made, written: &Expr, types: &super::Types<'_>) -> Option<(String, bool)> {
+fn replacement_operand(
+    left: &Inferred,
+    right: &Inferred,
+    written: &Expr,
+    types: &super::Types<'_>,
+) -> Option<(String, bool)> {
     let Expr::Lit(syn::ExprLit { lit, .. }) = written else { return None };
     match (left, right, lit) {
-        (Made::Rust(RustType::F32 | RustType::F64), Made::Whole, syn::Lit::Int(number)) => {
+        (Inferred::Rust(RustType::F32 | RustType::F64), Inferred::Integer, syn::Lit::Int(number)) => {
             Some((format!("{}.0", number.base10_digits()), true))
         }
-        (Made::Rust(RustType::Named(id)), Made::Rust(RustType::String), syn::Lit::Str(text)) => {
+        (Inferred::Rust(RustType::Named(id)), Inferred::Rust(RustType::String), syn::Lit::Str(text)) => {
             let camel = crate::rust::ident::upper_camel_case(&text.value());
             let symbols = types.rust.symbols(*id);
             let variant = symbols.iter().find(|symbol| **symbol == camel).map(String::as_str);
             let variant = variant.or_else(|| nearest(&camel, symbols.iter().map(String::as_str)))?;
             Some((format!("{}::{variant}", types.name(*id)), variant == camel))
         }
-        (Made::Rust(RustType::Option(inner, _)), other, _)
+        (Inferred::Rust(RustType::Option(inner, _)), other, _)
             if fits(other, inner) == Some(true) && **inner != RustType::String =>
         {
             Some(("Some(...)".to_owned(), false))

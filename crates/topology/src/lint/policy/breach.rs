@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::VIOLATION;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Bounds, Constraint, Declaration, Policy, Required, Topic, TopicId, Topology, written_duration};
+use crate::ir::{Bounds, Constraint, Declaration, Policy, Required, Topic, TopicId, Topology, format_duration};
 use crate::source::Location;
 
 /// How a declaration violates a rule.
@@ -161,5 +161,5 @@ pub(super) fn number(value: u64) -> String {
 }
 
 pub(super) fn time(millis: u64) -> String {
-    if millis == Bounds::UNLIMITED { "forever".to_owned() } else { written_duration(Duration::from_millis(millis)) }
+    if millis == Bounds::UNLIMITED { "forever".to_owned() } else { format_duration(Duration::from_millis(millis)) }
 }

@@ -63,7 +63,7 @@ fn breach(topology: &Topology, (service, topic): (&Service, &InternalTopic), rul
     let inherited = |key: &str, value: Option<String>, allowed: String| {
         let what = value.map_or_else(|| format!("does not set `{key}`"), |value| format!("has `{key}: {value}`"));
         let remedy = if matches!(key, "partitions" | "replication_factor" | "min.insync.replicas") {
-            format!("set `{key}` to {allowed} on the topics of the service, which this topic follows")
+            format!("set `{key}` to {allowed} on the topics of the service, from which this topic inherits it")
         } else if key == "retention.ms" {
             format!("set the `retention` of `{}` under `internal_topics` to {allowed}", topic.kind.key())
         } else {

@@ -264,7 +264,7 @@ fn a_team_cannot_allow_the_findings_of_another() {
 }
 
 #[test]
-fn says_who_crosses_which_boundary() {
+fn names_the_file_and_the_boundary_of_each_crossing() {
     let findings = |root: &str, audit: &str| {
         let loaded = load(root, audit, &[]);
         let mut found = crate::check(&loaded);

@@ -125,7 +125,7 @@ topics:
 }
 
 #[test]
-fn grants_and_external_topics_count_as_the_other_side() {
+fn grants_and_external_topics_count_as_readers_and_writers() {
     let found = findings(
         "topics: { a: { value: string }, b: { value: string }, theirs: { value: string, external: true } }
 producers: { web: { topics: [a] } }

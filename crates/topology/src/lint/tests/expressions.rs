@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{codes, filter, found, map, narrate};
+use super::{codes, filter, found, map, rendered};
 use crate::diagnostic::Severity;
 use crate::lint::lint;
 use crate::testing::load_section;
@@ -42,12 +42,12 @@ fn filters(expressions: &[&str]) -> String {
 }
 
 #[test]
-fn says_what_is_wrong_with_an_expression_at_its_place() {
-    insta::assert_snapshot!(narrate(&filter("amount > 0.0 && region = Region::Eu")));
+fn expression_errors_have_exact_locations() {
+    insta::assert_snapshot!(rendered(&filter("amount > 0.0 && region = Region::Eu")));
 }
 
 #[test]
-fn says_what_is_wrong_with_expressions() {
+fn reports_expression_errors() {
     insta::assert_snapshot!(filters(&[
         "amount >",
         "amount > 0.0 and true",
@@ -86,7 +86,7 @@ fn says_what_is_wrong_with_expressions() {
 }
 
 #[test]
-fn what_may_be_right_has_no_finding() {
+fn possibly_valid_expressions_have_no_finding() {
     let expressions = [
         "status == Status::Paid && amount > 0.0",
         "lines.iter().any(|line| line.quantity > 3)",
@@ -117,43 +117,43 @@ fn what_may_be_right_has_no_finding() {
 }
 
 #[test]
-fn an_expression_of_yaml_with_escapes_is_pointed_at_as_a_whole() {
+fn an_escaped_expression_is_labelled_as_a_whole() {
     let section = filter("X").replace("'X'", "\"amount > \\x30 && amout > 1.0\"");
     assert_eq!(codes(&section), ["expression::operand-type", "expression::unknown-name"]);
-    insta::assert_snapshot!(narrate(&section));
+    insta::assert_snapshot!(rendered(&section));
 }
 
 #[test]
-fn says_what_is_wrong_with_a_map_of_fields() {
-    insta::assert_snapshot!(narrate(&map(
+fn reports_errors_in_a_field_map() {
+    insta::assert_snapshot!(rendered(&map(
         "{ order_id: amount, customer: status, region: '\"EU\"', amount: '1', paid_at: 'Some(created_at)' }"
     )));
 }
 
 #[test]
-fn says_what_is_wrong_with_a_map_of_the_whole_value() {
-    insta::assert_snapshot!(narrate(&map("'event'")));
-    insta::assert_snapshot!(narrate(&map("'Line { sku: id.to_string(), quantity: 1, price: 1.0 }'")));
+fn reports_errors_in_a_value_map() {
+    insta::assert_snapshot!(rendered(&map("'event'")));
+    insta::assert_snapshot!(rendered(&map("'Line { sku: id.to_string(), quantity: 1, price: 1.0 }'")));
 }
 
 #[test]
-fn a_map_that_fits_has_no_finding() {
+fn a_well_typed_map_has_no_finding() {
     let fields = "{ order_id: '\"o-\".to_string() + id', customer: '\"x\"', region: Region::Eu, amount: 'amount * 2.0', paid_at: created_at }";
-    assert_eq!(narrate(&map(fields)), "");
+    assert_eq!(rendered(&map(fields)), "");
     let whole = "'Payment { order_id: id.into(), customer: customer.into(), region, amount, paid_at: created_at }'";
-    assert_eq!(narrate(&map(whole)), "");
+    assert_eq!(rendered(&map(whole)), "");
 }
 
 #[test]
-fn a_process_can_change_what_it_keeps() {
+fn a_process_can_assign_to_its_state() {
     for expression in ["*state = None", "{ if event.is_none() { stage.send(key) } else { stage.set_timer(0) } }"] {
         assert_eq!(codes(&process(expression)), [""; 0], "{expression}");
     }
-    insta::assert_snapshot!(narrate(&process("if amount > 0.0 { stge.send(key) }")));
+    insta::assert_snapshot!(rendered(&process("if amount > 0.0 { stge.send(key) }")));
 }
 
 #[test]
-fn a_value_that_is_no_record_is_the_event() {
+fn a_primitive_value_is_available_as_event() {
     let section = "\
 topics: { words: { key: string, value: string }, long: { key: string, value: string } }
 producers: { web: { topics: [words] } }
@@ -161,7 +161,7 @@ processors:
   pick: { flow: { in: { source: words }, some: { from: in, filter: 'event.len() > 3 && key != \"\" && word == 1' }, out: { from: some, sink: long } } }
 consumers: { log: { topics: [long] } }
 ";
-    insta::assert_snapshot!(narrate(section));
+    insta::assert_snapshot!(rendered(section));
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn hostile_expressions_are_refused_and_do_not_crash() {
 }
 
 #[test]
-fn an_expression_of_a_map_that_is_twenty_thousand_deep_is_an_error() {
+fn a_deeply_nested_map_expression_is_an_error() {
     let deep = "(".repeat(20_000) + "amount" + &")".repeat(20_000);
     let fields = "{ order_id: id, customer: customer, region: region, paid_at: created_at, amount: 'DEEP' }";
     let findings = found(&map(&fields.replace("DEEP", &deep)));
@@ -202,7 +202,7 @@ fn an_expression_of_a_map_that_is_twenty_thousand_deep_is_an_error() {
 }
 
 #[test]
-fn what_is_just_allowed_does_not_crash() {
+fn expressions_at_the_limits_do_not_crash() {
     let limits = [
         "!".repeat(200) + "true",
         "-".repeat(199) + "1",
@@ -231,7 +231,7 @@ fn what_is_just_allowed_does_not_crash() {
 }
 
 #[test]
-fn an_aggregate_that_nests_without_end_is_refused() {
+fn a_deeply_nested_aggregate_is_rejected() {
     let deep = format!("aggregate: \"sum({}amount{})\"\n        into: long", "(".repeat(4000), ")".repeat(4000));
     assert!(codes(&filter("true").replace("filter: 'true'", &deep)).contains(&"expression::too-complex"));
 }

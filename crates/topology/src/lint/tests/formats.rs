@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{codes, narrate};
+use super::{codes, rendered};
 use crate::lint::lint;
 use crate::testing::{load_section, render};
 
@@ -21,7 +21,7 @@ fn map_into(file: &str, mapping: &str) -> String {
 }
 
 #[test]
-fn a_map_may_leave_out_what_is_not_required_or_has_a_default() {
+fn a_map_may_omit_optional_fields_and_fields_with_defaults() {
     for (file, mapping) in [
         ("shop/payout.proto", "{ id: id, cents: 5, voucher: true }"),
         ("shop/payout.proto", "{ id: id, cents: \"amount as i64\", to: None }"),
@@ -37,7 +37,7 @@ fn a_map_may_leave_out_what_is_not_required_or_has_a_default() {
 }
 
 #[test]
-fn says_what_is_wrong_with_a_map_into_messages_and_objects() {
+fn reports_errors_in_maps_into_messages_and_objects() {
     let cases = [
         ("shop/payout.proto", "{ id: id, cent: 5 }"),
         ("shop/payout.proto", "{ cents: 5 }"),
@@ -48,19 +48,19 @@ fn says_what_is_wrong_with_a_map_into_messages_and_objects() {
         ("untitled.json", "{ text: id }"),
         ("priced.avsc", "{ id: id }"),
     ];
-    let mut said = String::new();
+    let mut output = String::new();
     for (file, mapping) in cases {
         let loaded = load_section(&map_into(file, mapping));
         let mut findings = loaded.diagnostics.clone();
         findings.extend(loaded.topology.iter().flat_map(lint));
-        let _ = writeln!(said, "# {file} {mapping}\n{}", render(&loaded.sources, &findings));
+        let _ = writeln!(output, "# {file} {mapping}\n{}", render(&loaded.sources, &findings));
     }
-    insta::assert_snapshot!(said);
+    insta::assert_snapshot!(output);
 }
 
 #[test]
-fn says_which_parts_of_a_json_schema_have_no_type_in_rust() {
-    insta::assert_snapshot!(narrate(
+fn reports_json_schema_parts_without_a_rust_type() {
+    insta::assert_snapshot!(rendered(
         "schemas: { click: vague.json }\n\
          topics: { clicks: { value: click } }\n\
          producers: { web: { topics: [clicks] } }\n\

@@ -75,7 +75,7 @@ fn a_revision_is_compared_by_its_declared_names() {
 }
 
 #[test]
-fn reports_what_an_environment_cannot_have() {
+fn reports_missing_topics_and_unusable_prefixes() {
     let long = "x".repeat(247);
     for (old, new, expected) in [
         ("prefix: dev.", "prefix: dev", "prefix `dev` does not end with a separator, as `dev.` does"),

@@ -91,7 +91,7 @@ fn chained((writer_keys, writer): (&str, &str), (reader_keys, reader): (&str, &s
 }
 
 #[test]
-fn one_finding_has_every_step_and_none_remains_after_them() {
+fn one_finding_lists_all_remedies_and_they_suffice() {
     let minutes = "last: { from: a, window: { tumbling: 1m, grace: 5s, emit: final }, aggregate: count(), into: long }";
     let reader = |window: &str| {
         let stage = format!("last: {{ from: k, window: {{ {window} }}, aggregate: count(), into: long }}");
@@ -152,7 +152,7 @@ fn a_window_waits_for_the_grace_period_of_an_eager_window_upstream() {
              most: {{ from: all, window: {{ tumbling: 1h, {grace}emit: final }}, aggregate: max(event), into: long }}\n      \
              out: {{ from: most, sink: b }}\n"
         ));
-        let topology = loaded.topology.expect("it is a manifest");
+        let topology = loaded.topology.expect("the manifest resolves");
         let (_, processor) = topology.processors().next().expect("it has a processor");
         processor.event_time().watermarks.last().map(|watermark| watermark.delay)
     };

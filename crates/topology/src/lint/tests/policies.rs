@@ -30,7 +30,7 @@ fn violations(rules: &str, rest: &str) -> Vec<(Severity, String)> {
     found.map(|finding| (finding.severity, finding.message)).collect()
 }
 
-fn narrate(text: &str) -> String {
+fn rendered(text: &str) -> String {
     let loaded = load_section(text);
     render(&loaded.sources, &crate::check(&loaded))
 }
@@ -68,7 +68,7 @@ fn restricts_the_values_of_topic_configuration() {
 #[test]
 fn a_rule_with_a_mistake_causes_no_violation() {
     for rule in ["{ max: soon }", "{ not: [soon] }", "{ matching: \"(\" }", "{ beyond: 1h }", "{}", "[]"] {
-        let found = narrate(&manifest(&format!("topics: {{ config: {{ segment.ms: {rule} }} }}"), &system("", "")));
+        let found = rendered(&manifest(&format!("topics: {{ config: {{ segment.ms: {rule} }} }}"), &system("", "")));
         assert!(found.starts_with("error[") && !found.contains("policy::violation"), "{rule}: {found}");
     }
 }
@@ -199,8 +199,8 @@ consumers:
 }
 
 #[test]
-fn says_what_violates_a_policy_and_what_is_wrong_with_one() {
-    let policy = |rules: &str, topic: &str, consumer: &str| narrate(&manifest(rules, &system(topic, consumer)));
+fn reports_violations_and_malformed_policies() {
+    let policy = |rules: &str, topic: &str, consumer: &str| rendered(&manifest(rules, &system(topic, consumer)));
     let dead_letters = "on_error: { then: dead_letter }";
     let prod = |keys: &str| ENVIRONMENTS.replace("PROD", keys);
     let unprotected = prod("topics: { a: { protected: false } }") + &system("protected: true", "");
@@ -211,8 +211,8 @@ fn says_what_violates_a_policy_and_what_is_wrong_with_one() {
             "value",
             policy("topics: { config: { compression.type: [zstd, lz4] } }", "config: { compression.type: gzip }", "")
         ),
-        ("protected", narrate(&manifest("topics: { require: [protected] }", &unprotected))),
-        ("ACL", narrate(&manifest("acls: { pattern: [literal, prefixed] }", &wildcard))),
+        ("protected", rendered(&manifest("topics: { require: [protected] }", &unprotected))),
+        ("ACL", rendered(&manifest("acls: { pattern: [literal, prefixed] }", &wildcard))),
         ("dead letters", policy("topics: { retention: { max: 10d } }", "retention: 1d", dead_letters)),
         ("not a range", policy("topics: { partitions: true }", "", "")),
         (
@@ -221,8 +221,8 @@ fn says_what_violates_a_policy_and_what_is_wrong_with_one() {
         ),
         ("misspelt setting", policy("services: { settings: { levl: info } }", "", "")),
         ("protected service", policy("services: { require: [protected] }", "", "")),
-        ("override of an internal topic", narrate(&overridden)),
-        ("changelog", narrate(&system("", "internal_topics: { changelog: { retention: 1d }, retry: 1d }"))),
+        ("override of an internal topic", rendered(&overridden)),
+        ("changelog", rendered(&system("", "internal_topics: { changelog: { retention: 1d }, retry: 1d }"))),
     ]));
 }
 

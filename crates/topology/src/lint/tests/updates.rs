@@ -1,6 +1,6 @@
 //! Tests of stages that read updates.
 
-use super::{codes, narrate};
+use super::{codes, rendered};
 
 /// A processor with these stages, the last of which is called `result`, downstream of some aggregates and a table.
 fn flow(stages: &[&str]) -> String {
@@ -111,7 +111,7 @@ fn a_row_that_would_stay_or_vanish_in_a_compacted_topic_is_a_warning() {
 }
 
 #[test]
-fn a_result_that_earlier_versions_cannot_change_is_no_finding() {
+fn a_result_that_earlier_versions_cannot_change_has_no_finding() {
     let sound: &[&[&str]] = &[
         &[
             "shops: { from: counts, key_by: \"&key[..2]\" }",
@@ -143,7 +143,7 @@ fn a_group_that_can_become_empty_is_deleted() {
 
 #[test]
 fn a_warning_names_the_stage_to_add() {
-    let text = narrate(&flow(&[
+    let text = rendered(&flow(&[
         "once: { from: sums, dedupe: 1m }",
         "result: { from: once, aggregate: sum(event), into: long }",
     ]));
@@ -159,5 +159,5 @@ fn a_warning_names_the_stage_to_add() {
 #[test]
 fn a_manifest_that_allows_a_retired_code_still_loads() {
     let join = flow(&["result: { from: stock, join: stock, map: other, into: long }"]);
-    assert_eq!(narrate(&format!("allow: {{ flow::join-with-itself: known }}\n{join}")), "");
+    assert_eq!(rendered(&format!("allow: {{ flow::join-with-itself: known }}\n{join}")), "");
 }

@@ -13,10 +13,10 @@ use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
 /// The default entity, which applies to every user or client id without its own quota.
-const EACH: &str = "*";
+const DEFAULT_ENTITY: &str = "*";
 
 /// Far above the capacity of any cluster, but low enough to catch several extra zeros.
-const MOST: f64 = 1e6;
+const MAX_LIMIT: f64 = 1e6;
 
 pub(super) fn resolve(lists: &[Field<'_>], findings: &mut Findings) -> Vec<Spanned<Quota>> {
     let lists = lists.iter().filter(|list| list.items("a list of quotas", findings).is_some());
@@ -49,7 +49,7 @@ fn quota(item: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Quota>> {
     let mut clients = BTreeMap::new();
     for (field, kind) in [(user, Trait::User), (client_id, Trait::ClientId)] {
         if let Some(field) = field {
-            whom(&field, kind, &mut clients, findings)?;
+            add_entity(&field, kind, &mut clients, findings)?;
         }
     }
     let written: Vec<(Usage, Field<'_>)> =
@@ -63,7 +63,7 @@ fn quota(item: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Quota>> {
 }
 
 /// Adds a user or a client id to the quota entity, without a name for the default entity.
-fn whom(
+fn add_entity(
     field: &Field<'_>,
     kind: Trait,
     clients: &mut BTreeMap<Trait, Option<String>>,
@@ -71,7 +71,7 @@ fn whom(
 ) -> Option<()> {
     let text = field.text("a name", findings)?;
     let name = match kind {
-        _ if text.value == EACH => None,
+        _ if text.value == DEFAULT_ENTITY => None,
         Trait::User => {
             let name: Spanned<UserName> = field.name("user", findings)?;
             Some(name.value.to_string())
@@ -88,7 +88,7 @@ fn whom(
 fn limit(usage: Usage, field: &Field<'_>, findings: &mut Findings) -> Option<Limit> {
     let number = match usage {
         Usage::ProducerByteRate | Usage::ConsumerByteRate => bytes(field, findings)?,
-        Usage::RequestPercentage | Usage::ControllerMutationRate => field.decimal(0.01..=MOST, findings)?,
+        Usage::RequestPercentage | Usage::ControllerMutationRate => field.decimal(0.01..=MAX_LIMIT, findings)?,
     };
     Limit::try_from(number).ok()
 }

@@ -122,8 +122,8 @@ impl Avro {
         Some(record)
     }
 
-    /// The types that a file defines, by their full names. A copy of another file's type is recognized by being in
-    /// `listed`.
+    /// The types that a file defines, by their full names. This includes `listed`, which may have copies of the types
+    /// of other files.
     fn defined(&self, file: FileId, listed: &[Type]) -> BTreeMap<String, TypeId> {
         let is_in_file = |id: &TypeId| self.files.get(self.schemas.get(*id).place.file) == Some(&file);
         let found = self.schemas.iter().map(|(id, _)| id).filter(is_in_file).chain(listed.iter().filter_map(named));

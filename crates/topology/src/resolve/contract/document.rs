@@ -16,7 +16,7 @@ use crate::ir::{Reference, Schema, SchemaKind};
 use crate::source::{FileId, Location};
 
 /// A schema with its references, and their source files.
-struct Whole {
+struct Linked {
     source: Source,
     files: Vec<FileId>,
 }
@@ -24,16 +24,16 @@ struct Whole {
 /// The schema of an entry; `None` after an error has been reported.
 pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mut Findings) -> Option<Schema> {
     let record = if draft.format == Format::Avro { Some(avro.record(&draft, findings)?) } else { None };
-    let whole = match record {
+    let linked = match record {
         Some(record) => avro_text(&draft, record, texts, avro)?,
         None => linked_text(&draft, texts, findings)?,
     };
     let notation = |file: &FileId| texts.files.get(file).map_or(Notation::Json, |file| Notation::of_path(&file.path));
-    let notations: Vec<Notation> = whole.files.iter().map(notation).collect();
-    let parsed = Document::parse_notations(&whole.source, &notations, Strictness::Strict);
+    let notations: Vec<Notation> = linked.files.iter().map(notation).collect();
+    let parsed = Document::parse_notations(&linked.source, &notations, Strictness::Strict);
     // Avro errors have already been reported, when all Avro files were parsed together.
     if draft.format != Format::Avro || parsed.document.is_none() {
-        let places = if whole.files.is_empty() { vec![draft.source] } else { whole.files.clone() };
+        let places = if linked.files.is_empty() { vec![draft.source] } else { linked.files.clone() };
         for finding in parsed.findings {
             findings.push(diagnostic(finding, &places));
         }
@@ -55,13 +55,13 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
         source: draft.source,
         kind,
         document: Arc::new(document),
-        document_files: whole.files,
+        document_files: linked.files,
         settings: draft.settings,
         doc: draft.doc,
     })
 }
 
-fn avro_text(draft: &Draft<'_>, record: TypeId, texts: &Texts, avro: &Avro) -> Option<Whole> {
+fn avro_text(draft: &Draft<'_>, record: TypeId, texts: &Texts, avro: &Avro) -> Option<Linked> {
     if avro.root(draft.source) == Some(record)
         && let Some(closure) = avro.closure(draft.source)
     {
@@ -69,16 +69,16 @@ fn avro_text(draft: &Draft<'_>, record: TypeId, texts: &Texts, avro: &Avro) -> O
         if let Some(references) = references {
             let text = texts.files.get(&draft.source)?.text.clone();
             let files = std::iter::once(draft.source).chain(closure).collect();
-            return Some(Whole { source: Source { format: Format::Avro, text, references }, files });
+            return Some(Linked { source: Source { format: Format::Avro, text, references }, files });
         }
     }
     // Files that use each other have no dependency order, and one type of a list has no file of its own. In both cases
     // the types are inlined into one schema.
     let text = avro.schemas.self_contained(&Type::Named(record));
-    Some(Whole { source: Source::new(Format::Avro, text), files: Vec::new() })
+    Some(Linked { source: Source::new(Format::Avro, text), files: Vec::new() })
 }
 
-fn linked_text(draft: &Draft<'_>, texts: &Texts, findings: &mut Findings) -> Option<Whole> {
+fn linked_text(draft: &Draft<'_>, texts: &Texts, findings: &mut Findings) -> Option<Linked> {
     let closure = texts.closure(draft.source)?;
     let mut names: BTreeMap<&str, &Reference> = BTreeMap::new();
     for reference in &closure {
@@ -98,7 +98,7 @@ fn linked_text(draft: &Draft<'_>, texts: &Texts, findings: &mut Findings) -> Opt
         references: references.collect::<Option<_>>()?,
     };
     let files = std::iter::once(draft.source).chain(closure.iter().map(|reference| reference.file)).collect();
-    Some(Whole { source, files })
+    Some(Linked { source, files })
 }
 
 fn ambiguous(first: &Reference, second: &Reference) -> Diagnostic {

@@ -11,14 +11,14 @@ use super::super::declared::Declared;
 use super::super::fields::Shortened;
 use super::draft::Draft;
 use super::file::{self, Files};
-use super::itself;
+use super::self_reference;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::{Reference, SchemaFile};
 use crate::source::{FileId, Location};
 
 /// The maximum total number of files that a manifest's schemas may import.
-const IMPORTED_FILES: usize = 10_000;
+const MAX_IMPORTED_FILES: usize = 10_000;
 
 /// Every schema file, and which of them are incomplete because a reference is missing.
 pub(super) struct Texts {
@@ -51,7 +51,7 @@ pub(super) fn link<'t>(
         linker.imports(file, files, findings);
         next += 1;
     }
-    break_circles(&mut linker.texts, findings);
+    break_cycles(&mut linker.texts, findings);
     linker.texts
 }
 
@@ -108,7 +108,7 @@ impl<'t> Linker<'_, 't> {
     fn refer(&mut self, from: FileId, reference: Reference) {
         let Some(file) = self.texts.files.get_mut(&from) else { return };
         if reference.file == from && file.format == Format::Json {
-            file.text = itself::without_name(&file.text, &reference.name).into();
+            file.text = self_reference::without_name(&file.text, &reference.name).into();
             return;
         }
         if !file.references.iter().any(|known| known.name == reference.name) {
@@ -166,8 +166,8 @@ impl<'t> Linker<'_, 't> {
             if let Some(found) = files.imported(&path, findings)? {
                 if !self.texts.files.contains_key(&found) {
                     self.imported += 1;
-                    if self.imported > IMPORTED_FILES {
-                        return Err(format!("more than {IMPORTED_FILES} files are imported"));
+                    if self.imported > MAX_IMPORTED_FILES {
+                        return Err(format!("more than {MAX_IMPORTED_FILES} files are imported"));
                     }
                     self.add(found, &path, from.format, files);
                 }
@@ -180,11 +180,11 @@ impl<'t> Linker<'_, 't> {
 
 /// The candidate paths of an import: relative to the importing file's directory, then to each parent directory.
 fn candidates(from: &str, name: &str) -> Vec<String> {
-    let mut folder = from;
+    let mut directory = from;
     let mut paths = Vec::new();
-    while let Some((above, _)) = folder.rsplit_once('/') {
-        folder = above;
-        paths.extend(file::inside(&format!("{folder}/{name}")));
+    while let Some((above, _)) = directory.rsplit_once('/') {
+        directory = above;
+        paths.extend(file::inside(&format!("{directory}/{name}")));
     }
     paths.extend(file::inside(name));
     paths.dedup();
@@ -193,9 +193,9 @@ fn candidates(from: &str, name: &str) -> Vec<String> {
 
 /// Resolves a relative URI against a base.
 fn beside(base: &str, name: &str) -> Option<String> {
-    let (folder, _) = base.rsplit_once('/')?;
+    let (directory, _) = base.rsplit_once('/')?;
     let name = name.strip_prefix("./").unwrap_or(name);
-    (!name.contains(':')).then(|| format!("{folder}/{name}"))
+    (!name.contains(':')).then(|| format!("{directory}/{name}"))
 }
 
 fn json_id(text: &str) -> Option<String> {
@@ -213,7 +213,7 @@ fn is_built_in(name: &str) -> bool {
 }
 
 /// Reports and removes the references that close a cycle.
-fn break_circles(texts: &mut Texts, findings: &mut Findings) {
+fn break_cycles(texts: &mut Texts, findings: &mut Findings) {
     let mut done: BTreeSet<FileId> = BTreeSet::new();
     let starts: Vec<FileId> = texts.files.keys().copied().collect();
     for start in starts {
@@ -226,7 +226,7 @@ fn break_circles(texts: &mut Texts, findings: &mut Findings) {
                 continue;
             };
             if open.iter().any(|(file, _)| *file == reference.file) {
-                findings.push(circle(texts, &reference, file));
+                findings.push(cycle(texts, &reference, file));
                 texts.incomplete.insert(file);
                 if let Some(file) = texts.files.get_mut(&file) {
                     file.references.retain(|known| *known != reference);
@@ -308,7 +308,7 @@ fn unreadable(import: &Import, location: Location, why: &str) -> Diagnostic {
         .help("make sure that it is a regular, readable file")
 }
 
-fn circle(texts: &Texts, reference: &Reference, from: FileId) -> Diagnostic {
+fn cycle(texts: &Texts, reference: &Reference, from: FileId) -> Diagnostic {
     let path = |file: FileId| texts.files.get(&file).map_or("", |file| &file.path);
     let message = format!("file `{}` imports itself through `{}`", path(reference.file), path(from));
     Diagnostic::error("schema::circular-import", message)

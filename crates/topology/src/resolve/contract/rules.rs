@@ -11,7 +11,6 @@ use crate::ir::{DataRule, RuleSet};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
-/// Reads `rules`.
 pub(super) fn read(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<RuleSet>> {
     let fields = Fields::read(&RULES, None, field.key, field.value, findings)?;
     let mut names = Vec::new();

@@ -8,7 +8,7 @@ use crate::testing::{codes, load_section, section_findings};
 fn topology(text: &str) -> Topology {
     let loaded = load_section(text);
     assert!(loaded.is_whole(), "{}", section_findings(text));
-    loaded.topology.expect("a whole topology is there")
+    loaded.topology.expect("the manifest has no errors")
 }
 
 fn subjects(topology: &Topology) -> Vec<(String, Vec<String>)> {
@@ -43,7 +43,7 @@ fn a_message_is_the_first_or_the_one_that_is_named() {
 }
 
 #[test]
-fn one_type_of_a_list_is_registered_whole() {
+fn one_type_of_a_list_is_registered_self_contained() {
     let topology = topology(
         "schemas:\n  customer: one.avsc\n  order: { file: several.avsc, type: lab.Order }\n\
          topics: { a: { value: customer }, b: { value: order } }\n",
@@ -62,7 +62,7 @@ fn type_chooses_a_message_too() {
 }
 
 #[test]
-fn two_stages_of_a_type_are_two_types_in_rust() {
+fn two_versions_of_a_type_are_two_rust_types() {
     let topology = topology("schemas: { work: work.avsc, home: home.avsc }\n");
     let types = crate::rust::RustTypes::new(&topology.avro);
     let names: Vec<_> = topology.avro.iter().map(|(id, _)| types.path(id).ident.clone()).collect();
@@ -70,7 +70,7 @@ fn two_stages_of_a_type_are_two_types_in_rust() {
 }
 
 #[test]
-fn a_text_that_names_itself_needs_no_reference() {
+fn a_self_referencing_schema_needs_no_reference() {
     for schema in ["visit.json", "{ file: visit.json, references: { \"file://visit.json\": visit } }"] {
         let topology = topology(&format!("schemas: {{ visit: {schema} }}\ntopics: {{ a: {{ value: visit }} }}\n"));
         assert_eq!(subjects(&topology), [("a-value".to_owned(), vec![])]);
@@ -79,7 +79,7 @@ fn a_text_that_names_itself_needs_no_reference() {
 }
 
 #[test]
-fn a_ref_means_the_file_beside_it() {
+fn a_ref_resolves_to_a_neighbouring_file() {
     let topology = topology("schemas: { page: refers.json }\ntopics: { a: { value: page } }\n");
     assert_eq!(
         subjects(&topology),
@@ -104,7 +104,7 @@ fn a_list_of_schemas_has_a_subject_for_each() {
 }
 
 #[test]
-fn a_word_for_the_strategy_is_for_values() {
+fn a_single_strategy_applies_to_values() {
     let topology = topology(
         "topics:\n  a: { value: string, subject_name_strategy: record }\n  \
          b: { value: string, subject_name_strategy: { key: topic_record } }\n",
@@ -137,7 +137,7 @@ fn settings_are_read() {
 }
 
 #[test]
-fn mistakes_in_what_is_referred_to_are_one_finding_each() {
+fn each_reference_error_is_one_finding() {
     for (text, code) in [
         ("schemas: { a: shop/lost.proto }\n", "schema::import-not-found"),
         ("schemas: { a: shop/ring.proto }\n", "schema::circular-import"),

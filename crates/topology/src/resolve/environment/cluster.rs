@@ -16,14 +16,14 @@ use crate::syntax::{Kind, Value};
 /// The default Kafka version.
 const DEFAULT_VERSION: &str = "4.3.1";
 /// The maximum number of embedded brokers. Each needs a port, and no check needs more.
-const MOST_EMBEDDED_BROKERS: u32 = 100;
+const MAX_EMBEDDED_BROKERS: u32 = 100;
 /// The maximum number of local Apache Kafka brokers, limited by the reserved ports and by one machine's resources.
-const MOST_LOCAL_BROKERS: u32 = 9;
+const MAX_LOCAL_BROKERS: u32 = 9;
 /// The maximum number of brokers in any other cluster. It is far above usual sizes, but catches two extra zeros.
-const MOST_BROKERS: u32 = 1000;
+const MAX_BROKERS: u32 = 1000;
 
 /// The keys that imply another provider than `embedded` for a cluster without `provider`.
-const OF_OTHERS: [(&str, &str); 4] =
+const OTHER_PROVIDER_KEYS: [(&str, &str); 4] =
     [("version", "kafka"), ("coordination", "kafka"), ("bootstrap_servers", "external"), ("security", "external")];
 
 pub(super) fn default_brokers() -> NonZeroU32 {
@@ -38,7 +38,7 @@ pub(super) fn resolve(
     let subject = Subject { noun: CLUSTER.noun, ..field.subject };
     let provider = provider_field(field.value).map(|(key, value)| Field { subject, key, value });
     let Some(provider) = provider else {
-        return unprovided(field, findings);
+        return without_provider(field, findings);
     };
     let Some(provider) = provider.word(findings) else {
         Fields::read(&CLUSTER, subject.name, field.key, field.value, findings);
@@ -61,9 +61,9 @@ pub(super) fn resolve(
 }
 
 /// A cluster without `provider` is embedded, unless one of its keys belongs to another provider.
-fn unprovided(field: &Field<'_>, findings: &mut Findings) -> Option<Cluster> {
+fn without_provider(field: &Field<'_>, findings: &mut Findings) -> Option<Cluster> {
     let fields = Fields::read(&CLUSTER, field.subject.name, field.key, field.value, findings)?;
-    if let Some((_, provider)) = OF_OTHERS.iter().find(|(key, _)| fields.get(key).is_some()) {
+    if let Some((_, provider)) = OTHER_PROVIDER_KEYS.iter().find(|(key, _)| fields.get(key).is_some()) {
         fields.require("provider", provider, findings);
         return None;
     }
@@ -78,7 +78,7 @@ fn provider_field(value: Value<'_>) -> Option<(Value<'_>, Value<'_>)> {
 }
 
 fn embedded(fields: &Fields<'_>, findings: &mut Findings) -> EmbeddedCluster {
-    let brokers = fields.get("brokers").and_then(|field| field.count(MOST_EMBEDDED_BROKERS, findings));
+    let brokers = fields.get("brokers").and_then(|field| field.count(MAX_EMBEDDED_BROKERS, findings));
     let ephemeral = fields.get("ephemeral").and_then(|field| field.flag(findings));
     EmbeddedCluster {
         brokers: brokers.unwrap_or_else(|| Spanned::new(default_brokers(), fields.place)),
@@ -88,7 +88,7 @@ fn embedded(fields: &Fields<'_>, findings: &mut Findings) -> EmbeddedCluster {
 
 fn kafka(fields: &Fields<'_>, findings: &mut Findings) -> KafkaCluster {
     let version = fields.get("version").and_then(|field| version(&field, findings));
-    let brokers = fields.get("brokers").and_then(|field| field.count(MOST_LOCAL_BROKERS, findings));
+    let brokers = fields.get("brokers").and_then(|field| field.count(MAX_LOCAL_BROKERS, findings));
     let coordination = fields.get("coordination").and_then(|field| field.word(findings));
     let cluster = KafkaCluster {
         version: version.unwrap_or_else(|| Spanned::new(DEFAULT_VERSION.to_owned(), fields.place)),
@@ -126,7 +126,7 @@ fn check_coordination(cluster: &KafkaCluster, findings: &mut Findings) {
             )
             .label(cluster.coordination.location, "ZooKeeper is selected here")
             .label(cluster.version.location, "the version")
-            .note("Kafka 4.0 removed ZooKeeper; 3.9 is the last line that runs on it.")
+            .note("Kafka 4.0 removed ZooKeeper; 3.9 is the last release series that supports it.")
             .help("write `coordination: kraft`, or `version: \"3.9.1\"`"),
         );
     }
@@ -139,7 +139,7 @@ fn external(
 ) -> Option<ExternalCluster> {
     let servers = fields.require("bootstrap_servers", "[broker.example.com:9092]", findings);
     let servers = servers.and_then(|field| bootstrap_servers(&field, findings));
-    let brokers = fields.get("brokers").and_then(|field| field.count(MOST_BROKERS, findings));
+    let brokers = fields.get("brokers").and_then(|field| field.count(MAX_BROKERS, findings));
     let security = match fields.get("security") {
         Some(field) => security::resolve(&field, reader, findings),
         None => Some(security::plaintext()),

@@ -8,7 +8,7 @@ use crate::grammar::{INCLUDED, MANIFEST, Shape};
 use crate::syntax::Value;
 
 /// Keys that users expect from other tools: the noun of the shape, the key, and the help that names the alternative.
-const ELSEWHERE: [(&str, &str, &str); 9] = [
+const ALTERNATIVES: [(&str, &str, &str); 9] = [
     ("the error handling of", "dead_letter", DEAD_LETTER_RETENTION),
     ("the error handling of", "retention", DEAD_LETTER_RETENTION),
     (
@@ -80,8 +80,8 @@ impl Fields<'_> {
             )
             .label(key.location(), "no such key")
             .note(format!("The valid keys are {}.", list(&shape.names().collect::<Vec<_>>())));
-            let elsewhere = ELSEWHERE.iter().find(|(noun, key, _)| (*noun, *key) == (shape.noun, text));
-            if let Some((.., instead)) = elsewhere {
+            let alternative = ALTERNATIVES.iter().find(|(noun, key, _)| (*noun, *key) == (shape.noun, text));
+            if let Some((.., instead)) = alternative {
                 findings.push(finding.help(*instead));
                 continue;
             }

@@ -29,7 +29,6 @@ impl<'t> Field<'t> {
         matches!(self.value.kind(), Kind::Mapping(_) | Kind::Null)
     }
 
-    /// The text of the key.
     pub(in crate::resolve) fn key_name(&self) -> &'t str {
         self.key.text()
     }
@@ -114,17 +113,17 @@ impl<'t> Field<'t> {
     }
 
     fn out_of_range<N: fmt::Display>(&self, text: &str, range: RangeInclusive<N>) -> Diagnostic {
-        let (least, most) = range.into_inner();
+        let (min, max) = range.into_inner();
         let (key, text) = (self.key_name(), Shortened(text));
-        let message = format!("`{key}` of {} is {text}, but must be from {least} to {most}", self.subject);
+        let message = format!("`{key}` of {} is {text}, but must be from {min} to {max}", self.subject);
         let finding = Diagnostic::error("manifest::out-of-range", message);
-        let finding = self.point(finding, format!("outside the range {least} to {most}"));
-        finding.help(format!("write a number from {least} to {most}"))
+        let finding = self.point(finding, format!("outside the range {min} to {max}"));
+        finding.help(format!("write a number from {min} to {max}"))
     }
 
-    /// Reads a count from 1 to `most`.
-    pub(in crate::resolve) fn count(&self, most: u32, findings: &mut Findings) -> Option<Spanned<NonZeroU32>> {
-        let number = self.number(1..=most, findings)?;
+    /// Reads a count from 1 to `max`.
+    pub(in crate::resolve) fn count(&self, max: u32, findings: &mut Findings) -> Option<Spanned<NonZeroU32>> {
+        let number = self.number(1..=max, findings)?;
         NonZeroU32::new(number.value).map(|value| Spanned::new(value, number.location))
     }
 
@@ -210,7 +209,6 @@ impl<'t> Field<'t> {
         }
     }
 
-    /// The items of a sequence.
     pub(in crate::resolve) fn items(&self, expected: &str, findings: &mut Findings) -> Option<Items<'t>> {
         match self.value.kind() {
             Kind::Sequence(items) => Some(items),

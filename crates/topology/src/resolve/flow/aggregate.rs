@@ -205,7 +205,6 @@ fn offset(field: &Field<'_>, (name, shape): (&str, WindowShape), findings: &mut 
     u64::try_from(offset).ok().map(Duration::from_millis)
 }
 
-/// The `time_zone` of a window.
 fn time_zone(field: &Field<'_>, shape: WindowShape, findings: &mut Findings) -> Option<TimeZone> {
     let is_in_hours = |length: Duration| length.as_millis().is_multiple_of(Duration::from_hours(1).as_millis());
     if !matches!(shape, WindowShape::Regular { size, every } if is_in_hours(size) && is_in_hours(every)) {

@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 
 use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields};
-use super::super::service::{MOST_AT_A_TIME, deadline};
+use super::super::service::{MAX_CONCURRENCY, deadline};
 use super::mapping;
 use crate::findings::Findings;
 use crate::grammar::stage::ENRICH;
@@ -22,7 +22,7 @@ pub(super) fn resolve<'t>(
 ) -> Option<Enrich> {
     let into = mapping::into(fields, contracts, findings);
     let bounds = Fields::read(&ENRICH, operation.subject.name, operation.key, operation.value, findings)?;
-    let concurrency = bounds.get("concurrency").and_then(|field| field.count(MOST_AT_A_TIME, findings));
+    let concurrency = bounds.get("concurrency").and_then(|field| field.count(MAX_CONCURRENCY, findings));
     let deadline = bounds.get("deadline").and_then(|field| deadline(&field, findings));
     Some(Enrich { concurrency: concurrency.map_or(CONCURRENCY, |count| count.value), deadline, into: into? })
 }

@@ -147,16 +147,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn finds_what_can_be_called() {
+    fn finds_public_functions() {
         let text = "use std::fmt;\npub fn risk(a: f64) -> f64 { fn inner() {} a }\nfn own() {}\npub(crate) const fn two<T>() {}\n\
                     pub struct S { x: fn(u8) -> u8 }\nimpl S { pub fn method() {} }\npub static N: u8 = 1;\nfn late() {}";
-        let names: Vec<String> = public(text.parse().expect("it is Rust")).into_iter().collect();
+        let names: Vec<String> = public(text.parse().expect("the source is valid Rust")).into_iter().collect();
         assert_eq!(names, ["risk", "two"]);
     }
 
     #[test]
-    fn finds_the_rules_of_aggregates() {
-        let found = |text: &str| aggregates(text.parse().expect("it is Rust")).map(|names| names.into_iter().collect());
+    fn finds_the_deciders_of_aggregates() {
+        let found = |text: &str| {
+            aggregates(text.parse().expect("the source is valid Rust")).map(|names| names.into_iter().collect())
+        };
         let names = |names: &[&str]| Some(names.iter().map(ToString::to_string).collect::<Vec<_>>());
         assert_eq!(
             found("use crate::events::Account as State;\nimpl crate::Aggregate for crate::Account { fn a() {} }"),

@@ -16,7 +16,7 @@ use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
 /// The primitive types.
-const PLAIN: [(&str, Payload); 4] =
+const PRIMITIVES: [(&str, Payload); 4] =
     [("string", Payload::String), ("bytes", Payload::Bytes), ("int", Payload::Int), ("long", Payload::Long)];
 
 /// The output record of a stage.
@@ -102,11 +102,11 @@ pub(super) fn payload<'t>(
     contracts: &Contracts<'t>,
     findings: &mut Findings,
 ) -> Option<Spanned<Payload>> {
-    if let Some((_, payload)) = PLAIN.iter().find(|(word, _)| *word == field.value.text()) {
+    if let Some((_, payload)) = PRIMITIVES.iter().find(|(word, _)| *word == field.value.text()) {
         return Some(Spanned::new(*payload, field.location()));
     }
     let text = field.text("the name of a schema", findings)?;
-    let schema = contracts.declared.find_or(text.value, field, &PLAIN.map(|(word, _)| word), findings)?;
+    let schema = contracts.declared.find_or(text.value, field, &PRIMITIVES.map(|(word, _)| word), findings)?;
     Some(Spanned::new(Payload::Schema(schema), text.location))
 }
 
@@ -302,8 +302,8 @@ impl<'c> Target<'c> {
         let missing: Vec<_> = fields.filter(|field| field.is_required && !mapped.contains(&*field.name)).collect();
         let Some(first) = missing.first() else { return };
         let names: Vec<_> = missing.iter().map(|field| &*field.name).collect();
-        let leaves_out = format!("`{}` of {} omits {}", operation.key_name(), operation.subject, list(&names));
-        let message = format!("{leaves_out} of schema `{}`", self.schema.name);
+        let omission = format!("`{}` of {} omits {}", operation.key_name(), operation.subject, list(&names));
+        let message = format!("{omission} of schema `{}`", self.schema.name);
         let why = match self.schema.format() {
             Format::Avro if first.has_default => {
                 "The field's default has no Rust representation, so the map must set the field."

@@ -20,10 +20,10 @@ pub(super) type Drafts<'t> = IndexMap<&'t str, (Value<'t>, Option<Draft<'t>>)>;
 enum State {
     Waiting,
     /// On the current path.
-    Followed,
+    Visiting,
     Placed(StageId),
     /// The stage or one of its inputs is broken.
-    Out,
+    Broken,
 }
 
 /// A stage on the current path.
@@ -70,19 +70,19 @@ impl<'s, 't> Order<'s, 't> {
             };
             match self.states[next] {
                 State::Waiting => path.push(self.enter(next)),
-                State::Followed => {
+                State::Visiting => {
                     let begin = path.iter().position(|step| step.stage == next).unwrap_or_default();
-                    let circle: Vec<usize> = path[begin..].iter().map(|step| step.stage).collect();
-                    self.report_cycle(&circle);
+                    let members: Vec<usize> = path[begin..].iter().map(|step| step.stage).collect();
+                    self.report_cycle(&members);
                 }
-                State::Placed(_) | State::Out => {}
+                State::Placed(_) | State::Broken => {}
             }
         }
     }
 
     /// Starts visiting a stage: resolves its inputs, and reports each unknown name.
     fn enter(&mut self, stage: usize) -> Step {
-        self.states[stage] = State::Followed;
+        self.states[stage] = State::Visiting;
         let draft = self.drafts.get_index(stage).and_then(|(_, (_, draft))| draft.as_ref());
         let inputs = draft.into_iter().flat_map(|draft| &draft.inputs);
         let mut left: Vec<usize> = inputs.filter_map(|input| self.upstream(input)).collect();
@@ -102,7 +102,7 @@ impl<'s, 't> Order<'s, 't> {
 
     /// Adds a stage to the flow, if it and all its inputs are valid.
     fn place(&mut self, index: usize) -> State {
-        let Some(stage) = self.stage(index) else { return State::Out };
+        let Some(stage) = self.stage(index) else { return State::Broken };
         self.stages.push(stage);
         State::Placed(StageId(self.stages.len() - 1))
     }
@@ -113,7 +113,7 @@ impl<'s, 't> Order<'s, 't> {
         let inputs = draft.inputs.iter().map(|input| self.input(draft, input)).collect::<Option<Vec<_>>>()?;
         let passed = inputs.first().map(|input| &self.stages[input.value.0]).map(|stage| (stage.key, stage.value));
         if draft.operation.is_merge() {
-            self.check_alike(draft, &inputs)?;
+            self.check_same_types(draft, &inputs)?;
         }
         let mut operation = draft.operation.clone();
         if let Some(passed) = passed {
@@ -164,7 +164,7 @@ impl<'s, 't> Order<'s, 't> {
     }
 
     /// Reports a `merge` of stages with different key or value types.
-    fn check_alike(&mut self, draft: &Draft<'t>, inputs: &[Spanned<StageId>]) -> Option<()> {
+    fn check_same_types(&mut self, draft: &Draft<'t>, inputs: &[Spanned<StageId>]) -> Option<()> {
         let first = &self.stages[inputs.first()?.value.0];
         let other = inputs.iter().find(|input| {
             let stage = &self.stages[input.value.0];
@@ -201,9 +201,9 @@ impl<'s, 't> Order<'s, 't> {
     }
 
     /// Reports a cycle of stages.
-    fn report_cycle(&mut self, circle: &[usize]) {
+    fn report_cycle(&mut self, members: &[usize]) {
         const SHOWN: usize = 6;
-        let stages: Vec<_> = circle.iter().filter_map(|index| self.drafts.get_index(*index)).collect();
+        let stages: Vec<_> = members.iter().filter_map(|index| self.drafts.get_index(*index)).collect();
         let names: Vec<_> = stages.iter().map(|(name, _)| **name).collect();
         let message = match names[..] {
             [only] => format!("stage `{only}` reads itself"),

@@ -10,7 +10,7 @@ use super::super::{time, unit};
 use super::Scope;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::grammar::test::{EXPECTED, GIVEN, LETTER, REJECTED, TEST, WAIT};
+use crate::grammar::test::{DEAD_LETTER, EXPECTED, GIVEN, REJECTED, TEST, WAIT};
 use crate::grammar::word::Word;
 use crate::ir::{
     Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, GivenRecord, Operation, Payload, Reading, Stage, Step,
@@ -32,7 +32,7 @@ impl Word for Crash {
 }
 
 /// The context of a test's steps.
-struct Setting {
+struct StepContext {
     /// The latest time so far.
     clock: i64,
     partitions: Option<TestPartitions>,
@@ -46,7 +46,6 @@ pub(super) struct Subject<'s, 't> {
     pub(super) scope: &'s Scope<'s, 't>,
 }
 
-/// Reads `tests`.
 pub(super) fn tests<'t>(field: &Field<'t>, subject: &Subject<'_, 't>, findings: &mut Findings) -> Vec<Test> {
     let entries = field.named_entries(findings).unwrap_or_default();
     entries.iter().filter_map(|entry| subject.test(entry, findings)).collect()
@@ -59,9 +58,9 @@ impl<'t> Subject<'_, 't> {
         let partitions = fields.get("partitions").and_then(|field| field.word(findings)).map(|word| word.value);
         let is_backlog = fields.get("backlog").and_then(|field| field.flag(findings)).unwrap_or_default();
         let given = given.and_then(|field| self.given(&field, partitions, findings));
-        let letters = fields.get("dead_letters");
+        let dead_letters_field = fields.get("dead_letters");
         let rejected = fields.get("rejected");
-        let expected = match (fields.get("expect"), letters.as_ref().or(rejected.as_ref())) {
+        let expected = match (fields.get("expect"), dead_letters_field.as_ref().or(rejected.as_ref())) {
             (None, Some(_)) => Some(Vec::new()),
             (None, None) => {
                 fields.require("expect", "{ TOPIC: [{ key: KEY, value: VALUE }] }", findings);
@@ -69,7 +68,7 @@ impl<'t> Subject<'_, 't> {
             }
             (Some(field), _) => self.expected(&field, findings),
         };
-        let dead_letters = match letters {
+        let dead_letters = match dead_letters_field {
             None => None,
             Some(field) => Some(Spanned::new(self.dead_letters(&field, findings)?, field.key.location())),
         };
@@ -88,9 +87,9 @@ impl<'t> Subject<'_, 't> {
         findings: &mut Findings,
     ) -> Option<Vec<Spanned<Step>>> {
         let items = field.items("a list of records and `crash` steps", findings)?;
-        let mut setting = Setting { clock: Test::START, partitions };
+        let mut context = StepContext { clock: Test::START, partitions };
         // All steps are read, so that every error is reported.
-        let steps: Vec<_> = items.iter().map(|item| self.step(field, item, &mut setting, findings)).collect();
+        let steps: Vec<_> = items.iter().map(|item| self.step(field, item, &mut context, findings)).collect();
         steps.into_iter().collect()
     }
 
@@ -98,7 +97,7 @@ impl<'t> Subject<'_, 't> {
         &self,
         list: &Field<'t>,
         item: Value<'t>,
-        setting: &mut Setting,
+        context: &mut StepContext,
         findings: &mut Findings,
     ) -> Option<Spanned<Step>> {
         let first = place(item);
@@ -110,39 +109,39 @@ impl<'t> Subject<'_, 't> {
             Kind::Mapping(entries) if entries.iter().any(|(key, _)| key.text() == "wait") => {
                 let fields = Fields::read(&WAIT, list.subject.name, first, item, findings)?;
                 let time = time::length(&fields.get("wait")?, findings)?;
-                setting.clock = setting.clock.saturating_add(millis(time));
+                context.clock = context.clock.saturating_add(millis(time));
                 Step::Wait(time)
             }
             Kind::Mapping(_) => {
                 let fields = Fields::read(&GIVEN, list.subject.name, first, item, findings)?;
-                Step::Record(self.record(&fields, setting, findings)?)
+                Step::Record(self.record(&fields, context, findings)?)
             }
             _ => return Field { value: item, ..*list }.mismatch(A_STEP, findings),
         };
         Some(Spanned::new(step, first.location()))
     }
 
-    fn record(&self, fields: &Fields<'t>, setting: &mut Setting, findings: &mut Findings) -> Option<GivenRecord> {
+    fn record(&self, fields: &Fields<'t>, context: &mut StepContext, findings: &mut Findings) -> Option<GivenRecord> {
         let topic = fields.require("in", "TOPIC", findings).and_then(|field| self.read_topic(&field, findings));
         let at = fields.get("at").map(|field| time(&field, findings));
         let value = fields.require("value", "VALUE", findings).and_then(|field| datum_of(&field));
         let headers = headers(fields, findings);
         let topic = topic?;
         let key = self.key(fields, topic.value, findings);
-        let last = match setting.partitions {
+        let last = match context.partitions {
             Some(TestPartitions::One) => 0,
             Some(TestPartitions::Declared) | None => self.scope.topics[topic.value.index()].partitions.value.get() - 1,
         };
         let partition = fields.get("partition").map(|field| field.number(0..=last, findings));
         let names_partition = partition.is_some();
         let partition = partition.map_or(Some(0), |number| i32::try_from(number?.value).ok());
-        let at = at.map_or(Some(setting.clock), |at| Some(at?.value))?;
-        setting.clock = at.max(setting.clock);
+        let at = at.map_or(Some(context.clock), |at| Some(at?.value))?;
+        context.clock = at.max(context.clock);
         Some(GivenRecord { topic, partition: partition?, names_partition, at, key: key?, value: value?, headers })
     }
 
     /// Reads the key of a record, which must be present exactly if its topic has keys.
-    #[expect(clippy::option_option, reason = "a key that is wrong is not one that a topic does not have")]
+    #[expect(clippy::option_option, reason = "distinguishes an invalid key from a topic without keys")]
     fn key(&self, fields: &Fields<'t>, topic: TopicId, findings: &mut Findings) -> Option<Option<Datum>> {
         if self.scope.topics[topic.index()].key.value == Payload::Nothing && fields.get("key").is_none() {
             return Some(None);
@@ -161,7 +160,7 @@ impl<'t> Subject<'_, 't> {
         let topic = self.scope.declared.find(&named, findings)?;
         let written: Vec<TopicId> = self.written().collect();
         if !written.contains(&topic.value) {
-            findings.push(self.not_there("test::unwritten-topic", "write", &named, &written));
+            findings.push(self.wrong_topic("test::unwritten-topic", "write", &named, &written));
             return None;
         }
         let expected = match entry.value.kind() {
@@ -213,16 +212,16 @@ impl<'t> Subject<'_, 't> {
             );
             return None;
         }
-        let letters: Vec<_> = items
+        let records: Vec<_> = items
             .iter()
             .map(|item| {
-                let fields = Fields::read(&LETTER, field.subject.name, place(item), item, findings)?;
+                let fields = Fields::read(&DEAD_LETTER, field.subject.name, place(item), item, findings)?;
                 let topic = fields.require("in", "TOPIC", findings)?;
                 let topic = self.read_topic(&topic, findings)?;
-                self.given_up(&fields, topic, findings)
+                self.dead_letter(&fields, topic, findings)
             })
             .collect();
-        letters.into_iter().collect()
+        records.into_iter().collect()
     }
 
     /// Reads the commands that an aggregate is expected to reject.
@@ -242,7 +241,7 @@ impl<'t> Subject<'_, 't> {
             .iter()
             .map(|item| {
                 let fields = Fields::read(&REJECTED, field.subject.name, place(item), item, findings)?;
-                self.given_up(&fields, commands.clone(), findings)
+                self.dead_letter(&fields, commands.clone(), findings)
             })
             .collect();
         rejected.into_iter().collect()
@@ -254,7 +253,7 @@ impl<'t> Subject<'_, 't> {
         self.flow.iter().filter(|_| decides).find_map(|stage| stage.operation.source())
     }
 
-    fn given_up(&self, fields: &Fields<'t>, topic: Spanned<TopicId>, findings: &mut Findings) -> Option<DeadLetter> {
+    fn dead_letter(&self, fields: &Fields<'t>, topic: Spanned<TopicId>, findings: &mut Findings) -> Option<DeadLetter> {
         let error = fields.get("error").and_then(|field| field.verbatim("a substring of the reason", findings));
         let error = error.map(|text| Spanned::new(text.value.to_owned(), text.location));
         Some(DeadLetter { record: self.expected_record(fields, topic.value, findings)?, topic, error })
@@ -268,14 +267,14 @@ impl<'t> Subject<'_, 't> {
         // An aggregate's test can also give earlier events.
         read.extend(self.commands().and_then(|_| self.written().next()));
         if !read.contains(&topic.value) {
-            findings.push(self.not_there("test::unread-topic", "read", field, &read));
+            findings.push(self.wrong_topic("test::unread-topic", "read", field, &read));
             return None;
         }
         Some(topic)
     }
 
     /// The error for a topic that the processor does not read, or does not write.
-    fn not_there(&self, code: &'static str, verb: &str, field: &Field<'t>, topics: &[TopicId]) -> Diagnostic {
+    fn wrong_topic(&self, code: &'static str, verb: &str, field: &Field<'t>, topics: &[TopicId]) -> Diagnostic {
         let mut names: Vec<&str> = topics.iter().map(|topic| self.scope.topics[topic.index()].name.as_str()).collect();
         names.dedup();
         let message = format!("processor `{}` does not {verb} topic `{}`", self.processor, field.value.text());
@@ -300,8 +299,8 @@ fn headers(fields: &Fields<'_>, findings: &mut Findings) -> Vec<(String, String)
 fn time(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<i64>> {
     let text = field.verbatim(A_TIME, findings)?;
     let since = unit::duration(text.value).ok().and_then(|time| Test::START.checked_add(millis(time)));
-    match since.or_else(|| unit::moment(text.value)) {
-        Some(moment) => Some(Spanned::new(moment, text.location)),
+    match since.or_else(|| unit::timestamp(text.value)) {
+        Some(timestamp) => Some(Spanned::new(timestamp, text.location)),
         None => field.mismatch(A_TIME, findings),
     }
 }

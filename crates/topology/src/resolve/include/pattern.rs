@@ -14,7 +14,7 @@ const OPTIONS: MatchOptions =
     MatchOptions { case_sensitive: true, require_literal_separator: true, require_literal_leading_dot: true };
 
 /// The maximum number of directories that one pattern may search. Symbolic links can form a loop.
-const MOST_DIRECTORIES: usize = 100_000;
+const MAX_DIRECTORIES: usize = 100_000;
 
 pub(super) fn is_pattern(text: &str) -> bool {
     text.contains(['*', '?', '['])
@@ -31,7 +31,7 @@ pub(super) fn expand(directory: &str, pattern: &str, files: &dyn ProjectFiles) -
     let literal = directory.split('/').zip(&components).take_while(|(own, component)| own == *component).count();
     let mut open = vec![(components[..literal].join("/"), literal)];
     let mut found = BTreeSet::new();
-    for _ in 0..MOST_DIRECTORIES {
+    for _ in 0..MAX_DIRECTORIES {
         let Some((directory, depth)) = open.pop() else { return Ok(found.into_iter().collect()) };
         let Some(&component) = components.get(depth) else { continue };
         let path = |name: &str| if directory.is_empty() { name.to_owned() } else { format!("{directory}/{name}") };
@@ -55,7 +55,7 @@ pub(super) fn expand(directory: &str, pattern: &str, files: &dyn ProjectFiles) -
             open.push((directory, depth + 1));
         }
     }
-    Err(io::Error::other(format!("it searches more than {MOST_DIRECTORIES} directories")))
+    Err(io::Error::other(format!("it searches more than {MAX_DIRECTORIES} directories")))
 }
 
 /// The entries of a directory; none if it does not exist.

@@ -9,10 +9,10 @@ use crate::grammar::policy::{PATTERN_WORDS, VALUE_RULE};
 use crate::grammar::word::Cleanup;
 use crate::ir::{Constraint, Guarantee, Medium, Property, Start, Then, ValueRule};
 use crate::kafka::acl::{Operation, Resource};
-use crate::kafka::topic_config::refusal;
+use crate::kafka::topic_config::rejection_reason;
 use crate::syntax::Kind;
 
-/// The number that a value stands for: a duration in milliseconds, a size in bytes, or infinity for `forever`.
+/// The numeric value of a string: a duration in milliseconds, a size in bytes, or infinity for `forever`.
 #[expect(clippy::cast_precision_loss, reason = "no setting depends on the last digits of a number above 2^53")]
 fn magnitude(text: &str) -> Option<f64> {
     let number = text.parse::<f64>().ok().filter(|number| number.is_finite());
@@ -128,8 +128,8 @@ fn value(item: &Field<'_>, property: &Property, findings: &mut Findings) -> Opti
 /// Whether Kafka accepts a value of a topic configuration, as it is written or as a number. If not, that is reported.
 fn is_accepted(item: &Field<'_>, (key, text): (&str, &str), findings: &mut Findings) -> bool {
     let number = magnitude(text).map(|number| if number.is_finite() { number } else { -1.0 });
-    let is_accepted_number = number.is_some_and(|number| refusal(key, &number.to_string()).is_none());
-    let Some(why) = refusal(key, text).filter(|_| !is_accepted_number) else { return true };
+    let is_accepted_number = number.is_some_and(|number| rejection_reason(key, &number.to_string()).is_none());
+    let Some(why) = rejection_reason(key, text).filter(|_| !is_accepted_number) else { return true };
     let message = format!("`{key}` of a topic cannot be `{}`", Shortened(text));
     let finding = item.point(Diagnostic::error("topic::config-value", message), why);
     findings.push(finding.help("write a value that Kafka accepts"));

@@ -26,7 +26,7 @@ fn a_cluster_without_a_provider_is_embedded_unless_a_key_says_otherwise() {
 }
 
 #[test]
-fn kafka_on_this_machine_is_the_latest_with_kraft_unless_it_says_otherwise() {
+fn local_kafka_defaults_to_the_latest_version_with_kraft() {
     let topology = topology("environments: { local: { cluster: { provider: kafka } } }\n");
     let Cluster::Kafka(cluster) = &topology.environments[0].cluster else { panic!("a local cluster") };
     assert_eq!((cluster.version.value.as_str(), cluster.brokers.value.get()), ("4.3.1", 3));
@@ -56,7 +56,7 @@ fn environment_codes(environment: &str) -> Vec<&'static str> {
 }
 
 #[test]
-fn a_local_cluster_has_one_to_nine_brokers_and_another_one_more() {
+fn only_local_kafka_is_limited_to_nine_brokers() {
     let local = |brokers| environment_codes(&format!("cluster: {{ provider: kafka, brokers: {brokers} }}"));
     assert_eq!(local(9), [""; 0]);
     assert_eq!(local(12), ["manifest::out-of-range"]);

@@ -27,7 +27,7 @@ fn services_have_defaults() {
 }
 
 #[test]
-fn stages_come_after_what_they_read() {
+fn stages_come_after_their_inputs() {
     let topology = topology(&format!(
         "{ORDERS}processors:\n  p:\n    flow:\n      out: {{ from: paid, sink: orders }}\n      paid: {{ from: in, filter: \"amount > 0.0\" }}\n      in: {{ source: orders }}\n      made: {{ from: paid, map: to_payment(event), into: payment }}\n"
     ));
@@ -42,7 +42,7 @@ fn stages_come_after_what_they_read() {
 }
 
 #[test]
-fn a_service_that_sets_records_aside_has_topics_for_them() {
+fn error_handling_adds_retry_and_dead_letter_topics() {
     let topology = topology(
         "topics:\n  a: { value: string, partitions: 4, replication_factor: 2, config: { max.message.bytes: 5MB, \
          min.insync.replicas: 2 } }\n  b: { value: string }\n\
@@ -171,7 +171,7 @@ fn tested(tests: &str) -> String {
 }
 
 #[test]
-fn a_test_has_moments_data_and_places() {
+fn a_test_has_timestamps_values_and_locations() {
     let topology = topology(&tested(
         "      orders are counted:\n        given:\n          - { in: orders, key: o1, value: { id: 7, note: \"7\" } }\n          \
          - { wait: 90s }\n          - crash\n          - { in: orders, key: o1, at: 5s, value: null }\n          \

@@ -5,7 +5,7 @@ use crate::ir::Payload;
 use crate::testing::load_section;
 
 #[test]
-fn defaults_are_below_what_a_topic_says() {
+fn topic_values_override_defaults() {
     let topology = topology(
         "defaults: { topics: { partitions: 6, retention: 1d, cleanup: delete, config: { min.insync.replicas: 2 } } }\n\
          topics:\n  a: { value: bytes }\n  b: { key: long, value: int, partitions: 3, replication_factor: 1, retention: forever, cleanup: [delete, compact], config: { segment.bytes: 10MiB, max.compaction.lag.ms: 1h30m, compression.type: zstd, min.cleanable.dirty.ratio: 0.5 } }\n",

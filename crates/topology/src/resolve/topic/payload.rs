@@ -13,7 +13,6 @@ use crate::ir::{Choice, ChoiceId, Payload, SchemaId, SchemaKind, SubjectNameStra
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
-/// Reads keys and values.
 pub(in crate::resolve) struct Payloads<'c, 't> {
     pub(in crate::resolve) contracts: &'c Contracts<'t>,
     /// The lists of schemas so far.

@@ -8,8 +8,8 @@ use crate::grammar::topic::TRAFFIC;
 use crate::ir::Traffic;
 
 /// Kafka stores the size of a record as an `int32`.
-const LARGEST_RECORD: u32 = i32::MAX.unsigned_abs();
-const MOST_READERS: u32 = 1000;
+const MAX_RECORD_BYTES: u32 = i32::MAX.unsigned_abs();
+const MAX_READERS: u32 = 1000;
 
 /// Reads `traffic` of the topic of this name. An override takes the keys that it omits from `base`.
 pub(super) fn resolve<'t>(
@@ -35,7 +35,7 @@ pub(super) fn resolve<'t>(
         peak: factor("peak", base.map_or(2.0, |base| base.peak), findings),
         size,
         compression: factor("compression", base.map_or(1.0, |base| base.compression), findings),
-        readers: count("readers", 0..=MOST_READERS, findings).unwrap_or(base.map_or(0, |base| base.readers)),
+        readers: count("readers", 0..=MAX_READERS, findings).unwrap_or(base.map_or(0, |base| base.readers)),
         keys: count("keys", 1..=u32::MAX, findings).or_else(|| base?.keys),
         rate: rate?,
     })
@@ -77,7 +77,7 @@ fn size(field: &Field<'_>, findings: &mut Findings) -> Option<u32> {
             return None;
         }
     };
-    let size = u32::try_from(bytes).ok().filter(|size| (1..=LARGEST_RECORD).contains(size));
+    let size = u32::try_from(bytes).ok().filter(|size| (1..=MAX_RECORD_BYTES).contains(size));
     if size.is_none() {
         let message = format!("`{}` of {} is `{}`", field.key_name(), field.subject, Shortened(text.value));
         let finding = field.point(Diagnostic::error("manifest::out-of-range", message), "not a possible record size");

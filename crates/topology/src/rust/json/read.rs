@@ -10,10 +10,10 @@ use schema::json::{Json, JsonKind, Member};
 use schema::json_schema::{Document, Node};
 
 /// The nesting limit of the recursive reader. Deeper schemas become arbitrary JSON.
-const DEEPEST: usize = 128;
+const MAX_DEPTH: usize = 128;
 
 /// The nesting limit for unnamed types, because the compiler has a recursion limit too.
-const DEEPEST_TYPE: usize = 24;
+const MAX_UNNAMED_DEPTH: usize = 24;
 
 /// The reason that is given beyond those limits.
 const TOO_DEEP: &str = "the schema is nested too deeply, or refers only to itself";
@@ -146,7 +146,7 @@ impl Reader {
     }
 
     fn shape_of(&mut self, at: At<'_>) -> Shape {
-        if at.depth > DEEPEST || at.unnamed > DEEPEST_TYPE {
+        if at.depth > MAX_DEPTH || at.unnamed > MAX_UNNAMED_DEPTH {
             return Shape::Any(TOO_DEEP);
         }
         if at.node.is_built_in() {
@@ -407,7 +407,7 @@ fn optional(shape: Shape) -> Shape {
 
 /// Collects the objects that a schema combines with `allOf`. Returns `false` if any part is not a plain object.
 fn collect_objects<'a>(node: Node<'a>, found: &mut Vec<Node<'a>>, depth: usize) -> bool {
-    if depth > DEEPEST {
+    if depth > MAX_DEPTH {
         return false;
     }
     if let Some(reference) = node.reference() {

@@ -90,7 +90,7 @@ fn line() -> impl Strategy<Value = String> {
 
 /// Converts a value to the form that `serde_yaml` gives it. This parser leaves types to the keys, so a number or a
 /// boolean is an unquoted string.
-fn in_their_words(ours: Value<'_>) -> Theirs {
+fn to_serde_yaml(ours: Value<'_>) -> Theirs {
     match ours.kind() {
         Kind::Null | Kind::Unusable => Theirs::Null,
         Kind::Scalar(scalar) => match serde_yaml::from_str(&scalar.text) {
@@ -101,9 +101,9 @@ fn in_their_words(ours: Value<'_>) -> Theirs {
             }
             _ => Theirs::String(scalar.text.to_string()),
         },
-        Kind::Sequence(items) => Theirs::Sequence(items.iter().map(in_their_words).collect()),
+        Kind::Sequence(items) => Theirs::Sequence(items.iter().map(to_serde_yaml).collect()),
         Kind::Mapping(entries) => {
-            Theirs::Mapping(entries.iter().map(|(key, value)| (in_their_words(key), in_their_words(value))).collect())
+            Theirs::Mapping(entries.iter().map(|(key, value)| (to_serde_yaml(key), to_serde_yaml(value))).collect())
         }
     }
 }
@@ -118,7 +118,7 @@ fn check(text: &str) -> Result<(), TestCaseError> {
     if theirs.apply_merge().is_err() {
         return Ok(());
     }
-    prop_assert_eq!(in_their_words(ours), theirs, "{}", text);
+    prop_assert_eq!(to_serde_yaml(ours), theirs, "{}", text);
     Ok(())
 }
 
@@ -130,7 +130,7 @@ proptest! {
     })]
 
     #[test]
-    fn both_read_alike(lines in prop::collection::vec(line(), 1..7)) {
+    fn both_parsers_agree(lines in prop::collection::vec(line(), 1..7)) {
         check(&lines.concat())?;
     }
 }

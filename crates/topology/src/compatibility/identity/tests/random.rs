@@ -42,9 +42,9 @@ struct State {
     hashes: BTreeSet<(bool, i64)>,
 }
 
-struct Random(u64);
+struct Rng(u64);
 
-impl Random {
+impl Rng {
     fn below(&mut self, limit: i64) -> i64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33).cast_signed() % limit
@@ -66,7 +66,7 @@ impl Random {
 }
 
 impl Flow {
-    fn draw(random: &mut Random) -> Self {
+    fn draw(random: &mut Rng) -> Self {
         let steps = (0..random.below(4)).map(|_| random.step()).collect();
         let (groups, minimum, factor) = (2 + random.below(3), random.below(60), 2 + random.below(3));
         let sums = vec![("paid", 1), ("refunded", 2 + random.below(3))];
@@ -74,7 +74,7 @@ impl Flow {
     }
 
     /// Returns whether the edit is harmless.
-    fn edit(&mut self, random: &mut Random) -> bool {
+    fn edit(&mut self, random: &mut Rng) -> bool {
         let position = random.index(self.steps.len() + 1);
         let (has_setting, has_scale) = (self.steps.contains(&Step::AboveSetting), self.steps.contains(&Step::Scale));
         let kind = random.below(12);
@@ -183,7 +183,7 @@ fn after_a_random_edit_the_results_are_right_or_the_edit_is_refused() {
     let (first, end): (u64, u64) = (first.parse().unwrap(), end.parse().unwrap());
     let (mut accepted, mut prevented) = (0, 0);
     for seed in first..end {
-        let random = &mut Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let random = &mut Rng(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         let before = Flow::draw(random);
         let mut after = before.clone();
         let mut is_harmless = after.edit(random);

@@ -37,7 +37,7 @@ fn expect_refusal(old: &str, new: &str, cause: &str) {
 }
 
 #[test]
-fn the_stores_whose_rows_a_compacted_topic_has_must_stay() {
+fn stores_that_feed_a_compacted_topic_cannot_be_removed() {
     let foreign = "j: { from: a, join: b, on: event.to_string(), map: other, into: long }";
     let (stored, rekeyed) =
         ("f: { from: a, filter: event > 5 }\nt: { to_table: f }", "k: { from: a, key_by: key.to_uppercase() }");

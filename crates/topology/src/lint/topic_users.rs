@@ -4,14 +4,14 @@ use crate::ir::{ServiceId, TopicId, Topology};
 use crate::source::Location;
 
 /// The writers and readers of each topic, each with the location of its reference to the topic.
-pub(super) struct Flows {
+pub(super) struct TopicUsers {
     /// The writers, by topic.
     pub(super) writers: Vec<Vec<(ServiceId, Location)>>,
     /// The readers, by topic.
     pub(super) readers: Vec<Vec<(ServiceId, Location)>>,
 }
 
-impl Flows {
+impl TopicUsers {
     pub(super) fn of(topology: &Topology) -> Self {
         let count = topology.topics.len();
         let mut flows = Self { writers: vec![Vec::new(); count], readers: vec![Vec::new(); count] };

@@ -24,7 +24,7 @@ pub(super) fn left_behind(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (groups_now, groups_before): (BTreeSet<GroupId>, BTreeSet<GroupId>) = (groups(&now), groups(&before));
     let left: Vec<&Reader<'_>> = before.iter().filter(|reader| !groups_now.contains(&reader.reading.group)).collect();
     let is_new = |reader: &&Reader<'_>| !groups_before.contains(&reader.reading.group);
-    now.iter().filter(is_new).filter_map(|reader| starts_over(reader, likeliest(reader, &left)?, old)).collect()
+    now.iter().filter(is_new).filter_map(|reader| starts_over(reader, best_match(reader, &left)?, old)).collect()
 }
 
 fn readers(topology: &Topology) -> Vec<Reader<'_>> {
@@ -36,7 +36,7 @@ fn readers(topology: &Topology) -> Vec<Reader<'_>> {
 }
 
 /// The earlier service with the same name, or else the one with the most topics in common.
-fn likeliest<'a, 't>(reader: &Reader<'_>, left: &[&'a Reader<'t>]) -> Option<&'a Reader<'t>> {
+fn best_match<'a, 't>(reader: &Reader<'_>, left: &[&'a Reader<'t>]) -> Option<&'a Reader<'t>> {
     let common = |other: &Reader<'_>| reader.topics.intersection(&other.topics).count();
     let candidates = left.iter().copied().filter(|other| common(other) > 0);
     candidates.max_by_key(|other| (other.service.name == reader.service.name, common(other)))

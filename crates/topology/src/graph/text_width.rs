@@ -6,9 +6,9 @@
 use unicode_width::UnicodeWidthChar;
 
 /// The maximum width of a line, unless it has only one character.
-const WIDEST: i64 = 230;
+const MAX_WIDTH: i64 = 230;
 /// The maximum number of lines, which fits the longest topic name. Longer text is truncated.
-const MOST: usize = 9;
+const MAX_LINES: usize = 9;
 
 /// One line of a label, and its width.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,10 +21,10 @@ pub(super) struct Line {
 pub(super) fn lines(text: &str, size: i64) -> Vec<Line> {
     let mut lines = Vec::new();
     let mut rest = text;
-    while !rest.is_empty() && lines.len() < MOST {
+    while !rest.is_empty() && lines.len() < MAX_LINES {
         let (line, others) = rest.split_at(end_of_line(rest, size));
         rest = others;
-        let is_cut_off = lines.len() + 1 == MOST && !rest.is_empty();
+        let is_cut_off = lines.len() + 1 == MAX_LINES && !rest.is_empty();
         let text = if is_cut_off { format!("{line}…") } else { line.trim_end().to_owned() };
         lines.push(Line { width: width(&text, size), text });
     }
@@ -37,7 +37,7 @@ fn end_of_line(text: &str, size: i64) -> usize {
     let mut word_end = None;
     for (at, letter) in text.char_indices() {
         sum += hundredths(letter) * size;
-        if sum > WIDEST * 100 && at > 0 {
+        if sum > MAX_WIDTH * 100 && at > 0 {
             return word_end.unwrap_or(at);
         }
         if !letter.is_alphanumeric() {
@@ -87,12 +87,12 @@ mod tests {
     }
 
     #[test]
-    fn no_line_is_too_wide_whatever_it_is_made_of() {
+    fn no_line_exceeds_the_maximum_width() {
         for text in ["W".repeat(249), "注文".repeat(40), "e\u{301}".repeat(300), "🧾".repeat(100), "a-".repeat(5000)]
         {
             let lines = lines(&text, 13);
-            assert!(lines.len() <= MOST && lines.iter().all(|line| line.width <= WIDEST + 14), "{lines:?}");
+            assert!(lines.len() <= MAX_LINES && lines.iter().all(|line| line.width <= MAX_WIDTH + 14), "{lines:?}");
         }
-        assert_eq!(texts(&"a".repeat(249)).concat().len(), 249, "the longest name of a topic is there whole");
+        assert_eq!(texts(&"a".repeat(249)).concat().len(), 249, "the longest topic name is not truncated");
     }
 }

@@ -52,7 +52,7 @@ mod tests {
     use super::without_name;
 
     #[test]
-    fn only_references_of_this_name_become_fragments_and_nothing_moves() {
+    fn only_self_references_become_fragments_and_offsets_are_preserved() {
         let text = r#"{"a": {"$ref": "file://v.json#/d/R"}, "b": {"$ref":"file://v.json"}, "c": [{"$ref": "file://v.jsonx#/d"}],
             "d": {"$id": "x", "e": {"$ref": "file://v.json#/d"}}, "title": "file://v.json#/d"}"#;
         let expected = r##"{"a": {"$ref": "#/d/R"             }, "b": {"$ref":"#"            }, "c": [{"$ref": "file://v.jsonx#/d"}],

@@ -15,10 +15,10 @@ pub(super) fn check(syntax: &syn::Expr, expression: &Expression, scope: &Scope<'
         ("key", "the key of the record", true),
         ("event", "the whole value", true),
         ("other", "the joined record", scope.other.is_some()),
-        ("before", "the previous result of the `fold`", scope.also.contains(&"before")),
+        ("before", "the previous result of the `fold`", scope.extra_names.contains(&"before")),
     ];
     let variables =
-        variables.into_iter().filter(|(name, _, is_there)| *is_there && used.contains(name) && !used.binds(name));
+        variables.into_iter().filter(|(name, _, is_in_scope)| *is_in_scope && used.contains(name) && !used.binds(name));
     let finding = |(name, meaning, _): (&str, &str, bool)| {
         let field = scope.field(name)?;
         let finding = HIDDEN_VARIABLE

@@ -13,7 +13,6 @@ use crate::ir::{Operation, Processor, ServiceKind, Sink, Stage, StageId, Topic, 
 use crate::name::ServiceName;
 use crate::source::{Location, Spanned};
 
-/// Reads the keys of an aggregate.
 pub(in crate::resolve) fn aggregate<'t>(
     fields: &Fields<'t>,
     name: Option<&ServiceName>,
@@ -56,7 +55,7 @@ fn flow<'t>(fields: &Fields<'t>, scope: &Scope<'_, 't>, findings: &mut Findings)
     let ((commands, commands_place), (events, events_place), (state, state_field)) = (commands?, events?, state?);
     let [read, written] = [&commands, &events].map(|topic| &scope.topics[topic.value.index()]);
     let stage = |name: &str, declared, inputs: &[usize], operation, value: &Topic| Stage {
-        name: name.parse().expect("each is the name of a stage"),
+        name: name.parse().expect("these are valid stage names"),
         declared,
         was: None,
         inputs: inputs.iter().map(|input| Spanned::new(StageId(*input), declared)).collect(),

@@ -9,7 +9,7 @@ use std::num::NonZeroU32;
 
 use indexmap::IndexMap;
 
-use super::failure::LARGEST_BATCH;
+use super::failure::DEFAULT_MAX_MESSAGE_BYTES;
 use super::{
     Gives, InternalKind, Medium, Operation, Payload, Processor, Reading, SchemaId, Service, ServiceKind, Side, Stage,
     StageId, Topic, TopicId, Topology,
@@ -147,7 +147,7 @@ impl Processor {
     }
 
     /// The names of its internal topics. Some may exceed the length limit of topic names.
-    pub(crate) fn own_topic_names(&self) -> Vec<String> {
+    pub(crate) fn flow_topic_names(&self) -> Vec<String> {
         let roles = self.roles(&self.repartitions());
         roles.into_iter().map(|role| self.reading.flow_topic_name(role, self)).collect()
     }
@@ -198,8 +198,9 @@ impl Processor {
             }
         }
         for (index, stage) in self.flow.iter().enumerate().filter(|(_, stage)| stage.operation.refers()) {
-            let asked = stage.inputs.get(1).map_or(index, |input| input.value.0);
-            for (at, role) in [(asked, FlowRole::Questions(StageId(index))), (index, FlowRole::Answers(StageId(index)))]
+            let referenced = stage.inputs.get(1).map_or(index, |input| input.value.0);
+            for (at, role) in
+                [(referenced, FlowRole::Questions(StageId(index))), (index, FlowRole::Answers(StageId(index)))]
             {
                 if let Some(part) = found.get_mut(&parts.of(at)) {
                     part.inputs.push(Input::Own(role));
@@ -261,7 +262,7 @@ impl Part {
         match role {
             FlowRole::Changelog(stage) => self.stages.contains(&stage),
             FlowRole::References(stage) => {
-                processor.stage(stage).inputs.get(1).is_some_and(|asked| self.stages.contains(&asked.value))
+                processor.stage(stage).inputs.get(1).is_some_and(|referenced| self.stages.contains(&referenced.value))
             }
             _ => self.inputs.contains(&Input::Own(role)),
         }
@@ -313,7 +314,7 @@ impl Topology {
         let (parts, gives) = (processor.parts(), processor.gives());
         let right = |join| processor.inputs(processor.stage(join)).nth(1);
         let rows = |stage: &Stage| if self.frames_rows(processor) { stage.value } else { Payload::Bytes };
-        let widths = self.widths(&parts);
+        let partition_counts = self.partition_counts(&parts);
         let retention = self.internal_retention(service, InternalKind::Repartition).map_or("-1", |it| &it.value);
         let mut topics = Vec::new();
         for role in processor.roles(&processor.repartitions()) {
@@ -334,7 +335,7 @@ impl Topology {
                 role,
                 key,
                 value,
-                partitions: widths[part],
+                partitions: partition_counts[part],
                 keeps_partitions: parts[part].inputs.iter().all(|input| matches!(input, Input::Own(_))),
                 replication_factor,
                 config: config(role, retention, &declared),
@@ -349,7 +350,7 @@ impl Topology {
     /// partitions by the same one.
     pub fn most_instances(&self, service: &Service) -> u32 {
         if let Some(processor) = service.processor().filter(|processor| processor.has_state()) {
-            return self.widths(&processor.parts()).into_iter().map(NonZeroU32::get).sum();
+            return self.partition_counts(&processor.parts()).into_iter().map(NonZeroU32::get).sum();
         }
         let topics: BTreeSet<TopicId> = service.reads_as_group().map(|topic| topic.value).collect();
         let counts = topics.into_iter().map(|topic| self[topic].known_partitions().map_or(u32::MAX, NonZeroU32::get));
@@ -358,7 +359,7 @@ impl Topology {
 
     /// The partition count of each sub-topology: that of its declared inputs or, if it reads only internal topics, that
     /// of the sub-topologies that write them.
-    fn widths(&self, parts: &[Part]) -> Vec<NonZeroU32> {
+    fn partition_counts(&self, parts: &[Part]) -> Vec<NonZeroU32> {
         let declared = |part: &Part| {
             let topics = part.inputs.iter().filter_map(|input| match input {
                 Input::Topic(topic, _) => Some(self[*topic].partitions.value),
@@ -368,24 +369,26 @@ impl Topology {
         };
         let declared: Vec<Option<NonZeroU32>> = parts.iter().map(declared).collect();
         let owner = |stage: &StageId| parts.iter().position(|part| part.stages.contains(stage));
-        let handed_on = |part: &Part, widths: &[Option<NonZeroU32>]| {
-            let widths = part.inputs.iter().filter_map(|input| match input {
-                Input::Own(FlowRole::Repartition(stage)) => widths[owner(stage)?],
+        let inherited = |part: &Part, partition_counts: &[Option<NonZeroU32>]| {
+            let partition_counts = part.inputs.iter().filter_map(|input| match input {
+                Input::Own(FlowRole::Repartition(stage)) => partition_counts[owner(stage)?],
                 _ => None,
             });
-            widths.max()
+            partition_counts.max()
         };
         // Sub-topologies can form cycles. The counts never decrease between iterations, so the loop terminates.
-        let mut widths = declared.clone();
+        let mut partition_counts = declared.clone();
         loop {
-            let pass = |(part, declared): (&Part, &Option<NonZeroU32>)| declared.or_else(|| handed_on(part, &widths));
+            let pass = |(part, declared): (&Part, &Option<NonZeroU32>)| {
+                declared.or_else(|| inherited(part, &partition_counts))
+            };
             let next: Vec<_> = parts.iter().zip(&declared).map(pass).collect();
-            if next == widths {
+            if next == partition_counts {
                 break;
             }
-            widths = next;
+            partition_counts = next;
         }
-        widths.into_iter().map(|width| width.unwrap_or(NonZeroU32::MIN)).collect()
+        partition_counts.into_iter().map(|width| width.unwrap_or(NonZeroU32::MIN)).collect()
     }
 }
 
@@ -410,7 +413,7 @@ fn config(role: FlowRole, retention_ms: &str, declared: &[&Topic]) -> IndexMap<S
     config.insert("message.timestamp.after.max.ms".to_owned(), i64::MAX.to_string());
     // The state of a key can be larger than any of its records.
     let settings = [
-        ("max.message.bytes", number("max.message.bytes").filter(|limit| *limit > LARGEST_BATCH)),
+        ("max.message.bytes", number("max.message.bytes").filter(|limit| *limit > DEFAULT_MAX_MESSAGE_BYTES)),
         ("min.insync.replicas", number("min.insync.replicas")),
     ];
     config.extend(settings.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.to_string()))));
