@@ -2,23 +2,19 @@
 //!
 //! These are exactly the operations that the clients of generated services request. Read, Write and Delete imply
 //! Describe, so Describe is listed only where it is the only operation. Write on any topic implies idempotent writes,
-//! which needed a separate ACL before Kafka 3.0. `acl` has the resulting bindings and those that `access.acls` lists.
+//! which needed a separate ACL before Kafka 3.0. [`declared`] adds the bindings that `access.acls` lists.
 //! `provision` compares them with a cluster.
 
-use std::fmt;
 use std::time::Duration;
-
-use serde::{Deserialize, Serialize};
 
 use crate::ir::{FailureRole, Granted, Guarantee, Processor, Producer, Reading, Service, ServiceKind, Topology};
 use crate::name::{PrincipalName, ServiceName};
 use crate::source::Location;
 
-mod acl;
 #[cfg(test)]
 mod tests;
 
-pub use acl::{Acl, DeclaredAcl, declared, listed};
+pub use crate::kafka::acl::{Acl, Operation, Pattern, Resource, Right};
 
 /// An ACL that a principal needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,67 +25,39 @@ pub struct Need {
     pub right: Right,
     /// The service that needs it; none for a grant.
     pub service: Option<ServiceName>,
-    /// Why: a phrase.
+    /// The reason, as a phrase.
     pub reason: String,
     /// The location in the manifest that causes it.
     pub place: Location,
 }
 
-/// An operation on a resource pattern.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Right {
-    /// The resource type.
-    pub resource: Resource,
-    /// The resource name or prefix.
-    pub name: String,
-    /// The pattern type.
-    pub pattern: Pattern,
-    /// The operation.
-    pub operation: Operation,
+/// An ACL with the manifest location that causes it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeclaredAcl {
+    /// The binding.
+    pub acl: Acl,
+    /// The reason, as a phrase.
+    pub reason: String,
+    /// The location in the manifest that causes it.
+    pub place: Location,
 }
 
-/// An ACL resource type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[expect(missing_docs, reason = "these are Kafka's words")]
-pub enum Resource {
-    Topic,
-    Group,
-    TransactionalId,
-    Cluster,
-    DelegationToken,
-    User,
+/// Every ACL of a topology: those that services and grants need, then those of `access.acls`.
+pub fn declared(topology: &Topology) -> Vec<DeclaredAcl> {
+    let needed = needs(topology).into_iter().map(|Need { principal, right, reason, place, .. }| DeclaredAcl {
+        acl: Acl::granted(principal.as_str(), right),
+        reason,
+        place,
+    });
+    needed.chain(listed(topology)).collect()
 }
 
-/// An ACL pattern type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Pattern {
-    /// Matches the name exactly; `*` matches every name.
-    Literal,
-    /// Matches every name with this prefix.
-    Prefixed,
-}
-
-/// An ACL operation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[expect(missing_docs, reason = "these are Kafka's words")]
-pub enum Operation {
-    All,
-    Read,
-    Write,
-    Create,
-    Delete,
-    Alter,
-    Describe,
-    ClusterAction,
-    DescribeConfigs,
-    AlterConfigs,
-    IdempotentWrite,
-    CreateTokens,
-    DescribeTokens,
-    TwoPhaseCommit,
+/// The ACLs of `access.acls`, one for each operation and name of an entry.
+pub fn listed(topology: &Topology) -> impl Iterator<Item = DeclaredAcl> {
+    topology.access.iter().flat_map(|access| &access.acls).map(|acl| {
+        let verb = if acl.value.is_denial { "denies" } else { "allows" };
+        DeclaredAcl { acl: acl.value.clone(), reason: format!("an ACL {verb} it"), place: acl.location }
+    })
 }
 
 /// The ACLs that the services and grants of a topology need, in manifest order. An ACL appears once for each location
@@ -97,7 +65,7 @@ pub enum Operation {
 pub fn needs(topology: &Topology) -> Vec<Need> {
     let mut needs = Vec::new();
     for service in &topology.services {
-        of_service(&mut Holder { topology, service, principal: topology.principal(service), needs: &mut needs });
+        add_service(&mut Collector { topology, service, principal: topology.principal(service), needs: &mut needs });
     }
     for grant in topology.access.iter().flat_map(|access| &access.grants) {
         let mut grants = |right, place| {
@@ -108,7 +76,7 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
             for topic in topics {
                 let right = match &topic.value {
                     Granted::One(id) => Right::topic(operation, &topology[*id].name),
-                    Granted::Beginning(start) => Right::topic(operation, start).with_all_names(),
+                    Granted::Beginning(start) => Right::topic(operation, start).prefixed(),
                 };
                 grants(right, topic.location);
             }
@@ -116,7 +84,7 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
         if let Some(group) = &grant.group {
             let right = match &group.value {
                 Granted::One(id) => Right::group(Operation::Read, id),
-                Granted::Beginning(start) => Right::group(Operation::Read, start).with_all_names(),
+                Granted::Beginning(start) => Right::group(Operation::Read, start).prefixed(),
             };
             grants(right, group.location);
         }
@@ -124,214 +92,122 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
     needs
 }
 
-/// A service whose needs are collected.
-struct Holder<'t, 'n> {
+/// Collects the ACLs that one service needs.
+struct Collector<'t, 'n> {
     topology: &'t Topology,
     service: &'t Service,
     principal: PrincipalName,
     needs: &'n mut Vec<Need>,
 }
 
-impl Holder<'_, '_> {
-    /// It needs a right for what `does` says.
-    fn needs(&mut self, right: Right, does: &str, place: Location) {
+impl Collector<'_, '_> {
+    /// Adds an ACL. `activity` describes what the service does that requires the ACL.
+    fn needs(&mut self, right: Right, activity: &str, place: Location) {
         let Self { service, principal, .. } = self;
-        let reason = format!("{} `{}` {does}", service.noun(), service.name);
+        let reason = format!("{} `{}` {activity}", service.noun(), service.name);
         let (principal, service) = (principal.clone(), Some(service.name.clone()));
         self.needs.push(Need { principal, right, service, reason, place });
     }
 }
 
-fn of_service(holder: &mut Holder<'_, '_>) {
-    let (topology, service) = (holder.topology, holder.service);
+fn add_service(collector: &mut Collector<'_, '_>) {
+    let (topology, service) = (collector.topology, collector.service);
     for topic in service.reads() {
-        holder.needs(Right::topic(Operation::Read, &topology[topic.value].name), "consumes the topic", topic.location);
+        collector.needs(
+            Right::topic(Operation::Read, &topology[topic.value].name),
+            "consumes the topic",
+            topic.location,
+        );
     }
     for topic in service.writes() {
-        holder.needs(
+        collector.needs(
             Right::topic(Operation::Write, &topology[topic.value].name),
             "produces to the topic",
             topic.location,
         );
     }
     match &service.kind {
-        ServiceKind::Producer(producer) if producer.outbox.is_some() => relays(holder, producer),
-        ServiceKind::Producer(producer) => asks(holder, producer),
-        ServiceKind::Processor(processor) => reads(holder, &processor.reading),
-        ServiceKind::Consumer(consumer) => reads(holder, &consumer.reading),
+        ServiceKind::Producer(producer) if producer.outbox.is_some() => add_outbox_relay(collector, producer),
+        ServiceKind::Producer(producer) => add_command_sender(collector, producer),
+        ServiceKind::Processor(processor) => reads(collector, &processor.reading),
+        ServiceKind::Consumer(consumer) => reads(collector, &consumer.reading),
     }
 }
 
-/// The relay of an outbox writes in transactions, and keeps its mark as the position of a group in its first topic.
-fn relays(holder: &mut Holder<'_, '_>, producer: &Producer) {
-    let (name, place) = (holder.topology.outbox_name(holder.service), holder.service.declared);
-    holder.needs(
+/// An outbox relay writes in transactions, and stores its progress as a committed offset in the producer's first topic.
+fn add_outbox_relay(collector: &mut Collector<'_, '_>, producer: &Producer) {
+    let (name, place) = (collector.topology.outbox_name(collector.service), collector.service.declared);
+    collector.needs(
         Right::of(Resource::TransactionalId, &name, Operation::Write),
         "relays its outbox in transactions",
         place,
     );
-    holder.needs(Right::group(Operation::Read, &name), "commits the progress of its outbox", place);
+    collector.needs(Right::group(Operation::Read, &name), "commits the progress of its outbox", place);
     if let Some(first) = producer.topics.first() {
-        let topic = &holder.topology[first.value].name;
-        holder.needs(Right::topic(Operation::Read, topic), "commits the progress of its outbox", first.location);
+        let topic = &collector.topology[first.value].name;
+        collector.needs(Right::topic(Operation::Read, topic), "commits the progress of its outbox", first.location);
     }
 }
 
 /// A producer of commands can wait for their results, and finds the aggregate's instances through the offset metadata
 /// of its group.
-fn asks(holder: &mut Holder<'_, '_>, producer: &Producer) {
-    for (topic, aggregate) in holder.topology.asked(producer) {
+fn add_command_sender(collector: &mut Collector<'_, '_>, producer: &Producer) {
+    for (topic, aggregate) in collector.topology.asked(producer) {
         if let Some(group) = aggregate.group() {
-            let does = format!("discovers the instances of aggregate `{}`", aggregate.name);
-            holder.needs(Right::group(Operation::Describe, group), &does, topic.location);
+            let activity = format!("discovers the instances of aggregate `{}`", aggregate.name);
+            collector.needs(Right::group(Operation::Describe, group), &activity, topic.location);
         }
     }
 }
 
-fn reads(holder: &mut Holder<'_, '_>, reading: &Reading) {
-    let (topology, service) = (holder.topology, holder.service);
+fn reads(collector: &mut Collector<'_, '_>, reading: &Reading) {
+    let (topology, service) = (collector.topology, collector.service);
     let place = reading.group_named.unwrap_or(service.declared);
-    holder.needs(Right::group(Operation::Read, &reading.group), "uses the consumer group", place);
+    collector.needs(Right::group(Operation::Read, &reading.group), "uses the consumer group", place);
     let (failures, own) = (topology.failure_topics(service), topology.flow_topics(service));
-    let remembers = service.processor().is_some_and(Processor::has_state);
+    let is_stateful = service.processor().is_some_and(Processor::has_state);
     let writes = service.writes().next().is_some() || !failures.is_empty() || !own.is_empty();
-    if writes && (remembers || reading.guarantee == Guarantee::ExactlyOnce) {
-        // One for each instance: the group, its host and its number.
+    if writes && (is_stateful || reading.guarantee == Guarantee::ExactlyOnce) {
+        // Each instance has its own transactional id, which consists of the group, the host and the instance number.
         let prefix = format!("{}-", reading.group);
-        let right = Right::of(Resource::TransactionalId, &prefix, Operation::Write).with_all_names();
-        holder.needs(right, "uses transactions", service.declared);
+        let right = Right::of(Resource::TransactionalId, &prefix, Operation::Write).prefixed();
+        collector.needs(right, "uses transactions", service.declared);
     }
     for topic in failures {
-        let (operations, does) = match topic.role {
+        let (operations, activity) = match topic.role {
             FailureRole::DeadLetters => (&[Operation::Write][..], "writes to its dead-letter topic"),
-            // Only people write here.
+            // Only operators write to this topic.
             FailureRole::Retry(Duration::ZERO) => (&[Operation::Read][..], "consumes replayed dead letters"),
             FailureRole::Retry(_) => (&[Operation::Read, Operation::Write][..], "uses the retry topic"),
         };
         for operation in operations {
-            holder.needs(Right::topic(*operation, &topic.name), does, service.declared);
+            collector.needs(Right::topic(*operation, &topic.name), activity, service.declared);
         }
     }
     for topic in own {
         let place =
             service.processor().map_or(service.declared, |processor| processor.stage(topic.role.stage()).declared);
         for operation in [Operation::Read, Operation::Write] {
-            holder.needs(Right::topic(operation, &topic.name), "owns the internal topic", place);
+            collector.needs(Right::topic(operation, &topic.name), "owns the internal topic", place);
         }
         if !topic.role.is_changelog() {
-            holder.needs(Right::topic(Operation::Delete, &topic.name), "purges consumed repartition records", place);
+            collector.needs(Right::topic(Operation::Delete, &topic.name), "purges consumed repartition records", place);
         }
     }
     if service.is_aggregate() {
-        decides(holder);
+        add_aggregate(collector);
     }
 }
 
-/// An aggregate writes commands too, and reads its events: without that it could not tell that what it kept is lost.
-fn decides(holder: &mut Holder<'_, '_>) {
-    let (topology, service) = (holder.topology, holder.service);
+/// An aggregate also writes commands, and reads its own events in order to detect that its state is lost.
+fn add_aggregate(collector: &mut Collector<'_, '_>) {
+    let (topology, service) = (collector.topology, collector.service);
     if let Some(commands) = service.reads().next() {
         let right = Right::topic(Operation::Write, &topology[commands.value].name);
-        holder.needs(right, "accepts commands over HTTP", commands.location);
+        collector.needs(right, "accepts commands over HTTP", commands.location);
     }
     if let Some(events) = service.writes().next() {
         let right = Right::topic(Operation::Read, &topology[events.value].name);
-        holder.needs(right, "checks for existing events before it starts with empty state", events.location);
-    }
-}
-
-impl Right {
-    /// An operation on the resource with exactly this name.
-    pub fn of(resource: Resource, name: &str, operation: Operation) -> Self {
-        Self { resource, name: name.to_owned(), pattern: Pattern::Literal, operation }
-    }
-
-    /// An operation on a topic.
-    pub fn topic(operation: Operation, name: &impl fmt::Display) -> Self {
-        Self::of(Resource::Topic, &name.to_string(), operation)
-    }
-
-    fn group(operation: Operation, name: &impl fmt::Display) -> Self {
-        Self::of(Resource::Group, &name.to_string(), operation)
-    }
-
-    /// The same to everything whose name begins with this one.
-    fn with_all_names(self) -> Self {
-        Self { pattern: Pattern::Prefixed, ..self }
-    }
-
-    /// Whether it is about all that `other` is about, whatever is done.
-    fn is_about(&self, other: &Self) -> bool {
-        self.resource == other.resource
-            && match self.pattern {
-                Pattern::Literal => self.name == "*" || (self.name == other.name && other.pattern == Pattern::Literal),
-                Pattern::Prefixed => other.name.starts_with(&self.name),
-            }
-    }
-
-    /// Whether allowing this implies everything that `other` allows.
-    pub fn allows(&self, other: &Self) -> bool {
-        use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
-        let is_implied = match other.operation {
-            Describe => matches!(self.operation, Read | Write | Delete | Alter),
-            DescribeConfigs => self.operation == AlterConfigs,
-            _ => false,
-        };
-        self.is_about(other) && (self.operation == All || self.operation == other.operation || is_implied)
-    }
-
-    /// Whether denying this denies any part of what `other` allows.
-    pub fn denies(&self, other: &Self) -> bool {
-        let is_within =
-            self.resource == other.resource && other.pattern == Pattern::Prefixed && self.name.starts_with(&other.name);
-        (self.is_about(other) || is_within) && (self.operation == Operation::All || self.operation == other.operation)
-    }
-}
-
-impl fmt::Display for Right {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { resource, name, pattern, operation } = self;
-        match pattern {
-            // Without the remark this name would read like a prefix, and two ACLs would have one step id.
-            Pattern::Literal if name != "*" && name.ends_with('*') => {
-                write!(f, "{operation} {resource} {name} (literal)")
-            }
-            Pattern::Literal => write!(f, "{operation} {resource} {name}"),
-            Pattern::Prefixed => write!(f, "{operation} {resource} {name}*"),
-        }
-    }
-}
-
-impl fmt::Display for Resource {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Topic => "topic",
-            Self::Group => "group",
-            Self::TransactionalId => "transactional id",
-            Self::Cluster => "cluster",
-            Self::DelegationToken => "delegation token",
-            Self::User => "user",
-        })
-    }
-}
-
-impl fmt::Display for Operation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::All => "perform all operations on",
-            Self::Read => "read",
-            Self::Write => "write",
-            Self::Create => "create",
-            Self::Delete => "delete",
-            Self::Alter => "alter",
-            Self::Describe => "describe",
-            Self::ClusterAction => "act as a broker on",
-            Self::DescribeConfigs => "describe the settings of",
-            Self::AlterConfigs => "alter the settings of",
-            Self::IdempotentWrite => "write idempotently to",
-            Self::CreateTokens => "create tokens of",
-            Self::DescribeTokens => "describe tokens of",
-            Self::TwoPhaseCommit => "prepare transactions of",
-        })
+        collector.needs(right, "checks for existing events before it starts with empty state", events.location);
     }
 }

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::iter::successors;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Allowance, Overrides, Topology};
 use crate::lint::BOUNDARY;
+use crate::rule::Rule;
 use crate::source::{FileId, Location};
 
 const UNUSED: Rule = Rule {
@@ -31,35 +31,35 @@ producers: { web: { topics: [clicks] } }
 
 pub(crate) const RULES: &[Rule] = &[UNUSED];
 
-/// Leaves out what is allowed, and adds the allowances that nothing needs, of the codes that were looked for as a whole.
-pub(crate) fn settle(
+/// Removes the allowed findings, and adds a warning for each unused `allow` entry whose code `was_checked` in full.
+pub(crate) fn remove_allowed(
     topology: &Topology,
     findings: Vec<Diagnostic>,
-    was_looked_for: impl Fn(&str) -> bool,
+    was_checked: impl Fn(&str) -> bool,
 ) -> Vec<Diagnostic> {
     if topology.allowances.is_empty() {
         return findings;
     }
     let scopes = Scopes::of(topology);
     let mut is_used = vec![false; topology.allowances.len()];
-    let mut kept: Vec<Diagnostic> = Vec::with_capacity(findings.len());
+    let mut remaining: Vec<Diagnostic> = Vec::with_capacity(findings.len());
     for finding in findings {
         let covering = scopes.covering(&finding);
         for allowance in &covering {
             is_used[*allowance] = true;
         }
         if covering.is_empty() || !scopes.all_files_agree(&finding, &covering) {
-            kept.push(finding);
+            remaining.push(finding);
         }
     }
     let unused = topology.allowances.iter().zip(is_used).filter(|(_, is_used)| !is_used);
-    let unused = unused.filter(|(allowance, _)| was_looked_for(&allowance.code.value));
-    let unused: Vec<_> = unused.map(|(allowance, _)| unneeded(topology, allowance, &kept)).collect();
-    kept.extend(unused);
-    kept
+    let unused = unused.filter(|(allowance, _)| was_checked(&allowance.code.value));
+    let unused: Vec<_> = unused.map(|(allowance, _)| unused_entry(topology, allowance, &remaining)).collect();
+    remaining.extend(unused);
+    remaining
 }
 
-/// The findings that [`settle`] leaves out, as advice with the reason of the `allow` entry.
+/// The findings that [`remove_allowed`] removes, as advice with the reason of the `allow` entry.
 pub(crate) fn suppressed(topology: &Topology, findings: &[Diagnostic]) -> Vec<Diagnostic> {
     let scopes = Scopes::of(topology);
     let mut found = Vec::new();
@@ -72,13 +72,13 @@ pub(crate) fn suppressed(topology: &Topology, findings: &[Diagnostic]) -> Vec<Di
     found
 }
 
-/// The allowances by what they allow, so that thousands of findings are settled quickly.
+/// An index of the `allow` entries by code, so that thousands of findings are matched quickly.
 struct Scopes<'t> {
     topology: &'t Topology,
     by_code: BTreeMap<&'t str, Vec<(usize, &'t Allowance)>>,
-    /// The files of schemas, each with the place of the entry that names it.
+    /// Each schema file, with the locations of the entries that name it.
     schemas: BTreeMap<FileId, Vec<Location>>,
-    /// The entries of environments, each with the name of the topic or service that it overrides.
+    /// Maps each override in an environment to the declaration of its topic or service.
     overrides: BTreeMap<Location, Location>,
 }
 
@@ -102,19 +102,21 @@ impl<'t> Scopes<'t> {
         Self { topology, by_code, schemas, overrides }
     }
 
-    /// Whether every file that names the schema file of a finding has one of these allowances, or is controlled by one that has.
+    /// Several manifest files can name the schema file of a finding. Returns whether each of them has one of the
+    /// `covering` entries, or is controlled by a file that does.
     fn all_files_agree(&self, finding: &Diagnostic, covering: &[usize]) -> bool {
         let entries = finding.labels.first().and_then(|label| self.schemas.get(&label.location.file));
         let files = || covering.iter().map(|position| self.topology.allowances[*position].scope.file);
         entries.into_iter().flatten().all(|entry| files().any(|file| self.topology.controls(file, entry.file)))
     }
 
-    /// The allowances in whose entry a finding stands. The first place of a finding is the one that it is about.
+    /// The indexes of the `allow` entries whose scope contains the primary label of a finding.
     fn covering(&self, finding: &Diagnostic) -> Vec<usize> {
         let (Some(label), Some(allowances)) = (finding.labels.first(), self.by_code.get(finding.code)) else {
             return Vec::new();
         };
-        if !crate::explain::can_be_allowed(finding.code, finding.severity) || finding.code == crate::POLICY_VIOLATION {
+        if !crate::rule::can_be_allowed(finding.code, finding.severity) || finding.code == crate::rule::POLICY_VIOLATION
+        {
             return Vec::new();
         }
         let declared = self.schemas.get(&label.location.file).map_or(&[][..], Vec::as_slice);
@@ -136,7 +138,7 @@ fn is_misplaced(topology: &Topology, allowance: &Allowance) -> bool {
     allowance.code.value == BOUNDARY && !allowance.scope.contains(topology.name.location)
 }
 
-fn unneeded(topology: &Topology, allowance: &Allowance, findings: &[Diagnostic]) -> Diagnostic {
+fn unused_entry(topology: &Topology, allowance: &Allowance, findings: &[Diagnostic]) -> Diagnostic {
     let code = &allowance.code;
     if is_misplaced(topology, allowance) {
         return UNUSED

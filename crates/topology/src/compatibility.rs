@@ -15,7 +15,7 @@ mod inherited;
 mod namespace;
 mod partitioning;
 mod pending;
-mod progress;
+mod committed_offsets;
 mod state;
 mod stored;
 mod topics;
@@ -29,23 +29,22 @@ use schema::compatibility::{Difference, Direction, Failure, Report};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::source::{FileId, Location};
 
+pub use crate::rule::{FEWER_PARTITIONS, PRIMITIVE_CHANGED, STARTS_OVER, STATE_CHANGED};
 pub use abandoned::TOPIC_ABANDONED;
 pub use against::{Comparison, NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against, compare, deployment_order};
 pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
-pub use formats::PRIMITIVE_CHANGED;
 pub use identity::StateIdentities;
 pub(crate) use namespace::RULES as NAMESPACE_RULES;
 pub use namespace::{NO_LONGER_DEPLOYED, PREFIX_CHANGED};
 pub use partitioning::KEYS_MOVE;
-pub use progress::STARTS_OVER;
-pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND, allows_state_change, allows_stranded_results};
+pub use state::{AGGREGATES_MOVED, STATE_LEFT_BEHIND, allows_state_change, allows_stranded_results};
 pub use stored::{RowSchemas, Unreadable};
 pub(crate) use topics::RULES as TOPIC_RULES;
-pub use topics::{FEWER_PARTITIONS, RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
+pub use topics::{RENAMED_WITHOUT_WAS, SHORTER_RETENTION};
 pub use upgrade::edits_with_upgrade;
 
-/// What only a comparison with an earlier revision finds, and a manifest may allow.
+/// The codes that only a comparison with an earlier revision reports, and that a manifest can allow.
 pub(crate) const CODES: [&str; 14] = [
     PRIMITIVE_CHANGED,
     ROLL_OUT,
@@ -66,7 +65,7 @@ pub(crate) const CODES: [&str; 14] = [
 /// The code for two schemas with different formats.
 pub const FORMAT_CHANGED: &str = "schema::format-changed";
 
-/// The rule for an Avro field whose value a reader misses, because it has another name.
+/// The rule for a renamed Avro field, whose value a reader does not find.
 const FIELD_RENAMED: &str = "FIELD_RENAMED";
 
 /// The source files of a comparison. In each list, file 0 is the schema and the others are its references.
@@ -89,13 +88,13 @@ pub fn findings(report: &Report, texts: Texts<'_>, audience: &Audience) -> Vec<D
     findings
 }
 
-/// One difference, and between which versions it is.
+/// One difference, with the versions that have it.
 struct Group<'a> {
-    /// Of the newest version that has it, and which of the two schemas reads there.
+    /// The direction of the check in the newest version that has the difference.
     direction: Direction,
-    /// `None`: the formats are not the same.
+    /// `None` if the formats differ.
     difference: Option<&'a Difference>,
-    /// Every version that has it, newest first, by who reads.
+    /// The versions that have the difference, newest first, for each direction.
     versions: BTreeMap<Direction, Vec<u32>>,
 }
 
@@ -107,11 +106,12 @@ fn grouped(failures: &[Failure]) -> Vec<Group<'_>> {
         let (direction, version) = (failure.direction, failure.version);
         let foreign = failure.differences.is_empty().then_some(None);
         for difference in failure.differences.iter().map(Some).chain(foreign) {
-            let key = difference.map(|told| {
-                // The path is that of the reader, so a renamed field that has also moved has one for each direction.
-                let new = if direction == Direction::Backward { told.reader } else { told.writer };
-                let place = if told.rule.name == FIELD_RENAMED { ("", new) } else { (&*told.path, None) };
-                (told.rule.name, place, &*told.what, told.suggestion(direction))
+            let key = difference.map(|mismatch| {
+                // A path refers to the reader schema, so a renamed field that has also moved has a different path in
+                // each direction.
+                let new = if direction == Direction::Backward { mismatch.reader } else { mismatch.writer };
+                let place = if mismatch.rule.name == FIELD_RENAMED { ("", new) } else { (&*mismatch.path, None) };
+                (mismatch.rule.name, place, &*mismatch.what, mismatch.suggestion(direction))
             });
             let position = *known.entry(key).or_insert_with(|| {
                 groups.push(Group { direction, difference, versions: BTreeMap::new() });
@@ -146,7 +146,7 @@ impl Group<'_> {
             finding = finding.label(location, "in the new schema");
         }
         if let Some(location) = old.and_then(|place| located(place, old_texts)) {
-            finding = finding.label(location, format!("in {}", called(latest)));
+            finding = finding.label(location, format!("in {}", version_name(latest)));
         }
         if finding.labels.is_empty() {
             finding.labels.extend(start(texts.new));
@@ -162,16 +162,16 @@ impl Group<'_> {
         versions
     }
 
-    /// On which side the difference does harm: that of the reader, with one exception.
-    fn sufferer(&self, direction: Direction) -> Direction {
+    /// The direction in which the difference breaks readers. With one exception, it is the direction that was checked.
+    fn affected_direction(&self, direction: Direction) -> Direction {
         match (direction, self.difference.map(|difference| difference.rule.name)) {
-            // The old readers are those without the symbol.
+            // The old readers lack the symbol.
             (Direction::Backward, Some("ENUM_SYMBOL_WITHOUT_DEFAULT")) => Direction::Forward,
             (direction, _) => direction,
         }
     }
 
-    /// Who cannot read whose data.
+    /// Describes which services cannot read which data.
     fn consequence(&self, severity: Severity, report: &Report, audience: &Audience) -> String {
         let named = |services: &[String]| match services {
             [] => String::new(),
@@ -181,7 +181,7 @@ impl Group<'_> {
         let (readers, writers) = (named(&audience.readers), named(&audience.writers));
         let sentence = |(direction, versions): (&Direction, &Vec<u32>)| {
             let versions = format!("{}{}", listed(versions), audience.of_subject());
-            match self.sufferer(*direction) {
+            match self.affected_direction(*direction) {
                 Direction::Backward => format!(
                     "Services that use the new schema{readers} {cannot} the data that was written with {versions}."
                 ),
@@ -234,7 +234,7 @@ fn start(files: &[FileId]) -> Option<crate::diagnostic::Label> {
     Some(crate::diagnostic::Label { location, text: "in this schema".to_owned() })
 }
 
-fn called(version: u32) -> String {
+fn version_name(version: u32) -> String {
     if version == 0 { "the old schema".to_owned() } else { format!("version {version}") }
 }
 
@@ -246,8 +246,8 @@ fn listed(versions: &[u32]) -> String {
         numbers.iter().map(ToString::to_string).collect()
     };
     match (versions, sorted.pop()) {
-        ([version], _) => called(*version),
+        ([version], _) => version_name(*version),
         (_, Some(last)) => format!("versions {} and {last}", sorted.join(", ")),
-        (_, None) => called(0),
+        (_, None) => version_name(0),
     }
 }

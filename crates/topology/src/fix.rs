@@ -1,16 +1,16 @@
-//! Applies the fixes that cannot change what a manifest was meant to say: `lint --fix`.
+//! Applies the fixes that cannot change the intended meaning of a manifest: `lint --fix`.
 //!
 //! A [`Fix`] is a likely correction, which an editor offers for review. Without review, only these are applied:
-//! * a key or an enumerated value that differs from exactly one known word by one typing error, or only in case and separators;
+//! * a key or an enumerated value that differs from exactly one known word by one typing error, or only in case and
+//!   separators;
 //! * a declared name or a lint code that differs only in case and separators;
 //! * `true` or `false` for another spelling of it, such as `yes`;
 //! * quotes around an integer, and a character that only looks like a space.
 //!
-//! A fix is skipped if its mapping already has the key, if an alias repeats the value, or if it touches a secret. Fixes in
-//! expressions and fields are never applied, because a similar name may be another field.
+//! A fix is skipped if its mapping already has the key, if an alias repeats the value, or if it touches a secret. Fixes
+//! in expressions and fields are never applied, because a similar name may be another field.
 
 mod spelling;
-mod suggested;
 #[cfg(test)]
 mod tests;
 
@@ -20,15 +20,15 @@ use std::io;
 use crate::alias;
 use crate::diagnostic::{Diagnostic, Fix};
 use crate::editor::Project;
-use crate::editor::index::{Index, Role, walk};
+use crate::editor::index::{Index, Role};
 use crate::load::ProjectFiles;
 use crate::source::Location;
-use crate::syntax::{Kind, Tree, Value};
+use crate::syntax::{Kind, Tree, Value, boolean, walk};
 use spelling::{Vocabulary, is_near, is_same};
-pub(crate) use suggested::suggested;
 
-/// A fix can reveal others, as that of a section's key does for the keys in it. The limit ensures termination.
-const MOST_ROUNDS: usize = 1000;
+/// One fix can reveal others: for example, the keys of a section are checked once its name is correct. This limit
+/// ensures termination.
+const MAX_ROUNDS: usize = 1000;
 
 /// A file with fixes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -54,7 +54,7 @@ pub struct Change {
 pub fn fix(manifest: &str, files: &dyn ProjectFiles) -> io::Result<BTreeMap<String, FixedFile>> {
     let mut project = Project::load(manifest, files)?;
     let mut fixed = BTreeMap::<String, FixedFile>::new();
-    for _ in 0..MOST_ROUNDS {
+    for _ in 0..MAX_ROUNDS {
         let fixes = safe_fixes(&project);
         if fixes.is_empty() {
             break;
@@ -75,15 +75,6 @@ pub fn fix(manifest: &str, files: &dyn ProjectFiles) -> io::Result<BTreeMap<Stri
     Ok(fixed)
 }
 
-/// The boolean that a word means in YAML 1.1 and other configuration formats.
-pub(crate) fn boolean(word: &str) -> Option<&'static str> {
-    match word.to_ascii_lowercase().as_str() {
-        "true" | "yes" | "y" | "on" | "1" => Some("true"),
-        "false" | "no" | "n" | "off" | "0" => Some("false"),
-        _ => None,
-    }
-}
-
 /// The safe fixes, in source order and without overlaps.
 fn safe_fixes(project: &Project) -> Vec<Fix> {
     let of_lint: Vec<Diagnostic> = project.loaded.topology.iter().flat_map(crate::lint).collect();
@@ -93,8 +84,8 @@ fn safe_fixes(project: &Project) -> Vec<Fix> {
         return Vec::new();
     }
     let trees = project.trees();
-    let judge = Judge::new(project, &trees);
-    let safe = findings.into_iter().filter(|finding| judge.is_safe(finding));
+    let safety = SafetyCheck::new(project, &trees);
+    let safe = findings.into_iter().filter(|finding| safety.is_safe(finding));
     let mut fixes: Vec<Fix> = safe.filter_map(|finding| finding.fix.clone()).collect();
     fixes.sort_by_key(|fix| fix.location);
     fixes.dedup_by(|next, fix| {
@@ -103,7 +94,7 @@ fn safe_fixes(project: &Project) -> Vec<Fix> {
     fixes
 }
 
-struct Judge<'t> {
+struct SafetyCheck<'t> {
     project: &'t Project,
     index: Index<'t>,
     vocabulary: Vocabulary,
@@ -113,7 +104,7 @@ struct Judge<'t> {
     mappings: BTreeMap<Location, Value<'t>>,
 }
 
-impl<'t> Judge<'t> {
+impl<'t> SafetyCheck<'t> {
     fn new(project: &'t Project, trees: &'t [(Tree<'t>, bool)]) -> Self {
         let (mut uses, mut mappings) = (BTreeMap::new(), BTreeMap::new());
         for root in trees.iter().filter(|(_, parses)| *parses).filter_map(|(tree, _)| tree.root()) {
@@ -142,14 +133,14 @@ impl<'t> Judge<'t> {
             "manifest::unknown-word" => spelling::is_certain(old, new, &self.vocabulary.words),
             "manifest::wrong-type" | "topic::config-value" => old == new || boolean(old) == Some(new.as_str()),
             "allow::unknown-code" => is_same(old, new),
-            "reference::unresolved" => is_same(old, new) && !self.has_namesake(new),
+            "reference::unresolved" => is_same(old, new) && !self.has_similar_name(new),
             _ => false,
         };
         is_certain && self.uses.get(location) == Some(&1) && !self.has_key(*location, new)
     }
 
     /// Whether another declared name differs from `name` only in case and separators.
-    fn has_namesake(&self, name: &str) -> bool {
+    fn has_similar_name(&self, name: &str) -> bool {
         let declared = self.index.occurrences.iter().filter(|found| matches!(found.role, Role::Declaration(_)));
         let symbols: Vec<_> =
             declared.clone().filter(|found| found.name.text == name).map(|found| found.name.symbol).collect();
@@ -158,7 +149,8 @@ impl<'t> Judge<'t> {
             .any(|found| found.name.text != name && is_same(found.name.text, name))
     }
 
-    /// Whether the mapping of the key at `location` has `new` already: itself, under an old name, or misspelt too.
+    /// Whether the mapping of the key at `location` already has `new`: under that name, an old name or another
+    /// misspelling.
     fn has_key(&self, location: Location, new: &str) -> bool {
         let Some(Kind::Mapping(entries)) = self.mappings.get(&location).map(|mapping| mapping.kind()) else {
             return false;

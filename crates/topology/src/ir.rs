@@ -23,16 +23,15 @@ mod workload;
 mod kubernetes;
 mod traffic;
 mod flow;
-mod accumulator;
 mod aggregate;
 mod time_zone;
-mod extremes;
-mod groups;
+mod stored_values;
+mod empty_groups;
 mod context;
 mod unused_keys;
 mod routing;
 mod expressions;
-mod part;
+mod sub_topology;
 mod changelog;
 mod retractions;
 mod rows;
@@ -41,6 +40,7 @@ mod upstream;
 mod event_time;
 mod rebuild;
 mod stored;
+mod damage;
 mod test;
 
 use std::collections::BTreeMap;
@@ -52,8 +52,9 @@ use indexmap::IndexMap;
 use crate::name::{TopicName, TopologyName};
 use crate::source::{FileId, Location, Spanned};
 
+pub use crate::kafka::SaslMechanism;
+pub use crate::setting_kind::SettingKind;
 pub use access::{Access, Grant, Granted};
-pub use accumulator::StoredAccumulator;
 pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Ranking, Results, Window, WindowShape};
 pub use authentication::{
     AuthVariable, AuthVariableKind, Authentication, ClientCertificate, ClientCredentials, OidcClient, TokenSource,
@@ -65,13 +66,14 @@ pub use contract::{
     Choice, DataRule, Metadata, Mode, Reference, RuleKind, RuleMode, RuleSet, Schema, SchemaFile, SchemaKind, Settings,
     Side, Subject, SubjectNameStrategy,
 };
+pub(crate) use damage::Damage;
 pub use environment::{
     Cluster, Coordination, EmbeddedCluster, Environment, EnvironmentSetting, ExternalCluster, KafkaCluster, Registry,
-    Sasl, SaslMechanism, Security, SecurityProtocol,
+    Sasl, Security, SecurityProtocol,
 };
 pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use expressions::ExpressionRole;
-pub(crate) use failure::written_duration;
+pub(crate) use failure::format_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
 pub(crate) use internal::{InternalKind, InternalRetention, InternalTopic};
@@ -79,7 +81,6 @@ pub use kubernetes::{KubernetesSettings, SpreadConstraint, TaintEffect, Tolerati
 pub(crate) use layers::Layers;
 pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
 pub use namespace::Namespace;
-pub use part::{FlowRole, FlowTopic, Input, Part};
 pub use policy::{Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
 pub use retractions::Retractions;
@@ -89,8 +90,9 @@ pub use service::{
     Command, Consumer, Database, Functions, Guarantee, Implementation, Medium, OnError, Processor, Producer, Reading,
     Service, ServiceKind, Start, Then,
 };
-pub use setting::{Setting, SettingKind};
-pub use stored::StoredRows;
+pub use setting::Setting;
+pub use stored::{StoredAccumulator, StoredRows};
+pub use sub_topology::{FlowRole, FlowTopic, Input, Part};
 #[doc(hidden)]
 pub use test::VALUE_MISMATCH as MISFIT;
 pub use test::{
@@ -110,7 +112,7 @@ pub struct Topology {
     pub name: Spanned<TopologyName>,
     /// The source of the runtime for generated services.
     pub runtime: RuntimeSource,
-    /// The included files, each with the entry of `include` that names it, in the file that controls it.
+    /// The included files, each with the `include` entry that names it in the controlling file.
     pub includes: BTreeMap<FileId, Location>,
     /// The clusters that it can run on; never empty, the first is the default.
     pub environments: Vec<Environment>,
@@ -118,9 +120,9 @@ pub struct Topology {
     pub schemas: Vec<Schema>,
     /// The files of those schemas and every file that they import.
     pub files: BTreeMap<FileId, SchemaFile>,
-    /// Every Avro type of those files. Their places refer to [`Topology::avro_files`].
+    /// Every Avro type of those files. The file indexes in their positions refer to [`Topology::avro_files`].
     pub avro: schema::avro::Schemas,
-    /// The Avro files in the order of the places in [`Topology::avro`]; see [`Topology::avro_location`].
+    /// The Avro files, in the order in which [`Topology::avro`] numbers them; see [`Topology::avro_location`].
     pub avro_files: Vec<FileId>,
     /// The schema lists of topics whose keys or values have several schemas.
     pub choices: Vec<Choice>,
@@ -143,11 +145,11 @@ pub struct Topology {
     /// The overridable values as written; see [`Topology::select`].
     pub(crate) layers: Arc<Layers>,
     /// The parts that the errors of the manifest have affected.
-    pub(crate) damage: Arc<crate::damage::Damage>,
-    /// If topics are omitted: the same manifest with `bytes` for each key or value type that has an error, so that their other values
-    /// can be compared with a revision.
+    pub(crate) damage: Arc<Damage>,
+    /// If any topics were omitted, the same manifest with `bytes` for each broken key or value type, so that their
+    /// other values can be compared with a revision.
     pub(crate) with_untyped_topics: Option<Arc<Topology>>,
-    /// The position of the environment whose overrides the topics and services have.
+    /// The index of the selected environment, whose overrides the topics and services have.
     pub(crate) selected: Option<usize>,
     /// This topology before the [`Namespace`] of that environment was applied, if one was.
     pub(crate) as_declared: Option<Arc<Topology>>,
@@ -160,7 +162,7 @@ macro_rules! id {
         pub struct $id(pub(crate) usize);
 
         impl $id {
-            /// The position in the arena.
+            /// The index in the arena.
             pub fn index(self) -> usize {
                 self.0
             }
@@ -205,7 +207,7 @@ pub struct Allowance {
     pub scope: Location,
 }
 
-/// Where generated services take `topology-runtime` and `topology-codec` from.
+/// The source of `topology-runtime` and `topology-codec` for generated services.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RuntimeSource {
     /// Their source is written into `generated/`. The default.

@@ -6,13 +6,14 @@
 //! know the manifest's keys; see [`resolve`](crate::resolve).
 //!
 //! * [`build`]: builds the tree from the parser's events.
-//! * [`limit`]: size limits.
 //! * [`errors`]: converts parser errors to findings.
+//! * [`look_alike`]: characters that only look like a space.
+//! * [`mod@unresolved`]: the tag for values that an import could not read.
 
 mod build;
-pub(crate) mod limit;
 pub(crate) mod look_alike;
 mod errors;
+mod unresolved;
 #[cfg(test)]
 mod tests;
 
@@ -24,8 +25,9 @@ use crate::source::{FileId, Location};
 use crate::verbatim::Verbatim;
 
 pub(crate) use build::{parse, parse_all};
+pub(crate) use unresolved::{UNRESOLVED_TAG, unresolved};
 
-/// A parsed text.
+/// A parsed file.
 #[derive(Debug)]
 pub(crate) struct Tree<'t> {
     file: FileId,
@@ -47,11 +49,11 @@ enum Content<'t> {
     Scalar(Scalar<'t>),
     Mapping(Vec<Entry>),
     Sequence(Vec<Link>),
-    /// A node that a finding is about already.
+    /// A node for which an error has already been reported.
     Unusable,
 }
 
-/// The way from a parent to a node: direct, or by an alias at a place.
+/// The link from a parent to a node, either direct or through an alias.
 #[derive(Clone, Copy, Debug)]
 struct Link {
     node: u32,
@@ -67,15 +69,14 @@ struct Entry {
 /// A scalar with its escapes and folds resolved.
 #[derive(Debug)]
 pub(crate) struct Scalar<'t> {
-    /// The content of the scalar.
     pub(crate) text: Cow<'t, str>,
-    /// Whether it is written without quotes, so that `null`, `true` and `12` are not text.
+    /// Whether it is unquoted, so that `null`, `true` and `12` are not strings.
     pub(crate) is_plain: bool,
-    /// Where the letters of `text` are in the file, as far as they stand there.
+    /// The positions of the characters of `text` in the file, if they can be determined.
     pub(crate) verbatim: Option<Verbatim>,
 }
 
-/// A node as its reader sees it: with the alias that led to it.
+/// A node, together with the alias through which it was reached.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Value<'t> {
     tree: &'t Tree<'t>,
@@ -84,10 +85,10 @@ pub(crate) struct Value<'t> {
     meant: Option<&'static str>,
 }
 
-/// What a [`Value`] is.
+/// The content of a [`Value`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Kind<'t> {
-    /// Nothing after a key, `null` or `~`.
+    /// An absent value, `null` or `~`.
     Null,
     /// Any other scalar.
     Scalar(&'t Scalar<'t>),
@@ -95,11 +96,11 @@ pub(crate) enum Kind<'t> {
     Mapping(Entries<'t>),
     /// A list.
     Sequence(Items<'t>),
-    /// A node that a finding is about already.
+    /// A node for which an error has already been reported.
     Unusable,
 }
 
-/// The keys and values of a mapping, in order, without duplicates, merge keys (`<<`) resolved.
+/// The keys and values of a mapping, in order and without duplicates, with merge keys (`<<`) resolved.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Entries<'t> {
     tree: &'t Tree<'t>,
@@ -116,12 +117,12 @@ pub(crate) struct Items<'t> {
 }
 
 impl<'t> Tree<'t> {
-    /// The root of the document, unless there is none.
+    /// The root of the document, if there is one.
     pub(crate) fn root(&'t self) -> Option<Value<'t>> {
         self.root.map(|link| Value::new(self, link))
     }
 
-    /// The root of each document, where several were allowed.
+    /// The root of each document, for a file that may have several.
     pub(crate) fn documents(&'t self) -> impl Iterator<Item = Value<'t>> {
         self.earlier.iter().copied().chain(self.root).map(|link| Value::new(self, link))
     }
@@ -147,7 +148,6 @@ impl<'t> Value<'t> {
         self.link.alias.map(|span| Location { file: self.tree.file, span })
     }
 
-    /// What it is.
     pub(crate) fn kind(self) -> Kind<'t> {
         let Self { tree, link: Link { alias, .. }, .. } = self;
         match &self.node().content {
@@ -179,7 +179,6 @@ impl Scalar<'_> {
 }
 
 impl<'t> Entries<'t> {
-    /// Each key with its value.
     pub(crate) fn iter(self) -> impl Iterator<Item = (Value<'t>, Value<'t>)> {
         self.list.iter().map(move |entry| (self.follow(entry.key), self.follow(entry.value)))
     }
@@ -190,14 +189,34 @@ impl<'t> Entries<'t> {
 }
 
 impl<'t> Items<'t> {
-    /// Whether there are none.
     pub(crate) fn is_empty(self) -> bool {
         self.links.is_empty()
     }
 
-    /// Each item.
     pub(crate) fn iter(self) -> impl Iterator<Item = Value<'t>> {
         let Self { tree, alias, links } = self;
         links.iter().map(move |link| Value::new(tree, Link { alias: link.alias.or(alias), ..*link }))
+    }
+}
+
+/// Calls `visit` for every key and value below `value`, once for each alias that repeats it.
+pub(crate) fn walk<'t>(value: Value<'t>, visit: &mut impl FnMut(Value<'t>)) {
+    let mut open = vec![value];
+    while let Some(value) = open.pop() {
+        visit(value);
+        match value.kind() {
+            Kind::Mapping(entries) => open.extend(entries.iter().flat_map(<[_; 2]>::from)),
+            Kind::Sequence(items) => open.extend(items.iter()),
+            _ => {}
+        }
+    }
+}
+
+/// The boolean that a word means in YAML 1.1 and other configuration formats.
+pub(crate) fn boolean(word: &str) -> Option<&'static str> {
+    match word.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "y" | "on" | "1" => Some("true"),
+        "false" | "no" | "n" | "off" | "0" => Some("false"),
+        _ => None,
     }
 }

@@ -17,20 +17,20 @@ pub struct Verbatim {
     others: Box<[(u32, u32)]>,
 }
 
-/// The quotes around a scalar, which say what its escapes are.
+/// The quoting style of a scalar, which determines its escapes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Quotes {
-    /// None, and no escapes.
+    /// No quotes and no escapes.
     None,
-    /// `'`, which is written twice inside.
+    /// Single quotes. A literal `'` is doubled.
     Single,
-    /// `"`, with `\\` before what it escapes.
+    /// Double quotes, with backslash escapes.
     Double,
 }
 
 impl Verbatim {
-    /// Finds `text` in `written`, which begins at `base` in the file and holds no quotes around it. White space may
-    /// differ; an escape may stand only for the character that it shows.
+    /// Aligns `text` with its source `written`, which starts at offset `base` and excludes the enclosing quotes.
+    /// Whitespace may differ. An escape is supported only if it contains the character that it stands for.
     pub(crate) fn find(text: &str, written: &str, base: u32, quotes: Quotes) -> Option<Self> {
         let mut pieces = Vec::new();
         if written.starts_with(text) && !(quotes == Quotes::Double && text.contains('\\')) {
@@ -68,7 +68,7 @@ impl Verbatim {
     /// Maps a byte range of the content to the range in the file from its first character to its last.
     pub(crate) fn span(&self, range: Range<usize>) -> Span {
         let start = self.offset(range.start);
-        // The end belongs to the piece of the last letter: the next piece may begin lines below.
+        // The end is computed from the last character, because the next piece may start several lines below.
         let end = if range.is_empty() { start } else { self.offset(range.end - 1).saturating_add(1) };
         Span::new(start, end)
     }
@@ -81,7 +81,7 @@ impl Verbatim {
     }
 }
 
-/// What follows white space, and ends of lines that are escaped.
+/// Skips whitespace and escaped line breaks.
 fn after_gap(written: &str, quotes: Quotes) -> &str {
     let rest = written.trim_start();
     match rest.strip_prefix('\\') {
@@ -90,7 +90,7 @@ fn after_gap(written: &str, quotes: Quotes) -> &str {
     }
 }
 
-/// The letter that an escape shows, without what makes it one.
+/// Skips the escape character in front of `letter`, if there is one.
 fn after_escape(written: &str, letter: char, quotes: Quotes) -> &str {
     let escape = match quotes {
         Quotes::None => None,
@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn finds_words_in_a_part() {
         let (text, written) = ("sum(a + b)", "sum(a\n  + b)");
-        let part = Verbatim::find(text, written, 0, Quotes::None).expect("it stands there").part(4..9);
+        let part = Verbatim::find(text, written, 0, Quotes::None).expect("the text is in the source").part(4..9);
         assert_eq!(written.get(part.span(4..5).range()), Some("b"));
         assert_eq!(written.get(part.span(0..5).range()), Some("a\n  + b"));
     }
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn gives_up_where_an_escape_shows_something_else() {
+    fn escapes_of_other_characters_have_no_mapping() {
         assert_eq!(Verbatim::find("a é", r"a \xe9", 0, Quotes::Double), None);
         assert_eq!(Verbatim::find("a b", r"a\tb", 0, Quotes::Double), None);
     }

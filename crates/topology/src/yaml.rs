@@ -6,9 +6,9 @@ mod reader;
 use serde_json::Value;
 
 pub use self::reader::read;
-use crate::import::UNRESOLVED_TAG;
+use crate::syntax::UNRESOLVED_TAG;
 
-/// The longest line on which a manifest has a mapping in flow style.
+/// The maximum line width for a mapping in flow style.
 const WIDTH: usize = 120;
 
 /// A YAML document for other tools, which `Display` writes in block style.
@@ -74,8 +74,8 @@ impl Yaml {
 
     pub(crate) fn unresolved(why: &str) -> Self {
         // YAML limits a key to 1,024 characters, and escapes lengthen the string.
-        const LONGEST: usize = 400;
-        Self::Unresolved(why.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(LONGEST).collect())
+        const MAX_CHARS: usize = 400;
+        Self::Unresolved(why.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(MAX_CHARS).collect())
     }
 
     /// Writes the indented entries of a top-level section of a manifest.
@@ -120,7 +120,8 @@ impl From<&Value> for Yaml {
 /// The layout and quoting of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Style {
-    /// Block style. Strings stay strings for every parser, including those of YAML 1.1, for which `no` and `12:30` are not.
+    /// Block style. Strings are quoted as needed for every parser, including those of YAML 1.1, which do not read `no`
+    /// and `12:30` as strings.
     Export,
     /// Flow style where it fits. A key of a manifest determines the type of its value, so numeric strings need no quotes.
     Manifest,
@@ -272,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn no_text_ends_a_comment() {
+    fn no_string_can_end_a_comment() {
         assert_eq!(comment("a\rb: c\u{85}\u{2028}é"), r"# a\rb: c\u{85}\u{2028}é");
     }
 

@@ -1,14 +1,17 @@
-//! Finds what an environment no longer uses on its cluster since an earlier revision, although the manifest still declares it: the names
-//! before a change of `prefix` or `prefixed`, and the topics and services that `environments` now excludes.
+//! Finds resources that an environment has stopped using since an earlier revision, although the manifest still
+//! declares them.
+//!
+//! These are the names from before a change of `prefix` or `prefixed`, and the topics and services that `environments`
+//! now excludes.
 
 use std::collections::BTreeMap;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Environment, Service, Topic, Topology};
 use crate::name::TopicName;
+use crate::rule::Rule;
 
-/// The code for another prefix of an environment, or of one of its topics.
+/// The code for a changed prefix of an environment or of a topic.
 pub const PREFIX_CHANGED: &str = "environment::prefix-changed";
 
 /// The code for a topic or a service that has left an environment.
@@ -17,7 +20,7 @@ pub const NO_LONGER_DEPLOYED: &str = "environment::no-longer-deployed";
 const PREFIX: Rule = Rule {
     code: PREFIX_CHANGED,
     severity: Severity::Warning,
-    summary: "An environment, or a topic in it, with another prefix than in an earlier revision.",
+    summary: "An environment, or a topic in it, whose prefix differs from an earlier revision.",
     why: "Nothing is copied to the new names, so new topics, consumer groups and state start empty. The records and the \
           committed offsets stay under the old names, which the services no longer use.",
     example: "",
@@ -27,9 +30,10 @@ const PREFIX: Rule = Rule {
 const EXCLUDED: Rule = Rule {
     code: NO_LONGER_DEPLOYED,
     severity: Severity::Warning,
-    summary: "A topic or a service whose `environments` omits one in which it existed in an earlier revision.",
-    why: "There it counts as removed from the manifest: a service is no longer launched or exported, and `apply --delete` \
-          deletes the topics and ACLs.",
+    summary: "A topic or a service whose `environments` omits an environment in which it existed in an earlier \
+              revision.",
+    why: "In that environment it counts as removed from the manifest: a service is no longer launched or exported, \
+          and `apply --delete` deletes the topics and ACLs.",
     example: "",
     fix: "",
 };
@@ -77,7 +81,7 @@ pub(super) fn changes((new, now): Selected<'_>, (old, before): Selected<'_>) -> 
             .finding(format!("{subject} is no longer deployed"))
             .label(list, "it now exists only in these environments")
             .note(EXCLUDED.why)
-            .help(format!("add to the list; if that is intended, add `allow: {{ {NO_LONGER_DEPLOYED}: REASON }}`"))
+            .help(format!("add the environment to the list; if the removal is intended, add `allow: {{ {NO_LONGER_DEPLOYED}: REASON }}`"))
     }));
     found
 }

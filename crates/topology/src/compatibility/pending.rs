@@ -1,19 +1,20 @@
-//! Finds the edits that would strand results which a stage has held back, or rows which a store has written to a compacted topic.
+//! Finds the edits that would strand pending results: results that a stage has buffered, or rows that a store has
+//! written to a compacted topic and must delete later.
 //!
-//! Each such stage must keep its name, and keep writing that topic for as long as the processor does.
+//! Such a stage must keep its name, and must keep writing to that topic for as long as the processor does.
 
 use std::collections::BTreeSet;
 
 use codec::offset_metadata::{PendingResults, rows_of};
 
 use super::identity::{predecessor, row_holders, topic_names, undeleted_rows};
-use super::state::STATE_CHANGED;
 use crate::diagnostic::Diagnostic;
 use crate::ir::{FlowRole, FlowTopic, Join, Operation, Processor, Service, Stage, StageId, Start, TopicId, Topology};
+use crate::rule::STATE_CHANGED;
 use crate::source::Spanned;
 
 impl Topology {
-    /// Where a processor holds back results, as the metadata of its offsets records it.
+    /// The stages of a processor that have pending results, as its offset metadata records them.
     pub fn pending_results(&self, service: &Service, processor: &Processor) -> PendingResults {
         let internal = self.flow_topics(service);
         let names = |topic: &Spanned<TopicId>| topic_names(&self[topic.value]);
@@ -61,8 +62,8 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         } else {
             own.outputs.clone_from(&with_new_writer);
             let help = format!(
-                "revert the edit; or {allow}, and have their records processed again: `topology processors reset {name}` rewinds this \
-                 processor, and `topology replay` of the other one corrects a compacted topic"
+                "revert the edit; or {allow}, and reprocess their records: `topology processors reset {name}` \
+                 rewinds this processor, and `topology replay` of the other one corrects a compacted topic"
             );
             let note = "Another processor writes that topic now, and does not take over the state. Neither `plan` nor the services detect this.";
             (own.stranded_among(recorded())?, note, help)
@@ -75,9 +76,10 @@ pub(super) fn stranded(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     new.processors().filter_map(finding).chain(taken_over).collect()
 }
 
-/// The finding for a removed processor whose sink another one writes now.
+/// The finding for a removed processor whose sink topic another processor now writes.
 ///
-/// A new group that starts at the earliest offsets computes the pending results again, but deletes only the rows that it has written.
+/// A new group that starts at the earliest offsets recomputes the pending results, but deletes only the rows that it
+/// wrote itself.
 fn taken_over(
     (new, old): (&Topology, &Topology),
     (earlier, before): (&Service, &Processor),
@@ -138,7 +140,7 @@ fn results_reaching(processor: &Processor, id: StageId) -> BTreeSet<StageId> {
     readers.flat_map(|stage| &stage.inputs).map(|input| input.value).collect()
 }
 
-/// The stored description of a stage that holds back results. An inner join is one too, so that its `kind` can change.
+/// The stored description of a stage that buffers results. An inner join is included, so that its `kind` can change.
 fn holder(stage: &Stage) -> Option<String> {
     let kind = match &stage.operation {
         Operation::Join(Join { within: Some(_), .. }) => "a stream-stream join",

@@ -23,11 +23,9 @@ use crate::ir::{
     Topology, WindowShape,
 };
 use crate::name::{StageName, TopicName};
+use crate::rule::STATE_CHANGED;
 use crate::rust::record;
 use crate::source::Location;
-
-/// The code for a stage whose existing state is incompatible.
-pub const STATE_CHANGED: &str = "flow::state-changed";
 
 /// The code for a stage that would start with empty state.
 pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
@@ -35,17 +33,16 @@ pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
 /// The code for an aggregate whose command topic has a new partition count.
 pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
 
-/// What follows from a change that a stage cannot continue with.
-const STOPS: &str = "The service refuses to start with incompatible state.";
+/// The note for a change that makes existing state unusable.
+const REFUSES_TO_START: &str = "The service refuses to start with incompatible state.";
 
-/// A stage that keeps something.
-struct Keeper<'t> {
+struct StatefulStage<'t> {
     topology: &'t Topology,
     service: &'t Service,
     processor: &'t Processor,
     id: StageId,
     stage: &'t Stage,
-    /// Those of its changelog, unless that goes on with what it has.
+    /// The partition count of its changelog; `None` if the changelog keeps its existing count.
     partitions: Option<NonZeroU32>,
 }
 
@@ -54,29 +51,37 @@ pub fn allows_state_change(topology: &Topology, stage: &Stage) -> bool {
     is_allowed_at(topology, stage.declared)
 }
 
-/// The same for a whole processor, which has lost a stage that holds back results.
+/// Like [`allows_state_change`], for a processor from which a stage with pending results was removed.
 pub fn allows_stranded_results(topology: &Topology, service: &Service) -> bool {
     is_allowed_at(topology, service.declared)
 }
 
 fn is_allowed_at(topology: &Topology, place: Location) -> bool {
     let finding = Diagnostic::error(STATE_CHANGED, String::new()).label(place, "");
-    crate::allowance::settle(topology, vec![finding], |_| false).is_empty()
+    crate::allowance::remove_allowed(topology, vec![finding], |_| false).is_empty()
 }
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (mut edits, old) = (identity::incompatible_edits(new, old), identity::aligned(old, new));
-    let (now, before) = (keepers(new), keepers(&old));
-    let left: Vec<&Keeper<'_>> =
-        before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, keeper)| keeper).collect();
-    let finding = |(name, keeper): (&TopicName, &Keeper<'_>)| match before.get(name) {
+    let (now, before) = (stateful_stages(new), stateful_stages(&old));
+    let left: Vec<&StatefulStage<'_>> =
+        before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, stateful)| stateful).collect();
+    let finding = |(name, stateful): (&TopicName, &StatefulStage<'_>)| match before.get(name) {
         Some(earlier) => {
-            let checks = [Keeper::moved, Keeper::incompatible, Keeper::unconvertible, Keeper::changed, Keeper::evolved];
+            let checks = [
+                StatefulStage::moved,
+                StatefulStage::incompatible,
+                StatefulStage::unconvertible,
+                StatefulStage::changed,
+                StatefulStage::evolved,
+            ];
             // A stage that has to be rebuilt needs no warning about its state.
-            let is_refused = edits.iter().any(|(_, stage, _)| stage.declared == keeper.stage.declared);
-            checks.iter().take(if is_refused { 3 } else { checks.len() }).find_map(|check| check(keeper, earlier))
+            let is_refused = edits.iter().any(|(_, stage, _)| stage.declared == stateful.stage.declared);
+            checks.iter().take(if is_refused { 3 } else { checks.len() }).find_map(|check| check(stateful, earlier))
         }
-        None => left.iter().find(|earlier| keeper.may_have_been(earlier)).map(|earlier| keeper.left_behind(earlier)),
+        None => {
+            left.iter().find(|earlier| stateful.may_have_been(earlier)).map(|earlier| stateful.left_behind(earlier))
+        }
     };
     let mut found: Vec<Diagnostic> = now.iter().filter_map(finding).collect();
     for error in found.iter().filter(|finding| finding.severity == Severity::Error) {
@@ -90,26 +95,29 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
 fn needs_rebuild(Service { name: service, .. }: &Service, stage: &Stage, reason: &str) -> Diagnostic {
     Diagnostic::error(STATE_CHANGED, format!("stage `{}` of `{service}` has to be rebuilt: {reason}", stage.name))
         .label(stage.declared, "the results of this stage would be wrong")
-        .note(STOPS)
+        .note(REFUSES_TO_START)
         .help(format!(
             "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` and run `topology apply` and \
              `topology replay {service}` when you deploy it (add `--restart` under `topology up`)"
         ))
 }
 
-/// By their changelogs.
-fn keepers(topology: &Topology) -> BTreeMap<TopicName, Keeper<'_>> {
+/// The stateful stages, by the names of their changelogs.
+fn stateful_stages(topology: &Topology) -> BTreeMap<TopicName, StatefulStage<'_>> {
     let of_service = topology.processors().flat_map(|(service, processor)| {
         topology.flow_topics(service).into_iter().filter_map(move |topic| {
             let FlowRole::Changelog(id) = topic.role else { return None };
             let partitions = (!topic.keeps_partitions).then_some(topic.partitions);
-            Some((topic.name, Keeper { topology, service, processor, id, stage: processor.stage(id), partitions }))
+            Some((
+                topic.name,
+                StatefulStage { topology, service, processor, id, stage: processor.stage(id), partitions },
+            ))
         })
     });
     of_service.collect()
 }
 
-impl Keeper<'_> {
+impl StatefulStage<'_> {
     /// A new partition count moves keys to other partitions, but not their state.
     fn moved(&self, earlier: &Self) -> Option<Diagnostic> {
         let (now, before) = self.partitions.zip(earlier.partitions).filter(|(now, before)| now != before)?;
@@ -141,7 +149,7 @@ impl Keeper<'_> {
                 )
             };
             Diagnostic::warning(STATE_CHANGED, message)
-                .note("Keys move to other partitions, and the processor does not handle them until their state has followed.")
+                .note("Keys move to other partitions, and the processor does not process them until their state has been moved.")
                 .help(help)
         };
         Some(
@@ -151,8 +159,8 @@ impl Keeper<'_> {
         )
     }
 
-    /// A stored schema has a change that the stage cannot follow. A stage that has switched to another schema is only
-    /// [`changed`](Self::changed).
+    /// Reports an incompatible change of a stored schema. [`changed`](Self::changed) reports a switch to another
+    /// schema.
     fn incompatible(&self, earlier: &Self) -> Option<Diagnostic> {
         let has_same_schemas = self.schema_names() == earlier.schema_names();
         let (reason, remedy) = match self.schemas()?.reads(&earlier.schemas()?).err()? {
@@ -178,7 +186,7 @@ impl Keeper<'_> {
         Some(self.unreadable(reason, remedy))
     }
 
-    /// A schema has changed whose rows travel through internal topics without a schema id.
+    /// Reports a changed schema whose rows pass through internal topics without a schema id.
     fn unconvertible(&self, earlier: &Self) -> Option<Diagnostic> {
         if !self.topology.frames_rows(self.processor) && self.referring_rows() != earlier.referring_rows() {
             let note = "Without a schema on a declared topic of the processor, a foreign-key join identifies each row by a hash of its \
@@ -203,7 +211,7 @@ impl Keeper<'_> {
 
     fn changed(&self, earlier: &Self) -> Option<Diagnostic> {
         let (what, follows) = self.difference(earlier)?;
-        if follows == STOPS && !self.service.is_aggregate() {
+        if follows == REFUSES_TO_START && !self.service.is_aggregate() {
             return Some(needs_rebuild(self.service, self.stage, &format!("it has {what} than its existing state")));
         }
         let message =
@@ -238,7 +246,7 @@ impl Keeper<'_> {
         Some(finding.label(self.stage.declared, "this stage stores the schema"))
     }
 
-    /// The remedy for state that the stage cannot continue with.
+    /// The help text for state that must be rebuilt.
     fn rebuild(&self) -> String {
         let service = &self.service.name;
         if self.service.is_aggregate() {
@@ -256,17 +264,17 @@ impl Keeper<'_> {
         Some(RowSchemas::declared(self.topology, &self.topology.stored_rows(self.processor, self.id)?))
     }
 
-    /// What is different, and what follows from that.
+    /// The first difference from the earlier stage, and its consequence.
     fn difference(&self, earlier: &Self) -> Option<(&'static str, &'static str)> {
         if discriminant(&self.stage.operation) != discriminant(&earlier.stage.operation)
             || self.windows() != earlier.windows()
         {
-            return Some(("a different operation or window", STOPS));
+            return Some(("a different operation or window", REFUSES_TO_START));
         }
         if self.values() != earlier.values()
             && self.schemas().zip(earlier.schemas()).is_none_or(|(now, before)| now.reads(&before).is_err())
         {
-            return Some(("a different schema", STOPS));
+            return Some(("a different schema", REFUSES_TO_START));
         }
         if described(self.topology, self.stage.key) != described(earlier.topology, earlier.stage.key)
             || self.reorders_key(earlier)
@@ -279,7 +287,7 @@ impl Keeper<'_> {
         let is_converted =
             self.schemas().zip(earlier.schemas()).is_some_and(|(now, before)| now.reads(&before).is_ok());
         if self.functions() == earlier.functions() && self.accumulators() != earlier.accumulators() && !is_converted {
-            return Some(("a different result type, filter, rank, limit or kind of input", STOPS));
+            return Some(("a different result type, filter, rank, limit or kind of input", REFUSES_TO_START));
         }
         let follows = "The new arguments apply to later records, whose results are added to the old ones.";
         (self.functions() != earlier.functions()).then_some(("different aggregate functions", follows))
@@ -315,7 +323,7 @@ impl Keeper<'_> {
             .map(|window| (window.shape, window.offset, window.time_zone.as_ref().map(TimeZone::name)))
     }
 
-    /// The values that it keeps whole.
+    /// Describes the types of the values that the stage stores whole.
     fn values(&self) -> Vec<String> {
         let payloads = stored_values(self.processor, self.stage);
         payloads.into_iter().map(|payload| described(self.topology, payload)).collect()
@@ -328,7 +336,7 @@ impl Keeper<'_> {
         schemas.filter(|schema| schema.avro_root().is_none()).map(|schema| schema.document.normalized()).collect()
     }
 
-    /// The names in the manifest of the schemas that it stores.
+    /// The manifest names of the schemas that the stage stores.
     fn schema_names(&self) -> Vec<String> {
         let stored = self.topology.stored_rows(self.processor, self.id).into_iter();
         let payloads =
@@ -342,7 +350,7 @@ impl Keeper<'_> {
         payloads.flat_map(name).collect()
     }
 
-    /// What determines the accumulator of each function of an aggregate, beside that function.
+    /// For each aggregate function, the other properties that determine its accumulator.
     fn accumulators(&self) -> Vec<String> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let (avro, into) = (&self.topology.avro, aggregate.into.value);
@@ -362,7 +370,7 @@ impl Keeper<'_> {
         accumulators.collect()
     }
 
-    /// The functions of an aggregate with their stages and arguments, however these are laid out.
+    /// The functions of an aggregation with their stages and arguments, ignoring whitespace.
     fn functions(&self) -> Vec<(Function, Option<&StageName>, Option<String>)> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let member =
@@ -377,7 +385,8 @@ impl Keeper<'_> {
     }
 }
 
-/// The same for payloads of two topologies whose bytes read in the same way. Protobuf and JSON say what their fields are.
+/// Describes a payload type, such that types with the same encoding in two topologies have the same description.
+/// Protobuf and JSON records identify their own fields.
 pub(super) fn described(topology: &Topology, payload: Payload) -> String {
     let schemas = topology.schemas_of(payload);
     if schemas.is_empty() {
@@ -402,7 +411,7 @@ pub(super) fn stored_values(processor: &Processor, stage: &Stage) -> Vec<Payload
     }
 }
 
-/// The paths of the properties of a JSON key, each object's in their order.
+/// The property paths of a JSON key, in declaration order.
 pub(super) fn key_properties(topology: &Topology, key: Payload) -> Vec<String> {
     let mut paths = Vec::new();
     for id in topology.schemas_of(key) {
@@ -414,7 +423,7 @@ pub(super) fn key_properties(topology: &Topology, key: Payload) -> Vec<String> {
     paths
 }
 
-/// Appends the paths of the properties that a JSON Schema declares, each object's in their order.
+/// Appends the paths of the properties that a JSON Schema declares, in declaration order.
 fn properties(schema: &Value, path: &str, paths: &mut Vec<String>) {
     let mut members: Vec<(String, &Value)> = match schema {
         Value::Object(members) => members.iter().map(|(name, member)| (name.clone(), member)).collect(),
@@ -424,7 +433,7 @@ fn properties(schema: &Value, path: &str, paths: &mut Vec<String>) {
     if path.ends_with("/properties") {
         paths.extend(members.iter().map(|(name, _)| format!("{path}/{name}")));
     }
-    // The order of keywords and definitions means nothing.
+    // The order of keywords and definitions is irrelevant.
     members.sort_by(|one, other| one.0.cmp(&other.0));
     for (name, member) in members {
         properties(member, &format!("{path}/{name}"), paths);

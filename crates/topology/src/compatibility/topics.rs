@@ -8,16 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::environments::{Evidence, pairs};
-use crate::allowance::settle;
+use crate::allowance::remove_allowed;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
-use crate::ir::{Environment, Payload, Topic, TopicId, Topology, written_duration};
+use crate::ir::{Environment, Payload, Topic, TopicId, Topology, format_duration};
 use crate::lint::{merged, subject};
 use crate::name::{ServiceName, TopicName};
+use crate::rule::{FEWER_PARTITIONS, Rule};
 use crate::source::Location;
-
-/// The code for a lower partition count.
-pub const FEWER_PARTITIONS: &str = "topic::fewer-partitions";
 
 /// The code for a retention or cleanup policy that deletes records sooner.
 pub const SHORTER_RETENTION: &str = "topic::shorter-retention";
@@ -62,9 +59,9 @@ const DEFAULT_RETENTION_MS: u64 = 7 * 86_400_000;
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Reduction {
     location: Location,
-    /// What changes: a noun.
+    /// The property that changes, as a noun.
     what: &'static str,
-    /// How it changes: a predicate.
+    /// The change, as the predicate of a sentence.
     how: String,
     help: String,
 }
@@ -84,10 +81,11 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     });
     let found = merged(new, found);
     // Only this topology relates the overrides of an untyped topic to the `allow` entries of its declaration.
-    if new.damage.is_empty() { found } else { settle(new, found, |_| false) }
+    if new.damage.is_empty() { found } else { remove_allowed(new, found, |_| false) }
 }
 
-/// Each environment with the one of the same name, or else with a removed one that had the same cluster.
+/// Pairs each environment with the earlier environment of the same name, or else with a removed one that had the same
+/// cluster.
 fn compared_environments<'t>(new: &'t Topology, old: &'t Topology) -> Vec<(&'t Environment, &'t Environment)> {
     if !new.damage.has_broken_environment && !old.damage.has_broken_environment {
         return pairs(new, old, Evidence::Cluster);
@@ -182,7 +180,7 @@ fn described(topic: &Topic, key: &str, limit: u64) -> String {
     match limit {
         u64::MAX => "unlimited".to_owned(),
         bytes if key == "retention.bytes" => format!("{bytes} bytes"),
-        millis if topic.config.contains_key(key) => written_duration(Duration::from_millis(millis)),
+        millis if topic.config.contains_key(key) => format_duration(Duration::from_millis(millis)),
         _ => "the broker's default (7d in Kafka)".to_owned(),
     }
 }
@@ -218,7 +216,8 @@ fn renames(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let (mut found, mut unpaired) = (Vec::new(), Vec::new());
     for added in candidates(new, is_new) {
         let scores = removed.iter().enumerate().filter_map(|(index, old)| Some((index, added.resemblance(old)?)));
-        // The first of the best, so that topics which are renamed together pair up in their order.
+        // Of equally similar candidates, the first is chosen, so that topics which are renamed together pair up in
+        // order.
         if let Some((index, _)) = scores.rev().max_by_key(|(_, score)| *score) {
             found.push(renamed(added.topic, &removed.remove(index).topic.name));
         } else {
@@ -283,11 +282,12 @@ fn renamed(topic: &Topic, old: &TopicName) -> Diagnostic {
 /// `was` is no remedy here, because it copies the records without converting them.
 fn replaced(topic: &Topic, old: &TopicName) -> Diagnostic {
     RENAMED
-        .finding(format!("topic `{}` appears to replace `{old}`, which has other types", topic.name))
+        .finding(format!("topic `{}` appears to replace `{old}`, which has different key or value types", topic.name))
         .label(topic.declared, format!("this topic is new, and `{old}` is removed"))
         .note("The new topic starts empty, and its consumers never get the unread records of the old one.")
         .help(format!(
-            "keep `{old}` and a consumer of it until that has no lag; then add `allow: {{ {RENAMED_WITHOUT_WAS}: REASON }}`"
+            "keep `{old}` and its consumer until the consumer has no lag; then add `allow: {{ {RENAMED_WITHOUT_WAS}: \
+             REASON }}`"
         ))
 }
 

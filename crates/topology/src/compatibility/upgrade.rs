@@ -1,13 +1,13 @@
-//! Finds the edits that are safe only after the state has an identity, for a revision whose release recorded none.
+//! Finds the edits that are safe only once state has an identity, for a revision whose release recorded none.
 //!
-//! The first start adopts such state as that of the new flow. It cannot know the earlier order of aggregate functions, or what a removed
-//! stage has held back.
+//! The first start adopts such state for the new flow. It cannot know the earlier order of aggregate functions, or
+//! which results a removed stage had buffered.
 
 use super::identity::{predecessor, same_stage};
-use super::state::STATE_CHANGED;
 use crate::allowance;
 use crate::diagnostic::Diagnostic;
 use crate::ir::{Service, Topology};
+use crate::rule::STATE_CHANGED;
 use crate::source::Location;
 
 /// The findings that apply in addition to those of [`against`](super::against()) if release 0.1.0 has generated the earlier revision.
@@ -36,7 +36,7 @@ pub fn edits_with_upgrade(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         }
     }
     found.retain(|finding| !new.damage.affects(finding));
-    allowance::settle(new, found, |_| false)
+    allowance::remove_allowed(new, found, |_| false)
 }
 
 fn finding(service: &Service, edit: &str, place: Location) -> Diagnostic {

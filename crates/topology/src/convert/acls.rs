@@ -14,7 +14,7 @@ use crate::source::Location;
 #[derive(Clone, Debug)]
 pub(super) struct Rule {
     pub(super) place: Location,
-    /// What declares it, for messages.
+    /// The declaration that contains it, for messages.
     pub(super) of: String,
     pub(super) principal: Part,
     pub(super) permission: Part,
@@ -33,7 +33,7 @@ pub(super) struct Grantee {
     pub(super) principal: Part,
 }
 
-/// The resources that derived ACLs are about.
+/// The resource pattern of derived ACLs.
 #[derive(Clone, Debug)]
 pub(super) struct Target {
     resource: Resource,
@@ -79,7 +79,7 @@ impl Grantee {
 }
 
 impl Rule {
-    /// The binding, or why there is none.
+    /// The ACL binding, or the reason why the rule cannot be converted.
     pub(super) fn binding(&self) -> Result<Acl, String> {
         let principal = verbatim(&self.principal, "principal")?;
         if !Acl::is_principal(&principal) {
@@ -87,19 +87,19 @@ impl Rule {
         }
         let patterns = [("literal", Pattern::Literal), ("prefixed", Pattern::Prefixed), ("prefix", Pattern::Prefixed)];
         let right = Right {
-            resource: meaning(&self.resource, Resource::KEYS, "resource type")?,
+            resource: parse_keyword(&self.resource, Resource::KEYS, "resource type")?,
             name: verbatim(&self.name, "resource name")?,
-            pattern: meaning(&self.pattern, &patterns, "pattern type")?,
-            operation: meaning(&self.operation, Operation::KEYS, "operation")?,
+            pattern: parse_keyword(&self.pattern, &patterns, "pattern type")?,
+            operation: parse_keyword(&self.operation, Operation::KEYS, "operation")?,
         };
         if right.resource == Resource::Cluster && right.name != Resource::CLUSTER_NAME {
             return Err(format!("Kafka accepts only the name `{}` for the cluster", Resource::CLUSTER_NAME));
         }
-        let is_denial = meaning(&self.permission, &[("allow", false), ("deny", true)], "permission")?;
+        let is_denial = parse_keyword(&self.permission, &[("allow", false), ("deny", true)], "permission")?;
         Ok(Acl { principal, right, host: verbatim(&self.host, "host")?, is_denial })
     }
 
-    /// All that is known of it, for messages.
+    /// Describes the known parts of the rule, for messages.
     pub(super) fn phrase(&self) -> String {
         let Self { principal, permission, host, resource, name, pattern, operation, .. } = self;
         let known = |part: &Part| part.clone().unwrap_or_else(|_| "?".to_owned());
@@ -111,8 +111,8 @@ impl Rule {
     }
 }
 
-/// Turns the rules that have been read into bindings.
-pub(super) fn settle(draft: &mut Draft) -> Vec<Acl> {
+/// Converts the collected rules to ACL bindings.
+pub(super) fn to_bindings(draft: &mut Draft) -> Vec<Acl> {
     let mut bindings = BTreeSet::new();
     for rule in std::mem::take(&mut draft.acls) {
         match rule.binding() {
@@ -123,9 +123,9 @@ pub(super) fn settle(draft: &mut Draft) -> Vec<Acl> {
     bindings.into_iter().collect()
 }
 
-/// Whether a part is this word of Kafka's.
+/// Whether a part is the given Kafka keyword.
 pub(super) fn is(part: &Part, word: &str) -> bool {
-    part.as_ref().is_ok_and(|text| letters(text).eq(letters(word)))
+    part.as_ref().is_ok_and(|text| normalized(text).eq(normalized(word)))
 }
 
 fn verbatim(part: &Part, noun: &str) -> Part {
@@ -139,12 +139,14 @@ fn verbatim(part: &Part, noun: &str) -> Part {
     Ok(text)
 }
 
-fn meaning<T: Copy>(part: &Part, words: &[(&str, T)], noun: &str) -> Result<T, String> {
+fn parse_keyword<T: Copy>(part: &Part, words: &[(&str, T)], noun: &str) -> Result<T, String> {
     let text = part.as_ref().map_err(String::clone)?;
     let found = words.iter().find(|(word, _)| is(part, word));
-    found.map(|(_, meaning)| *meaning).ok_or_else(|| format!("Kafka stores no ACL with the {noun} `{text}`"))
+    found
+        .map(|(_, parse_keyword)| *parse_keyword)
+        .ok_or_else(|| format!("Kafka stores no ACL with the {noun} `{text}`"))
 }
 
-fn letters(text: &str) -> impl Iterator<Item = char> {
+fn normalized(text: &str) -> impl Iterator<Item = char> {
     text.chars().filter(|letter| !matches!(letter, '_' | '-')).map(|letter| letter.to_ascii_lowercase())
 }

@@ -14,13 +14,13 @@ use crate::source::Location;
 const KEYS: [&str; 6] = ["settings", "topics", "services", "users", "customServiceAcls", "customUserAcls"];
 const UNKNOWN: &str = "kafka-gitops has no such key";
 
-pub(super) fn is_ours(document: &Node) -> bool {
+pub(super) fn recognizes(document: &Node) -> bool {
     let Kind::Map(entries) = &document.kind else { return false };
     let has = |keys: &[&str]| entries.iter().any(|(key, _)| keys.contains(&key.text.as_str()));
     has(&KEYS) && !has(&["topology", "context", "apiVersion", "asyncapi"])
 }
 
-/// The further files that `settings.files` names, relative to the file that names them.
+/// The additional files that `settings.files` lists, relative to the listing file.
 pub(super) fn included(documents: &[Node]) -> Vec<(Location, String)> {
     let of = |document: &Node, key| {
         let path = document.at(&["settings", "files", key])?;
@@ -42,7 +42,7 @@ struct Options {
     is_cloud: bool,
 }
 
-/// Reads all files, of which one may have the settings of another.
+/// Reads all files. The settings in one file can apply to the others.
 pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     let setting = |path: &[&str]| documents.iter().find_map(|document| document.get("settings")?.at(path).cloned());
     let replication = setting(&["topics", "defaults", "replication"]);
@@ -91,7 +91,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         }
         for (name, node) in custom_acls {
             let why = format!("kafka-gitops ignores them, because these files have no such {noun}");
-            draft.leave(node.place, "the custom ACLs", &format!("{noun} `{name}`"), &why);
+            draft.skip(node.place, "the custom ACLs", &format!("{noun} `{name}`"), &why);
         }
     }
 }
@@ -112,7 +112,7 @@ fn settings(mut settings: Section, draft: &mut Draft) {
     let mut defaults = topics.inner("defaults", draft);
     drop(defaults.take("replication"));
     defaults.end(UNKNOWN, draft);
-    topics.leave("blacklist", "a manifest leaves alone what it does not declare", draft);
+    topics.skip("blacklist", "a manifest never changes resources that it does not declare", draft);
     topics.end(UNKNOWN, draft);
     drop((settings.take("files"), settings.take("services")));
     settings.end("it configures kafka-gitops itself", draft);
@@ -146,7 +146,7 @@ fn service(name: &str, service: &mut Section, holder: (&Grantee, Options), draft
 
 fn connect(name: &str, service: &mut Section, holder: (&Grantee, Options), draft: &mut Draft) {
     let (grantee, _) = holder;
-    service.leave("consumes", "kafka-gitops has this key only for the connectors of a service", draft);
+    service.skip("consumes", "kafka-gitops has this key only for the connectors of a service", draft);
     topics(service, holder, draft);
     grantee.allow(&[Read], &Target::literal(Group, service.or("group-id", name)), draft);
     let mut storage = service.inner("storage-topics", draft);
@@ -195,7 +195,7 @@ fn roles(user: &mut Section, grantee: &Grantee, draft: &mut Draft) {
     }
 }
 
-/// ACLs that are written out, each under a name. Without `principal` they are those of their service or user.
+/// Converts explicitly listed, named ACLs. An ACL without `principal` belongs to its service or user.
 fn custom(node: Node, (grantee, options): (&Grantee, Options), draft: &mut Draft) {
     for (key, node) in Section::of(grantee.of.clone(), node, draft).into_entries() {
         let mut rule = Section::of(grantee.of.clone(), node, draft);

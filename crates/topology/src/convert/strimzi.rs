@@ -1,4 +1,5 @@
-//! Resources of Strimzi: `KafkaTopic` and `KafkaUser`, as written by hand or as `kubectl get -o yaml` prints them.
+//! Converts Strimzi's `KafkaTopic` and `KafkaUser` resources, as written by hand or as `kubectl get -o yaml` prints
+//! them.
 
 use super::acls::{self, Rule};
 use super::draft::{Declared, Draft};
@@ -7,22 +8,22 @@ use super::quotas;
 use crate::access;
 use crate::ir::{ScramMechanism, Trait};
 
-const OF_KUBERNETES: &str = "it applies only to Kubernetes";
+const KUBERNETES_ONLY: &str = "it applies only to Kubernetes";
 const UNKNOWN: &str = "Strimzi has no such key";
-/// How often it hashes a password.
+/// The SCRAM iteration count that Strimzi uses.
 const ITERATIONS: u32 = 4096;
 
 /// Whether any resource of a document is Strimzi's.
-pub(super) fn is_ours(document: &Node) -> bool {
+pub(super) fn recognizes(document: &Node) -> bool {
     let api = document.get("apiVersion").and_then(Node::as_text).unwrap_or_default();
     let items = document.get("items").map(|items| match &items.kind {
         Kind::List(items) => items.as_slice(),
         _ => &[],
     });
-    api.contains("strimzi.io/") || items.is_some_and(|items| items.iter().any(is_ours))
+    api.contains("strimzi.io/") || items.is_some_and(|items| items.iter().any(recognizes))
 }
 
-/// Reads all resources, also those in lists.
+/// Reads all resources, including those in lists.
 pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     for document in documents {
         let word = |key: &str| document.get(key).and_then(Node::as_text).unwrap_or_default().to_owned();
@@ -39,21 +40,21 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         let of = if kind.is_empty() { "a document".to_owned() } else { format!("{kind} `{name}`") };
         let managed = document.at(&["metadata", "annotations", "strimzi.io/managed"]).and_then(Node::as_text);
         match kind.as_str() {
-            _ if !is_ours(&document) => draft.leave(place, &of, "", "it is not a Strimzi resource"),
+            _ if !recognizes(&document) => draft.skip(place, &of, "", "it is not a Strimzi resource"),
             _ if document.at(&["metadata", "deletionTimestamp"]).is_some_and(|time| time.as_text().is_some()) => {
-                draft.leave(place, &of, "", "it is being deleted");
+                draft.skip(place, &of, "", "it is being deleted");
             }
             "KafkaTopic" if managed.is_some_and(|managed| managed.eq_ignore_ascii_case("false")) => {
-                draft.leave(place, &of, "", "Strimzi does not manage it (`strimzi.io/managed`)");
+                draft.skip(place, &of, "", "Strimzi does not manage it (`strimzi.io/managed`)");
             }
             "KafkaTopic" => topic(Resource::of(of, name, document, draft), draft),
             "KafkaUser" => user(Resource::of(of, name, document, draft), draft),
-            _ => draft.leave(place, &of, "", "only topics and users are imported; clusters belong in `environments`"),
+            _ => draft.skip(place, &of, "", "only topics and users are imported; clusters belong in `environments`"),
         }
     }
 }
 
-/// What all resources of Kubernetes have in common.
+/// The fields that all Kubernetes resources have.
 struct Resource {
     name: String,
     spec: Section,
@@ -64,7 +65,8 @@ impl Resource {
         if let Some(label) = document.at(&["metadata", "labels", "strimzi.io/cluster"]) {
             draft.cluster(label.place, "strimzi.io/cluster", label.as_text().unwrap_or_default());
         }
-        // Each operator of a cluster watches one namespace, and those for topics and users may watch different ones.
+        // Each operator of a cluster watches one namespace, and the topic and user operators may watch different
+        // namespaces.
         if let Some(namespace) = document.at(&["metadata", "namespace"]) {
             let is_user = document.get("kind").and_then(Node::as_text) == Some("KafkaUser");
             let key = if is_user { "KafkaUser.metadata.namespace" } else { "KafkaTopic.metadata.namespace" };
@@ -74,8 +76,8 @@ impl Resource {
         let mut metadata = resource.inner("metadata", draft);
         let spec = resource.inner("spec", draft);
         drop((resource.take("apiVersion"), resource.take("kind"), metadata.take("name")));
-        metadata.end(OF_KUBERNETES, draft);
-        resource.leave("status", "Strimzi writes it", draft);
+        metadata.end(KUBERNETES_ONLY, draft);
+        resource.skip("status", "Strimzi writes it", draft);
         resource.end(UNKNOWN, draft);
         Self { name, spec }
     }
@@ -102,7 +104,7 @@ fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     let user = spec.text("userName", draft).unwrap_or(name);
     let login = spec.take("authentication");
     let way = login.as_ref().and_then(|login| login.get("type")).and_then(Node::as_text);
-    // Strimzi grants to the subject of the certificates that it makes.
+    // For a TLS user, the principal is the subject of the certificate that Strimzi issues.
     let name = if matches!(way, Some("tls" | "tls-external")) { format!("CN={user}") } else { user.clone() };
     let principal = match (way, &login) {
         (Some("tls" | "tls-external" | "scram-sha-512"), _) | (_, None) => Ok(format!("User:{name}")),
@@ -111,7 +113,7 @@ fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     if way == Some("scram-sha-512") {
         draft.found.access.users.insert(user, [(ScramMechanism::Sha512, ITERATIONS)].into());
     } else if let Some(login) = login {
-        draft.leave(
+        draft.skip(
             login.place,
             "the authentication",
             &spec.of,
@@ -121,7 +123,7 @@ fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     let mut limits = spec.inner("quotas", draft);
     quotas::take(&[(Trait::User, Some(name))], &mut limits, draft);
     limits.end(UNKNOWN, draft);
-    spec.leave("template", OF_KUBERNETES, draft);
+    spec.skip("template", KUBERNETES_ONLY, draft);
     let mut authorization = spec.inner("authorization", draft);
     drop(authorization.take("type"));
     for rule in authorization.items("acls") {
@@ -136,7 +138,7 @@ fn acl(mut rule: Section, principal: &Part, draft: &mut Draft) {
     let resource = target.required("type");
     let (mut name, mut pattern) = (target.required("name"), target.or("patternType", "literal"));
     if acls::is(&resource, "cluster") {
-        // Strimzi ignores both for the cluster.
+        // Strimzi ignores the name and the pattern type for the cluster resource.
         (name, pattern) = (Ok(access::Resource::CLUSTER_NAME.to_owned()), Ok("literal".to_owned()));
     }
     // Older versions have one operation for each rule; `operations` takes precedence.
@@ -144,7 +146,7 @@ fn acl(mut rule: Section, principal: &Part, draft: &mut Draft) {
     if operations.is_empty() {
         operations.push(rule.required("operation"));
     }
-    rule.leave("operation", "`operations` takes precedence", draft);
+    rule.skip("operation", "`operations` takes precedence", draft);
     let (permission, host) = (rule.or("type", "allow"), rule.or("host", "*"));
     let (place, of, principal, operation) = (rule.place, rule.of.clone(), principal.clone(), Ok(String::new()));
     let host = target.end_strictly().and(rule.end_strictly()).and(host);

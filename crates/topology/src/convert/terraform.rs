@@ -1,7 +1,8 @@
-//! Terraform configurations, plans and states with resources of the providers `Mongey/kafka` and `confluentinc/confluent`.
+//! Converts Terraform configurations, plans and states that use the providers `Mongey/kafka` and
+//! `confluentinc/confluent`.
 //!
-//! A configuration is evaluated as far as its files determine it. What needs a provider, a data source or an unsupported
-//! function is unresolved; the output of `terraform show -json` has those values too.
+//! A configuration is evaluated as far as its files determine it. A value that needs a provider, a data source or an
+//! unsupported function is unresolved; the output of `terraform show -json` has those values too.
 //!
 //! * `module`: the blocks of a directory, with override files merged.
 //! * `instance`: a module with its inputs, and the resources that it expands to.
@@ -33,11 +34,11 @@ use crate::diagnostic::Diagnostic;
 use crate::source::{FileId, Location, Sources};
 
 /// Whether a JSON document is a plan or a state.
-pub(super) fn is_ours(document: &Node) -> bool {
+pub(super) fn recognizes(document: &Node) -> bool {
     document.get("terraform_version").is_some()
 }
 
-/// What a file holds.
+/// The contents of a file.
 enum Input {
     Configuration(Body),
     Variables(Body),
@@ -45,11 +46,11 @@ enum Input {
     Shown(serde_json::Value),
 }
 
-/// The values of a variable file.
 struct Variables {
     /// Terraform reads `terraform.tfvars`, then `*.auto.tfvars` by name, then the files that it is given, in order.
     precedence: (u8, String),
-    /// The root module that loads it by itself; a file that must be named applies to every root module.
+    /// The root module that loads the file automatically. A file that must be passed explicitly applies to every root
+    /// module.
     directory: Option<String>,
     values: BTreeMap<String, Value>,
 }
@@ -97,7 +98,7 @@ pub(super) fn read(
     }
     for (name, place) in configuration.defaults_used.take() {
         let why = "no variable file sets it, so its default was used; pass the `.tfvars` file if you use one";
-        draft.leave(place, "any other value", &format!("variable `{name}`"), why);
+        draft.skip(place, "any other value", &format!("variable `{name}`"), why);
     }
     Ok(())
 }

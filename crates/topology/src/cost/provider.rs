@@ -3,74 +3,29 @@
 //! The bill of each provider depends only on the load.
 
 use super::bill::{Bill, Part, Share};
-use super::brokers::{self, Bottleneck, Brokers, FREE_DISK, Limit, Machine, ZONES};
+use super::brokers::{self, Bottleneck, Brokers, DISK_HEADROOM, Limit, Machine, ZONES};
 use super::load::{Load, gib};
 use super::price::Prices;
 use super::{HOURS, services};
 
-/// A way to run Kafka that has a price.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Provider {
-    /// Amazon MSK with standard brokers.
-    AwsMsk,
-    /// Amazon MSK with Express brokers.
-    AwsMskExpress,
-    /// Amazon MSK Serverless.
-    AwsMskServerless,
-    /// Self-managed Apache Kafka on AWS.
-    AwsSelfManaged,
-    /// Confluent Cloud: Basic or Standard, whichever has the cheaper eCKUs.
-    Confluent,
-    /// Aiven for Apache Kafka.
-    Aiven,
-    /// Google Cloud Managed Service for Apache Kafka.
-    Google,
-    /// WarpStream.
-    WarpStream,
-}
+pub use crate::pricing::Provider;
 
-/// What a provider runs for a load.
+/// The cluster that a provider runs for a load.
 #[derive(Clone, Debug)]
 pub(super) struct Shape {
-    /// In a few words, such as `6 × m7g.large`.
+    /// A short description, such as `6 × m7g.large`.
     pub(super) runs_on: String,
     pub(super) brokers: Option<Brokers>,
     pub(super) remarks: Vec<&'static str>,
 }
 
 impl Provider {
-    /// All variants, in display order.
-    pub const ALL: [Self; 8] = [
-        Self::AwsMsk,
-        Self::AwsMskExpress,
-        Self::AwsMskServerless,
-        Self::AwsSelfManaged,
-        Self::Confluent,
-        Self::Aiven,
-        Self::Google,
-        Self::WarpStream,
-    ];
-
-    /// Its name on the command line and in JSON output.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::AwsMsk => "aws-msk",
-            Self::AwsMskExpress => "aws-msk-express",
-            Self::AwsMskServerless => "aws-msk-serverless",
-            Self::AwsSelfManaged => "aws-self-managed",
-            Self::Confluent => "confluent",
-            Self::Aiven => "aiven",
-            Self::Google => "google",
-            Self::WarpStream => "warpstream",
-        }
-    }
-
-    /// The region that is estimated where nobody names one.
+    /// The region of an estimate that does not specify one.
     pub(super) fn default_region(self) -> &'static str {
         if self == Self::Google { "us-central1" } else { "us-east-1" }
     }
 
-    /// Whether there are prices of it in a region; those of some are the same everywhere.
+    /// Whether the provider has prices in a region. Some providers have the same prices everywhere.
     pub(super) fn is_in(self, region: &str, prices: &Prices) -> bool {
         match self {
             Self::Google => prices.has(region, "google."),
@@ -79,7 +34,7 @@ impl Provider {
         }
     }
 
-    /// Writes its bill.
+    /// Adds the provider's charges to a bill.
     pub(super) fn charge(self, load: &Load, bill: &mut Bill<'_>) -> Shape {
         let shape = match self {
             Self::AwsMsk => msk(load, bill),
@@ -96,7 +51,7 @@ impl Provider {
     }
 }
 
-/// The cheapest brokers that carry a load; of those that AWS runs without being asked, if there are any.
+/// The cheapest brokers that can carry a load, preferring those within the default AWS quota.
 fn brokers(
     load: &Load,
     machines: &[Machine],
@@ -116,7 +71,7 @@ fn brokers(
         let (one, other) = (order(one), order(other));
         one.0.cmp(&other.0).then(one.1.total_cmp(&other.1))
     });
-    let (brokers, machine, _) = cheapest.expect("there are machines to choose from");
+    let (brokers, machine, _) = cheapest.expect("the list of machines is not empty");
     let share = match brokers.bottleneck.limit {
         Limit::Zones => Share::Moved,
         Limit::Written => Share::Written,
@@ -128,7 +83,7 @@ fn brokers(
     brokers
 }
 
-/// Brokers that AWS runs.
+/// Describes brokers that AWS manages.
 fn managed(brokers: Brokers, mut remarks: Vec<&'static str>) -> Shape {
     if !brokers.is_within_quota() {
         remarks.push("more than 60 brokers, which needs a quota increase from AWS");
@@ -140,8 +95,8 @@ fn shape(brokers: Brokers, remarks: Vec<&'static str>) -> Shape {
     Shape { runs_on: format!("{} × {}", brokers.count, brokers.machine), brokers: Some(brokers), remarks }
 }
 
-/// What goes from one zone to another on its way to and from brokers; each is in one of three zones, and so are clients.
-fn between_zones(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
+/// Charges the cross-zone traffic between clients and brokers, which are both spread over three zones.
+fn cross_zone_traffic(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
     let other_zones = ((ZONES - 1.0) / ZONES, "cross-zone share");
     let written = (gib(load.written(), HOURS.0), "GiB written");
     bill.add(Part::Network, "written to other zones", item, Share::Written, &[written, other_zones]);
@@ -151,13 +106,13 @@ fn between_zones(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
     }
 }
 
-fn copies_between_zones(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
+fn cross_zone_replication(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
     let copied = (gib(load.copied(), HOURS.0), "GiB copied to replicas");
     bill.add(Part::Network, "copied to other zones", item, Share::Written, &[copied]);
 }
 
 fn disks(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
-    let of = [(load.replicated(), "GiB in all replicas"), (FREE_DISK, "headroom")];
+    let of = [(load.replicated(), "GiB in all replicas"), (DISK_HEADROOM, "headroom")];
     bill.add(Part::Storage, "disks", item, Share::Replicated, &of);
 }
 
@@ -176,7 +131,7 @@ fn read(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
 fn msk(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let brokers = brokers(load, brokers::STANDARD, brokers::standard, bill);
     disks(load, "aws.msk.storage", bill);
-    between_zones(load, "aws.zones", bill);
+    cross_zone_traffic(load, "aws.zones", bill);
     managed(brokers, Vec::new())
 }
 
@@ -184,7 +139,7 @@ fn express(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let brokers = brokers(load, brokers::EXPRESS, brokers::express, bill);
     one_copy(load, "aws.msk-express.storage", bill);
     written(load, "aws.msk-express.written", bill);
-    between_zones(load, "aws.zones", bill);
+    cross_zone_traffic(load, "aws.zones", bill);
     managed(brokers, vec!["always three replicas, billed as one"])
 }
 
@@ -202,15 +157,15 @@ fn serverless(load: &Load, bill: &mut Bill<'_>) -> Shape {
 fn self_managed(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let brokers = brokers(load, brokers::SELF_MANAGED, brokers::standard, bill);
     disks(load, "aws.ebs.gp3", bill);
-    between_zones(load, "aws.zones", bill);
-    copies_between_zones(load, "aws.zones", bill);
+    cross_zone_traffic(load, "aws.zones", bill);
+    cross_zone_replication(load, "aws.zones", bill);
     shape(brokers, vec!["excludes the labour of operating the cluster"])
 }
 
 /// A cluster type of Confluent Cloud: the capacity of one eCKU, and the items that it is billed by.
 struct ClusterType {
     name: &'static str,
-    /// In MB a second.
+    /// In MB/s.
     ingress: f64,
     egress: f64,
     partitions: f64,
@@ -277,7 +232,7 @@ impl ClusterType {
     }
 }
 
-/// The plans by the GiB of disk that all their brokers have.
+/// The plans, with the total disk size of their brokers in GiB.
 const AIVEN: [(&str, &str, f64); 3] = [
     ("Startup", "aiven.startup", 83.0),
     ("Business", "aiven.business", 17_164.0),
@@ -292,13 +247,13 @@ fn aiven(load: &Load, bill: &mut Bill<'_>) -> Shape {
     Shape { runs_on: (*plan).to_owned(), brokers: None, remarks }
 }
 
-/// What a virtual CPU takes, by Google: so many MiB a second that are written, and so many that are read.
+/// The write and read throughput of one vCPU in MiB/s, according to Google.
 const GOOGLE_WRITTEN: f64 = 20.0;
 const GOOGLE_READ: f64 = 80.0;
 
 fn google(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let cpus = |written: f64, read: f64| written / GOOGLE_WRITTEN + read / GOOGLE_READ;
-    // Half of it on average, and all of it when most is written.
+    // The CPU utilization may be 50 % on average, and 100 % at the peak.
     let average = cpus(load.written(), load.read()) / 0.5;
     let cpus = average.max(cpus(load.written_at_peak(), load.read_at_peak())).ceil().max(3.0);
     let units = (1.0, "DCU each, with 4 GiB of memory");
@@ -306,8 +261,8 @@ fn google(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let disk = [(cpus, "vCPUs"), (100.0, "GiB of disk each")];
     bill.add(Part::Storage, "disks", "google.kafka.disk", Share::Moved, &disk);
     one_copy(load, "google.kafka.storage", bill);
-    between_zones(load, "google.kafka.zones", bill);
-    copies_between_zones(load, "google.kafka.zones", bill);
+    cross_zone_traffic(load, "google.kafka.zones", bill);
+    cross_zone_replication(load, "google.kafka.zones", bill);
     let remarks = vec!["the published prices do not cover Google's disks, storage and cross-zone traffic"];
     Shape { runs_on: format!("{cpus} vCPUs"), brokers: None, remarks }
 }

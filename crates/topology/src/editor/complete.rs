@@ -11,9 +11,10 @@ use crate::explain;
 use crate::grammar::environment::{CLUSTER, PROVIDERS};
 use crate::grammar::{self, MANIFEST, MapKey, Shape, Symbol, Type};
 use crate::load::ProjectFiles;
+use crate::rule::can_be_allowed;
 use crate::source::FileId;
 
-/// What can be written at a position.
+/// The suggestions at a position.
 #[derive(Debug)]
 pub struct Completions {
     /// The bytes that an item replaces.
@@ -29,13 +30,13 @@ pub struct Completion {
     pub label: String,
     /// The text to insert: the name, with a colon if it is a new key.
     pub text: String,
-    /// What it is.
+    /// The kind of suggestion.
     pub kind: CompletionKind,
     /// Its description or type, in Markdown; may be empty.
     pub doc: String,
 }
 
-/// What a suggestion is.
+/// The kind of a suggestion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CompletionKind {
     /// A key of the manifest, or a topic configuration.
@@ -123,7 +124,7 @@ impl Completer<'_> {
                 grammar::topic_configs().map(|name| CompletionKind::Key.item(name, "")).collect()
             }
             Type::Map(MapKey::LintCode, _) => {
-                let allowed = explain::rules().filter(|rule| explain::can_be_allowed(rule.code, rule.severity));
+                let allowed = explain::rules().filter(|rule| can_be_allowed(rule.code, rule.severity));
                 allowed.map(|rule| CompletionKind::Value.item(rule.code, rule.summary)).collect()
             }
             _ => Vec::new(),

@@ -11,11 +11,11 @@ use crate::grammar::{MapKey, Symbol, Type};
 use crate::ir::{Payload, Service, TopicId, Topology};
 use crate::source::{FileId, Sources};
 
-/// How many readers or writers are listed.
-const MOST_NAMES: usize = 20;
+/// The maximum number of readers or writers that are listed.
+const MAX_NAMES: usize = 20;
 
 impl Project {
-    /// The description of what is at an offset.
+    /// The description of the name or key at an offset.
     pub fn hover(&self, file: FileId, offset: usize) -> Option<String> {
         let trees = self.trees();
         let name = Index::of(&trees).at(file, offset).and_then(|found| self.describe(found.name));
@@ -100,10 +100,10 @@ fn types(topology: &Topology, key: Payload, value: Payload) -> String {
 
 fn names<'n>(names: impl Iterator<Item = &'n str>) -> String {
     let names: BTreeSet<&str> = names.collect();
-    let shown = names.iter().take(MOST_NAMES).map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
+    let shown = names.iter().take(MAX_NAMES).map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
     match names.len() {
         0 => "none".to_owned(),
-        1..=MOST_NAMES => shown,
-        count => format!("{shown} and {} more", count - MOST_NAMES),
+        1..=MAX_NAMES => shown,
+        count => format!("{shown} and {} more", count - MAX_NAMES),
     }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use thiserror::Error;
 
-use super::index::{Index, Name, Occurrence, Role, entry, walk};
+use super::index::{Index, Name, Occurrence, Role, entry};
 use super::{Project, was};
 use crate::check::check;
 use crate::diagnostic::{Diagnostic, Fix, Severity};
@@ -14,7 +14,7 @@ use crate::grammar::Symbol;
 use crate::load::ProjectFiles;
 use crate::name::{SchemaName, ServiceName, StageName, TopicName};
 use crate::source::{FileId, Location};
-use crate::syntax::Tree;
+use crate::syntax::{Tree, walk};
 
 /// Why a rename is refused, and what to do about it.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -119,7 +119,7 @@ impl Project {
         old: Name<'t>,
         new: Name<'_>,
     ) -> Result<Vec<Fix>, RenameError> {
-        // How often each place is used as this name. Aliases may use it as something else too.
+        // Counts the uses of each location as this name. An alias may also use the same location for something else.
         let mut places = BTreeMap::new();
         for occurrence in index.of_name(old) {
             places.entry(occurrence.location).or_insert((occurrence, 0)).1 += 1;
@@ -148,7 +148,7 @@ impl Project {
         places.into_iter().map(edit).collect()
     }
 
-    /// Refuses if the edited project has a new error, or not the expected `was`.
+    /// Fails if the edited project has a new error, or lacks the expected `was`.
     fn check_result(&self, edited: &Self, new: Name<'_>, origin: Option<&str>) -> Result<(), RenameError> {
         let errors = |project: &Self| -> Vec<Diagnostic> {
             check(&project.loaded).into_iter().filter(|finding| finding.severity == Severity::Error).collect()

@@ -1,8 +1,8 @@
-//! Which names an expression uses.
+//! Finds the names that an expression uses.
 //!
-//! Generated code binds the fields that an expression uses and no others, so that it reads like code that a person
-//! wrote. Names that the expression itself introduces (closure parameters, `let`) may be counted too: they shadow
-//! the binding, which does no harm.
+//! Generated code binds only the fields that an expression uses, so that it reads like hand-written code. Names that
+//! the expression itself introduces (closure parameters, `let`) may be included too. They shadow the binding, which is
+//! harmless.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,8 @@ impl Used {
         self.bound.contains(name)
     }
 
-    /// Macros see tokens, not expressions; so every name counts that does not follow a dot.
+    /// The arguments of a macro are tokens, not expressions, so every identifier that does not follow a dot counts as
+    /// used.
     fn tokens(&mut self, tokens: TokenStream) {
         let mut follows_dot = false;
         for token in tokens {
@@ -98,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn sees_values_and_not_fields_methods_types_or_paths() {
+    fn finds_values_but_not_fields_methods_types_or_paths() {
         assert!(uses("amount > 0.0", "amount"));
         assert!(uses("Payment { amount, ..other }", "amount"));
         assert!(uses("lines.iter().any(|l| l.price > amount)", "amount"));
@@ -110,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn sees_into_macros_and_their_format_strings() {
+    fn finds_names_in_macros_and_format_strings() {
         assert!(uses("matches!(status, Status::Paid if amount > 1.0)", "amount"));
         assert!(uses("format!(\"{amount:.2}\") == x", "amount"));
         assert!(uses("format!(\"{:>amount$}\", 1) == x", "amount"));

@@ -1,18 +1,13 @@
 //! Values that an import could not read, which the manifest marks with the YAML tag `!unresolved`.
 //!
 //! `apply` resets what a manifest omits, so omitting such a value would change the cluster. The tag is a lint error
-//! wherever it stands, and no command accepts the manifest until every tag is replaced or removed.
+//! anywhere, and no command accepts the manifest until every tag is replaced or removed.
 
 use std::collections::BTreeMap;
 
-use crate::diagnostic::Diagnostic;
-use crate::source::Location;
 use crate::yaml::Yaml;
 
-/// The tag of a value that must be filled in. The tagged string says where the value came from and why it is missing.
-pub(crate) const UNRESOLVED_TAG: &str = "!unresolved";
-
-/// The key that stands for the settings of a topic whose names are not known.
+/// The placeholder key for topic settings whose names are unknown.
 pub(crate) const OTHER_SETTINGS: &str = "other-settings";
 
 /// The unresolved values of an import, by their position in the manifest. Each string is the content of a tag.
@@ -53,12 +48,4 @@ impl TopicGaps {
             }
         }
     }
-}
-
-/// The finding for a tag with this text.
-pub(crate) fn unresolved(text: &str, location: Location) -> Diagnostic {
-    Diagnostic::error("import::unresolved", format!("unresolved value: {text}"))
-        .label(location, "the import could not determine this")
-        .note("Applying the manifest without it could reset a setting or change who has access.")
-        .help("replace the tag and its text with the real value, or delete the entry if it is not needed")
 }

@@ -1,7 +1,7 @@
 //! The `access` section of a manifest. [`access`](crate::access) derives the ACLs that services need.
 
 use super::{Producer, Quota, Service, TopicId, Topology, User};
-use crate::access::Acl;
+use crate::kafka::acl::Acl;
 use crate::name::{GroupId, PrincipalName};
 use crate::source::{Location, Spanned};
 
@@ -38,7 +38,7 @@ pub struct Grant {
 pub enum Granted<T> {
     /// One resource.
     One(T),
-    /// All resources with this name prefix, including future ones.
+    /// A prefixed pattern: all resources with this name prefix, including future ones.
     Beginning(String),
 }
 

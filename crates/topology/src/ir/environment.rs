@@ -4,6 +4,7 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use super::{Authentication, KubernetesSettings, Overrides, Setting, SettingKind};
+use crate::kafka::SaslMechanism;
 use crate::name::EnvironmentName;
 use crate::platform::Platform;
 use crate::secret::has_password;
@@ -132,17 +133,6 @@ pub struct Sasl {
     pub password: Template,
 }
 
-/// Kafka's `sasl.mechanism`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SaslMechanism {
-    /// `PLAIN`
-    Plain,
-    /// `SCRAM-SHA-256`
-    ScramSha256,
-    /// `SCRAM-SHA-512`
-    ScramSha512,
-}
-
 /// A schema registry.
 #[derive(Clone, Debug)]
 pub enum Registry {
@@ -150,7 +140,8 @@ pub enum Registry {
     Local,
     /// An externally managed registry.
     External {
-        /// Its base URL, which may contain `${VARIABLE}`s. A login that was written into it is in `credentials`.
+        /// Its base URL, which may contain `${VARIABLE}`s. A user name and password in the URL are moved to
+        /// `credentials`.
         url: Spanned<String>,
         /// Basic authentication.
         credentials: Option<(Template, Template)>,

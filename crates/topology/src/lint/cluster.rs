@@ -1,11 +1,11 @@
 //! Checks environments: Kafka versions, quorums, registries and unprotected secrets.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{
     AuthVariableKind, Cluster, Coordination, Environment, EnvironmentSetting, KafkaCluster, Payload, Registry,
     SaslMechanism, SecurityProtocol, Service, Setting, SettingKind, TokenSource, Topic, Topology,
 };
+use crate::rule::Rule;
 use crate::secret::has_password;
 use crate::source::Location;
 use crate::template::Template;
@@ -307,7 +307,7 @@ fn written_setting(EnvironmentSetting { service, setting, value, .. }: &Environm
     })
 }
 
-/// The default of a setting of the type `secret` is an error of the resolver.
+/// The resolver already rejects a default for a setting of the type `secret`.
 fn written_default(setting: &Setting) -> Option<Diagnostic> {
     (setting.kind != SettingKind::Secret && setting.has_secret_default()).then(|| {
         WRITTEN_SECRET

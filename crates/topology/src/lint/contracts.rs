@@ -6,8 +6,8 @@ use schema::Format;
 use schema::compatibility::Level;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Cluster, Mode, Payload, RuleMode, Schema, SchemaId, Side, SubjectNameStrategy, Topic, Topology};
+use crate::rule::Rule;
 use crate::source::Location;
 
 const SEVERAL_TYPES: Rule = Rule {
@@ -228,7 +228,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Who claims which subject, the first of each.
+/// Records the first schema that is registered under each subject.
 struct Claims<'t, 'f> {
     topology: &'t Topology,
     first: BTreeMap<String, (SchemaId, Location)>,
@@ -266,7 +266,7 @@ impl Claims<'_, '_> {
                     "schemas `{one}` and `{other}` would be registered under the same subject, `{subject}`"
                 ))
                 .label(location, format!("`{other}` is registered as `{subject}`"))
-                .label(*place, format!("so is `{one}`"))
+                .label(*place, format!("`{one}` has the same subject"))
                 .help("change the `subject_name_strategy` of one of the topics, or rename the record"),
         );
     }

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::flows::Flows;
+use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Processor, ServiceId, TopicId, Topology};
+use crate::rule::Rule;
 use crate::source::Location;
 
 const CYCLE: Rule = Rule {
@@ -32,7 +32,7 @@ consumers: { log: { topics: [b] } }
 
 pub(super) const RULES: &[Rule] = &[CYCLE];
 
-/// A step from a processor to the next through a topic.
+/// An edge from one processor to another through a topic.
 #[derive(Clone, Copy)]
 struct Step {
     from: ServiceId,
@@ -42,8 +42,8 @@ struct Step {
     read: Location,
 }
 
-pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnostic>) {
-    let steps = steps(topology, flows);
+pub(super) fn check(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
+    let steps = steps(topology, users);
     let mut is_on_cycle = candidates(&steps);
     for (start, _) in topology.services() {
         if !is_on_cycle[start.index()] {
@@ -58,15 +58,15 @@ pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagn
     }
 }
 
-/// For each service the steps to others; only processors both read and write, so only they have any.
-fn steps(topology: &Topology, flows: &Flows) -> Vec<Vec<Step>> {
-    // An aggregate decides whether anything follows.
+/// The outgoing edges of each service. Only processors have any.
+fn steps(topology: &Topology, users: &TopicUsers) -> Vec<Vec<Step>> {
+    // An aggregate's decider chooses whether to emit events, so it breaks a cycle.
     let passes_on = |processor: &Processor| processor.aggregate().is_none();
     let is_processor = |id: &ServiceId| topology[*id].processor().is_some_and(passes_on);
     let mut steps = vec![Vec::new(); topology.services.len()];
     for (topic, _) in topology.topics() {
-        for (from, written) in flows.writers[topic.index()].iter().filter(|(id, _)| is_processor(id)) {
-            for (to, read) in flows.readers[topic.index()].iter().filter(|(id, _)| is_processor(id)) {
+        for (from, written) in users.writers[topic.index()].iter().filter(|(id, _)| is_processor(id)) {
+            for (to, read) in users.readers[topic.index()].iter().filter(|(id, _)| is_processor(id)) {
                 steps[from.index()].push(Step { from: *from, to: *to, topic, written: *written, read: *read });
             }
         }
@@ -74,7 +74,8 @@ fn steps(topology: &Topology, flows: &Flows) -> Vec<Vec<Step>> {
     steps
 }
 
-/// The services that have another before and after them, again and again; usually none is left.
+/// Marks the services that may be on a cycle, by repeatedly removing those without a predecessor or a successor.
+/// Usually none remains.
 fn candidates(steps: &[Vec<Step>]) -> Vec<bool> {
     let mut before = vec![0_usize; steps.len()];
     for step in steps.iter().flatten() {

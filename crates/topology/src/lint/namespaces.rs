@@ -1,4 +1,4 @@
-//! Checks the prefixes of environments, and the topics that exist only in some.
+//! Checks the prefixes of environments, and the topics that exist only in some environments.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use super::environments::share_cluster;
 use crate::access::{self, Operation, Pattern, Resource, Right};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Environment, Implementation, Service, Side, SubjectNameStrategy, Topic, Topology};
 use crate::name::TopicName;
+use crate::rule::Rule;
 use crate::source::Location;
 
 const MISSING_TOPIC: Rule = Rule {
@@ -33,10 +33,10 @@ consumers: { viewer: { topics: [traces], environments: [dev] } }
 const UNUSABLE_PREFIX: Rule = Rule {
     code: "environment::unusable-prefix",
     severity: Severity::Error,
-    summary: "A prefix that gives a topic a name which is too long or taken, or hides a subject from its clients.",
-    why: "A topic name has at most 249 characters, and two declarations cannot have the same one. With the subject name strategy \
-          `record`, brokers and the serializers of other languages derive the subject from the record alone, so they would use that \
-          of another environment.",
+    summary: "A prefix that makes a topic name too long or not unique, or that keeps clients from finding a subject.",
+    why: "A topic name has at most 249 characters, and must be unique. With the subject name strategy `record`, \
+          brokers and the serializers of other languages derive the subject from the record name alone, so they would \
+          use the subject of another environment.",
     example: "\
 environments: { dev: { cluster: {}, prefix: dev. } }
 topics: { orders: { value: string }, dev.orders: { value: string, external: true } }
@@ -55,7 +55,8 @@ const SHARED_TOPIC: Rule = Rule {
     code: "environment::shared-topic",
     severity: Severity::Warning,
     summary: "An environment with a prefix that writes to an external topic without one.",
-    why: "An external topic keeps its name, so the records of this environment reach the consumers of every other one on the cluster.",
+    why: "An external topic keeps its name, so the records of this environment reach the consumers of every other \
+          environment on the cluster.",
     example: "\
 environments: { dev: { cluster: {}, prefix: dev. } }
 topics: { charges: { value: string, external: true } }
@@ -72,9 +73,9 @@ const OVERLAP: Rule = Rule {
     code: "environment::overlap",
     severity: Severity::Warning,
     summary: "Two environments on one cluster whose prefixes do not separate them.",
-    why: "If one prefix begins with the other, or an environment has none, both can arrive at the same name, and a prefixed or \
-          wildcard ACL of one can match the names of the other. A topic with `prefixed: false`, or a `was`, can also name a \
-          topic of the other.",
+    why: "If one prefix begins with the other, or an environment has no prefix, their names can collide, and a \
+          prefixed or wildcard ACL of one environment can match the names of the other. `prefixed: false` and `was` \
+          can also name a topic of the other environment.",
     example: "\
 environments:
   dev: { cluster: { provider: external, bootstrap_servers: kafka:9092 }, prefix: dev. }
@@ -95,7 +96,7 @@ consumers: { audit: { topics: [orders, eu.orders] } }
 
 pub(super) const RULES: &[Rule] = &[MISSING_TOPIC, UNUSABLE_PREFIX, SHARED_TOPIC, OVERLAP];
 
-/// An environment, with the topology as it is on its cluster.
+/// An environment, with the topology under its names on that cluster.
 struct Deployed<'t> {
     environment: &'t Environment,
     topology: Cow<'t, Topology>,
@@ -143,7 +144,9 @@ fn missing_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                     .label(used.location, "used here")
                     .label(*list, "the topic exists only in these environments")
                     .note("The service would wait for the topic, and never start.")
-                    .help(format!("give the {noun} the same `environments`, or add to those of the topic")),
+                    .help(format!(
+                        "give the {noun} the same `environments`, or add the environment to the topic's list"
+                    )),
             );
         }
     }
@@ -157,7 +160,7 @@ impl Deployed<'_> {
         })
     }
 
-    /// The first topic whose name the prefix makes too long, or equal to that of a topic without it.
+    /// Reports the first topic whose prefixed name is too long, or equals the name of an unprefixed topic.
     fn unusable_name(&self, prefix: Location) -> Option<Diagnostic> {
         let (prefixed, plain): (Vec<&Topic>, Vec<&Topic>) =
             self.topology.existing_topics().partition(|topic| topic.is_prefixed);
@@ -166,7 +169,9 @@ impl Deployed<'_> {
             let own = &name[self.topology.prefix().len()..];
             let problem = match name.parse::<TopicName>() {
                 Err(error) if own.parse::<TopicName>().is_ok() => error.to_string(),
-                Ok(name) if plain.iter().any(|other| other.name == name) => format!("is that of topic `{name}`"),
+                Ok(name) if plain.iter().any(|other| other.name == name) => {
+                    format!("equals the name of topic `{name}`")
+                }
                 _ => return None,
             };
             let environment = &self.environment.name;
@@ -177,7 +182,7 @@ impl Deployed<'_> {
         })
     }
 
-    /// The topics whose subjects have a prefix that the broker or a writer does not know.
+    /// Reports the topics whose prefixed subjects the broker or a writer would not find.
     fn hidden_subjects(&self, prefix: Location) -> impl Iterator<Item = Diagnostic> {
         let topology = &*self.topology;
         topology.topics().filter(|(_, topic)| topic.is_prefixed).filter_map(move |(id, topic)| {
@@ -202,7 +207,7 @@ impl Deployed<'_> {
         })
     }
 
-    /// The external topics that it writes, where the manifest does not decide whether they have the prefix.
+    /// Reports the external topics that the environment writes without an explicit `prefixed`.
     fn shared_topics(&self, prefix: Location) -> impl Iterator<Item = Diagnostic> {
         let Environment { name: environment, overrides, .. } = self.environment;
         let mut seen: BTreeSet<_> = overrides.namespace.prefixed.keys().copied().collect();
@@ -219,7 +224,7 @@ impl Deployed<'_> {
         })
     }
 
-    /// Its topics and groups, except those that it shares on purpose.
+    /// Its topics and groups, except those that it shares deliberately.
     fn resources(&self) -> BTreeSet<(Resource, String)> {
         let topics = self.topology.managed_topics();
         let topics = topics.filter(|topic| topic.is_prefixed || self.topology.prefix().is_empty());
@@ -256,7 +261,7 @@ impl Deployed<'_> {
         found
     }
 
-    /// The first name of `other` that this environment has too, or allows access to.
+    /// Reports the first name of `other` that this environment also uses or grants access to.
     fn overlap(&self, other: &Self) -> Option<Diagnostic> {
         let prefix = other.environment.overrides.namespace.prefix.as_ref()?;
         let rest = prefix.value.as_str().strip_prefix(self.topology.prefix())?;
@@ -287,6 +292,8 @@ impl Deployed<'_> {
                 )
             })
         };
-        Some(same.or_else(covered)?.help("give each environment on the cluster a prefix that no other one begins with"))
+        Some(same.or_else(covered)?.help(
+            "give each environment on the cluster a prefix that does not overlap with another environment's prefix",
+        ))
     }
 }

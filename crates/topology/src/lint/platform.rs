@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use super::subject;
 use crate::access::{DeclaredAcl, declared};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Cluster, Environment, Topic, Topology, User};
-use crate::platform::{FACTS, Fact, Lack, Platform};
+use crate::platform::{Limitation, Platform, RESTRICTIONS, Restriction};
+use crate::rule::Rule;
 use crate::source::{Location, Spanned};
 
 const SETTING: Rule = Rule {
@@ -88,7 +88,7 @@ environments:
 ",
 };
 
-const RIGHTS: Rule = Rule {
+const ACCESS: Rule = Rule {
     code: "platform::access",
     severity: Severity::Warning,
     summary: "`access` in a manifest with an environment whose platform or SASL mechanism does not use Kafka ACLs.",
@@ -156,14 +156,14 @@ access: {}
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, RIGHTS, USER, PRINCIPAL];
+pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, ACCESS, USER, PRINCIPAL];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, environment) in topology.current_environments() {
         findings.extend(iam_access(topology, environment));
         let Some(profile) = &environment.profile else { continue };
-        for fact in FACTS.iter().filter(|fact| fact.platform == profile.value) {
-            let found = asked(topology, environment, fact);
+        for restriction in RESTRICTIONS.iter().filter(|restriction| restriction.platform == profile.value) {
+            let found = conflicts(topology, environment, restriction);
             findings.extend(found.into_iter().map(|finding| {
                 let why = RULES.iter().find(|rule| rule.code == finding.code).map_or("", |rule| rule.why);
                 finding
@@ -171,50 +171,50 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                         profile.location,
                         format!("environment `{}` is on {}", environment.name, profile.value.name()),
                     )
-                    .note(format!("{why} Source: {}, as of {}.", fact.source, fact.read))
+                    .note(format!("{why} Source: {}, as of {}.", restriction.source, restriction.read))
             }));
         }
     }
 }
 
-/// What a manifest asks for against one fact.
-fn asked(topology: &Topology, environment: &Environment, fact: &Fact) -> Vec<Diagnostic> {
-    let platform = fact.platform;
-    match &fact.lack {
-        Lack::Settings(known) => {
+/// The findings for the parts of a manifest that conflict with one restriction.
+fn conflicts(topology: &Topology, environment: &Environment, restriction: &Restriction) -> Vec<Diagnostic> {
+    let platform = restriction.platform;
+    match &restriction.limitation {
+        Limitation::Settings(known) => {
             let is_known =
                 |key: &str| known.iter().any(|known| key == *known || known.ends_with('.') && key.starts_with(known));
             settings(topology, |key, _| {
                 (!is_known(key)).then(|| format!("{} does not support this topic setting", platform.name()))
             })
         }
-        Lack::Most(limited, most) => settings(topology, |key, value| {
-            let is_above = key == *limited && value.parse::<i64>().is_ok_and(|value| value > *most);
-            is_above.then(|| format!("{} allows at most {most}", platform.name()))
+        Limitation::Max(limited, max) => settings(topology, |key, value| {
+            let is_above = key == *limited && value.parse::<i64>().is_ok_and(|value| value > *max);
+            is_above.then(|| format!("{} allows at most {max}", platform.name()))
         }),
-        Lack::MostByType { setting, smaller: (types, most), larger } => settings(topology, |key, value| {
-            let is_above = key == *setting && value.parse::<i64>().is_ok_and(|value| value > *most);
-            is_above.then(|| format!("{} allows at most {most} on {types}, and {larger} on others", platform.name()))
+        Limitation::MaxByType { setting, smaller: (types, max), larger } => settings(topology, |key, value| {
+            let is_above = key == *setting && value.parse::<i64>().is_ok_and(|value| value > *max);
+            is_above.then(|| format!("{} allows at most {max} on {types}, and {larger} on others", platform.name()))
         }),
-        Lack::PrincipalIds(prefixes) => principals(topology, platform, prefixes),
-        Lack::Replicas(number) => replicas(topology, platform, |found| found == *number, &format!("exactly {number}")),
-        Lack::LeastReplicas(least) => {
-            replicas(topology, platform, |found| found >= *least, &format!("at least {least}"))
+        Limitation::PrincipalIds(prefixes) => principals(topology, platform, prefixes),
+        Limitation::Replicas(number) => {
+            replicas(topology, platform, |found| found == *number, &format!("exactly {number}"))
         }
-        Lack::OddReplicas => replicas(topology, platform, |found| found % 2 == 1, "an odd number"),
-        Lack::Logins(known, why) => login(environment, |mechanism| known.contains(&mechanism), platform, why),
-        Lack::NoRights(instead) => rights(topology, platform, instead),
-        Lack::NoUsers(instead) => {
+        Limitation::MinReplicas(min) => replicas(topology, platform, |found| found >= *min, &format!("at least {min}")),
+        Limitation::OddReplicas => replicas(topology, platform, |found| found % 2 == 1, "an odd number"),
+        Limitation::Mechanisms(known, why) => login(environment, |mechanism| known.contains(&mechanism), platform, why),
+        Limitation::NoAcls(instead) => unsupported_acls(topology, platform, instead),
+        Limitation::NoUsers(instead) => {
             users(topology, |_| true, &format!("cannot be created by `apply` on {}", platform.name()), instead)
         }
-        Lack::OneMechanism => {
+        Limitation::OneMechanism => {
             let what = format!("cannot have two mechanisms on {}", platform.name());
             users(topology, |user| user.credentials.len() > 1, &what, "specify one `mechanism`")
         }
     }
 }
 
-/// A finding for each place that sets what `refuses` has a reason against.
+/// A finding for each location that sets a value for which `refuses` returns a reason.
 fn settings(topology: &Topology, refuses: impl Fn(&str, &str) -> Option<String>) -> Vec<Diagnostic> {
     let mut places: BTreeMap<(Location, &str), (String, Vec<&Topic>)> = BTreeMap::new();
     for topic in topology.managed_topics() {
@@ -233,7 +233,7 @@ fn settings(topology: &Topology, refuses: impl Fn(&str, &str) -> Option<String>)
     places.into_iter().map(finding).chain(internal_settings(topology, &refuses)).collect()
 }
 
-/// The same for the topics that services have for themselves. A setting that they inherit is reported where it is declared.
+/// Like `settings`, for internal topics. An inherited setting is reported where it is declared.
 fn internal_settings(topology: &Topology, refuses: &impl Fn(&str, &str) -> Option<String>) -> Vec<Diagnostic> {
     let is_inherited = |key: &str, value: &str| {
         topology.managed_topics().any(|topic| topic.config.get(key).is_some_and(|declared| declared.value == value))
@@ -315,27 +315,28 @@ fn login(
     vec![LOGIN.finding(message).label(location, why.to_owned())]
 }
 
-fn rights(topology: &Topology, platform: Platform, instead: &str) -> Vec<Diagnostic> {
+fn unsupported_acls(topology: &Topology, platform: Platform, instead: &str) -> Vec<Diagnostic> {
     let Some(access) = &topology.access else { return Vec::new() };
-    let finding = RIGHTS
+    let finding = ACCESS
         .finding(format!("`access` has no effect on {}", platform.name()))
         .label(access.declared, "declared here")
         .help(instead);
     vec![finding]
 }
 
-/// `access` in an environment whose services log in with IAM, with or without a profile. MSK Serverless has no ACLs at all.
+/// Reports `access` in an environment whose services authenticate with IAM, with or without a profile. MSK Serverless
+/// has no ACLs at all.
 fn iam_access(topology: &Topology, environment: &Environment) -> Option<Diagnostic> {
     let (access, token) = (topology.access.as_ref()?, environment.authentication.cluster.token.as_ref()?);
     let is_serverless = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::MskServerless);
     (matches!(token.value, crate::ir::TokenSource::AwsMskIam { .. }) && !is_serverless).then(|| {
-        RIGHTS
+        ACCESS
             .finding(format!(
                 "`access` has no effect on the services of environment `{}`, which use IAM",
                 environment.name
             ))
             .label(access.declared, "declared here")
-            .label(token.location, "the services log in with IAM")
+            .label(token.location, "the services authenticate with IAM")
             .note(
                 "Amazon MSK stores Kafka ACLs, but does not apply them to IAM identities. Source: \
                  https://docs.aws.amazon.com/msk/latest/developerguide/iam-access-control.html.",

@@ -12,14 +12,11 @@ mod shared;
 use std::collections::BTreeSet;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Property, SchemaId, Topic, Topology};
+use crate::rule::{POLICY_VIOLATION, Rule};
 use crate::source::Location;
 use breach::Breach;
 pub(super) use breach::describe;
-
-/// The code of a policy violation.
-pub const POLICY_VIOLATION: &str = "policy::violation";
 
 const VIOLATION: Rule = Rule {
     code: POLICY_VIOLATION,
@@ -85,14 +82,14 @@ consumers: { log: { topics: [clicks] } }
 
 pub(super) const RULES: &[Rule] = &[VIOLATION, EXEMPTION, NO_MATCH];
 
-/// How many days before its expiry an exemption is reported.
+/// The number of days before its expiry from which an exemption is reported.
 const NOTICE_DAYS: i64 = 14;
 
-/// Checks one environment after another, and remembers which exemptions were needed.
+/// Checks the environments one by one, and records which exemptions were needed.
 pub(super) struct Policies {
     /// Without a date, no exemption expires.
     today: Option<Date>,
-    /// Each declaration that violates a policy, with the position of that policy.
+    /// Each declaration that violates a policy, with the index of that policy.
     violating: BTreeSet<(usize, Declaration)>,
 }
 
@@ -147,7 +144,8 @@ impl Policies {
                 let days_left = until.as_ref().zip(self.today).map(|(until, today)| until.value.days_since(today));
                 if !self.violating.contains(&(index, declaration.value)) {
                     let finding = EXEMPTION.finding(format!("{subject} is not needed"));
-                    findings.push(finding.label(declaration.location, "this follows the policy").help("remove it"));
+                    findings
+                        .push(finding.label(declaration.location, "this complies with the policy").help("remove it"));
                 } else if let Some(until) = until.as_ref().filter(|_| matches!(days_left, Some(0..=NOTICE_DAYS))) {
                     let finding = EXEMPTION.finding(format!("{subject} expires after {until}"));
                     findings.push(finding.label(until.location, "the last day").help("fix the violation before then"));
@@ -180,8 +178,8 @@ fn all_violations(topology: &Topology, policy: &Policy, scope: &str) -> Vec<Viol
     all
 }
 
-/// The words that name the current environments in which a policy applies: empty if it has no `environments`, and `None` if it
-/// applies in none of them.
+/// The message suffix that names the current environments in which a policy applies: empty if the policy has no
+/// `environments`, and `None` if it applies in none of them.
 fn scope(topology: &Topology, policy: &Policy) -> Option<String> {
     let Some(environments) = &policy.environments else { return Some(String::new()) };
     let current = topology.current_environments().filter(|(index, _)| environments.contains(index));
@@ -202,7 +200,7 @@ pub(super) fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Decl
         selected.extend(services.map(|(id, _)| (Declaration::Service(id), rules)));
     }
     if let Some(rules) = &policy.schemas {
-        let foreign = schemas_of_others(topology);
+        let foreign = external_schemas(topology);
         let schemas = topology.schemas().filter(|(id, _)| !foreign.contains(id));
         selected.extend(schemas.map(|(id, _)| (Declaration::Schema(id), rules)));
     }
@@ -250,8 +248,8 @@ fn unknown_settings(topology: &Topology, policy: &Policy, findings: &mut Vec<Dia
     }
 }
 
-/// The schemas that only external topics have.
-fn schemas_of_others(topology: &Topology) -> BTreeSet<SchemaId> {
+/// The schemas that only external topics use.
+fn external_schemas(topology: &Topology) -> BTreeSet<SchemaId> {
     let of = |is_external: bool| -> BTreeSet<SchemaId> {
         let topics = topology.topics.iter().filter(|topic| topic.external.is_some() == is_external);
         topics

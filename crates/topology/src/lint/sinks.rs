@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use syn::{Expr, Lit, LitStr, Stmt};
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::expression::Expression;
 use crate::ir::{ChangelogMode, Operation, Payload, Processor, Sink, Stage, Topic, TopicId, Topology};
+use crate::rule::Rule;
 
-/// A manifest that sorts amounts: what its sink says, what the topic `large` has besides, and who reads that.
+/// An example manifest that routes amounts, given the keys of its sink, extra keys of the topic `large`, and that
+/// topic's reader.
 macro_rules! amounts {
     ($sink:literal, $large:literal, $more:literal) => {
         concat!(
@@ -50,7 +51,7 @@ const COMPACTED: Rule = Rule {
     fix: amounts!("large\" }", ", cleanup: compact", ""),
 };
 
-const APART: Rule = Rule {
+const PARTITIONERS_DIFFER: Rule = Rule {
     code: "flow::partitioners-differ",
     severity: Severity::Warning,
     summary: "A stage that needs its input partitioned by key, but reads a topic that a sink writes with `partition`.",
@@ -83,7 +84,7 @@ processors: { sort: { flow: { amounts: { source: amounts }, out: { from: amounts
     fix: amounts!("large\" }", "", ""),
 };
 
-pub(super) const RULES: &[Rule] = &[UNLISTED, ROUTING, COMPACTED, APART];
+pub(super) const RULES: &[Rule] = &[UNLISTED, ROUTING, COMPACTED, PARTITIONERS_DIFFER];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let processors = topology.processors().map(|(_, processor)| processor);
@@ -96,7 +97,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let Some(partition) = &sink.partition else { continue };
         for topic in &sink.topics {
             let finding = compacted(stage, partition, &topology[topic.value]);
-            findings.extend(finding.or_else(|| apart(topology, partition, topic.value)));
+            findings.extend(finding.or_else(|| partitioners_differ(topology, partition, topic.value)));
         }
     }
 }
@@ -170,10 +171,10 @@ fn compacted(stage: &Stage, partition: &Expression, topic: &Topic) -> Option<Dia
     })
 }
 
-fn apart(topology: &Topology, partition: &Expression, topic: TopicId) -> Option<Diagnostic> {
+fn partitioners_differ(topology: &Topology, partition: &Expression, topic: TopicId) -> Option<Diagnostic> {
     let stage = topology.processors().find_map(|(_, processor)| needs_keys_of(processor, topic))?;
     Some(
-        APART
+        PARTITIONERS_DIFFER
             .finding(format!("stage `{}` needs topic `{}` to be partitioned by key", stage.name, topology[topic].name))
             .label(stage.declared, "this stage expects the default partitioning")
             .label(partition.location, "custom partitioning is set here")
@@ -182,7 +183,7 @@ fn apart(topology: &Topology, partition: &Expression, topic: TopicId) -> Option<
     )
 }
 
-/// The first stage that needs the keys of a topic where they are, with no `key_by` between.
+/// The first stage that needs a topic to be partitioned by key, with no `key_by` in between.
 fn needs_keys_of(processor: &Processor, topic: TopicId) -> Option<&Stage> {
     let mut in_place: BTreeSet<usize> = BTreeSet::new();
     for (index, stage) in processor.flow.iter().enumerate() {

@@ -1,14 +1,15 @@
 //! Checks how a flow uses its sources: tables, branches, `enrich` stages and repartitioning.
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::expression::Expression;
 use crate::ir::{Cluster, Guarantee, Operation, Processor, Service, Stage, Topic, Topology, Traffic};
+use crate::rule::Rule;
 
-/// From so many bytes a second on, a repartition is worth a word.
-const HEAVY: f64 = 1e6;
+/// The throughput in bytes per second from which a repartition is reported.
+const HEAVY_BYTES_PER_SECOND: f64 = 1e6;
 
-/// A manifest whose processor makes counts of clicks: what the topic has besides, what the processor has, and its stages before the sink.
+/// An example manifest that counts clicks, given extra keys of the topic and of the processor, and the stages before
+/// the sink.
 macro_rules! flow {
     ($topic:literal, $more:literal, $stages:literal) => {
         concat!(
@@ -85,7 +86,7 @@ const HEAVY_REPARTITION: Rule = Rule {
     ),
 };
 
-const WEAK: Rule = Rule {
+const WEAK_DURABILITY: Rule = Rule {
     code: "flow::once-on-one-broker",
     severity: Severity::Warning,
     summary: "An exactly-once processor on an external cluster that writes to a topic where one broker alone can \
@@ -110,7 +111,7 @@ consumers: { log: { topics: [copies] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[EXPIRING, UNREACHABLE, ENRICHES_LATE, HEAVY_REPARTITION, WEAK];
+pub(super) const RULES: &[Rule] = &[EXPIRING, UNREACHABLE, ENRICHES_LATE, HEAVY_REPARTITION, WEAK_DURABILITY];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
@@ -126,14 +127,14 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         }
         let repartitions = processor.repartitions().into_keys();
         findings.extend(repartitions.filter_map(|stage| heavy(topology, processor, processor.stage(stage))));
-        findings.extend(weak(topology, service, processor));
+        findings.extend(weak_durability(topology, service, processor));
     }
 }
 
 fn expiring(stage: &Stage, topic: &Topic) -> Option<Diagnostic> {
-    let is_for_ever = topic.config.get("retention.ms").is_some_and(|retention| retention.value == "-1");
-    // Who asks for both has thought of it.
-    (!topic.tombstones && !is_for_ever).then(|| {
+    let is_unlimited = topic.config.get("retention.ms").is_some_and(|retention| retention.value == "-1");
+    // A topic with both `compact` and `delete` expires its rows deliberately.
+    (!topic.tombstones && !is_unlimited).then(|| {
         EXPIRING
             .finding(format!("topic `{}` deletes rows that stage `{}` needs", topic.name, stage.name))
             .label(stage.declared, format!("read as a `{}` here", stage.operation.word()))
@@ -183,7 +184,7 @@ fn heavy(topology: &Topology, processor: &Processor, stage: &Stage) -> Option<Di
         processor.upstream(stage).find(|(_, stage)| stage.operation.has_state() || stage.inputs.is_empty())?;
     let traffic = topology[source.operation.source()?.value].traffic.as_ref()?;
     let bytes = traffic.rate * f64::from(traffic.size.unwrap_or(Traffic::SIZE));
-    (bytes >= HEAVY).then(|| {
+    (bytes >= HEAVY_BYTES_PER_SECOND).then(|| {
         HEAVY_REPARTITION
             .finding(format!("stage `{}` repartitions a large volume of data", stage.name))
             .label(stage.declared, "records are repartitioned by their new key")
@@ -193,12 +194,12 @@ fn heavy(topology: &Topology, processor: &Processor, stage: &Stage) -> Option<Di
     })
 }
 
-fn weak(topology: &Topology, service: &Service, processor: &Processor) -> Option<Diagnostic> {
+fn weak_durability(topology: &Topology, service: &Service, processor: &Processor) -> Option<Diagnostic> {
     let is_once = processor.has_state() || processor.reading.guarantee == Guarantee::ExactlyOnce;
     topology
         .current_environments()
         .find(|(_, environment)| is_once && matches!(environment.cluster, Cluster::External(_)))?;
-    // One replica is a finding by itself, and without a setting that of the brokers holds.
+    // Another rule reports a single replica. Without a topic setting, the brokers' unknown default applies.
     let mut written = service
         .writes()
         .map(|topic| &topology[topic.value])
@@ -213,7 +214,8 @@ fn weak(topology: &Topology, service: &Service, processor: &Processor) -> Option
         _ => None,
     })?;
     Some(
-        WEAK.finding(format!("committed transactions of `{}` can lose their writes to `{}`", service.name, topic.name))
+        WEAK_DURABILITY
+            .finding(format!("committed transactions of `{}` can lose their writes to `{}`", service.name, topic.name))
             .label(place, label)
             .label(service.declared, "this processor is exactly-once")
             .note("If the only broker that acknowledged a write is lost, part of a committed transaction is lost too.")

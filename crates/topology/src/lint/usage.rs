@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use schema::avro::{NamedKind, Type, TypeId};
 
-use super::flows::Flows;
+use super::topic_users::TopicUsers;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::ir::{Operation, SchemaId, TopicId, Topology};
+use crate::rule::Rule;
 use crate::source::FileId;
 
 const UNUSED_SCHEMA: Rule = Rule {
@@ -77,9 +77,9 @@ pub(crate) fn depends_on_grants(code: &str) -> bool {
     [NO_CONSUMER.code, NO_PRODUCER.code, UNUSED_TOPIC.code].contains(&code)
 }
 
-pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnostic>) {
+pub(super) fn check(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
     unused_schemas(topology, findings);
-    unused_topics(topology, flows, findings);
+    unused_topics(topology, users, findings);
 }
 
 fn unused_schemas(topology: &Topology, findings: &mut Vec<Diagnostic>) {
@@ -126,7 +126,7 @@ fn used_schemas(topology: &Topology) -> BTreeSet<SchemaId> {
     payloads.chain(made).flat_map(|payload| topology.schemas_of(payload)).collect()
 }
 
-/// Every type that the roots of these schemas are made of.
+/// Every type that is reachable from the roots of these schemas.
 fn reachable(topology: &Topology, schemas: &BTreeSet<SchemaId>) -> BTreeSet<TypeId> {
     let mut work: Vec<TypeId> = schemas.iter().filter_map(|id| topology[*id].avro_root()).collect();
     let mut seen = BTreeSet::new();
@@ -152,17 +152,17 @@ fn named_types(schema: &Type, found: &mut Vec<TypeId>) {
     }
 }
 
-fn unused_topics(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnostic>) {
+fn unused_topics(topology: &Topology, users: &TopicUsers, findings: &mut Vec<Diagnostic>) {
     let written: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.write)).collect();
     let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
     for (id, topic) in topology.topics() {
         let name = &topic.name;
-        // The other side of an external topic belongs to its owner.
-        let sides = [flows.is_written(id) || written.contains(&id), flows.is_read(id) || read.contains(&id)];
+        // The owner of an external topic provides its other side.
+        let sides = [users.is_written(id) || written.contains(&id), users.is_read(id) || read.contains(&id)];
         if sides == [true, true] || (topic.external.is_some() && sides.contains(&true)) {
             continue;
         }
-        let finding = match (flows.is_written(id), flows.is_read(id)) {
+        let finding = match (users.is_written(id), users.is_read(id)) {
             (true, true) => continue,
             (true, false) => NO_CONSUMER
                 .finding(format!("topic `{name}` has no consumer"))

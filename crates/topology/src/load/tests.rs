@@ -1,10 +1,10 @@
-//! The example as a whole, and manifests that nobody wrote.
+//! Tests of loading the example, intact and corrupted.
 
 use crate::ir::{Mapping, Operation, Payload};
 use crate::testing::{SHOP, load_manifest, render};
 
 #[test]
-fn the_example_is_whole() {
+fn the_example_loads_without_errors() {
     let loaded = load_manifest(SHOP);
     assert_eq!(render(&loaded.sources, &loaded.diagnostics), "");
     assert!(loaded.is_whole());
@@ -36,7 +36,7 @@ fn the_example_is_whole() {
 }
 
 #[test]
-fn a_cut_example_never_panics() {
+fn a_truncated_example_never_panics() {
     for end in 0..SHOP.len() {
         let loaded = load_manifest(&SHOP.as_bytes()[..end]);
         render(&loaded.sources, &loaded.diagnostics);
@@ -45,7 +45,7 @@ fn a_cut_example_never_panics() {
 
 #[test]
 fn a_garbled_example_never_panics() {
-    let mut random = Random(0x9e37_79b9_7f4a_7c15);
+    let mut random = Rng(0x9e37_79b9_7f4a_7c15);
     for _ in 0..500 {
         let mut bytes = SHOP.as_bytes().to_vec();
         for _ in 0..=random.below(4) {
@@ -63,10 +63,10 @@ fn a_garbled_example_never_panics() {
     }
 }
 
-/// Xorshift: the same numbers in every run.
-struct Random(u64);
+/// A deterministic xorshift generator.
+struct Rng(u64);
 
-impl Random {
+impl Rng {
     fn below(&mut self, limit: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;

@@ -61,7 +61,7 @@ fn grant<'t>(item: &Field<'t>, declared: &Declared<'t, TopicId>, findings: &mut 
     Some(Grant { principal: principal?, read, write, group })
 }
 
-/// A list of topics; broken ones are left out.
+/// Reads a list of topics, omitting invalid entries.
 fn topics<'t>(
     field: Option<Field<'t>>,
     declared: &Declared<'t, TopicId>,
@@ -73,7 +73,7 @@ fn topics<'t>(
         let topic = |value| {
             let item = Field { value, ..field };
             if value.text().contains(['*', '?']) {
-                return beginning::<TopicName, _>(&item, "topic", findings);
+                return prefix_pattern::<TopicName, _>(&item, "topic", findings);
             }
             declared.find(&item, findings).map(|id| Spanned::new(Granted::One(id.value), id.location))
         };
@@ -84,14 +84,14 @@ fn topics<'t>(
 
 fn group(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Granted<GroupId>>> {
     if field.value.text().contains(['*', '?']) {
-        return beginning::<GroupId, _>(field, "group", findings);
+        return prefix_pattern::<GroupId, _>(field, "group", findings);
     }
     let id: Spanned<GroupId> = field.name("group", findings)?;
     Some(Spanned::new(Granted::One(id.value), id.location))
 }
 
-/// All names that begin as this text does, up to the `*` at its end. Kafka knows no other patterns.
-fn beginning<N: std::str::FromStr, T>(
+/// Reads a prefix that ends with `*`. Kafka supports no other patterns.
+fn prefix_pattern<N: std::str::FromStr, T>(
     field: &Field<'_>,
     noun: &str,
     findings: &mut Findings,

@@ -9,7 +9,7 @@
 //! * `file`: paths and file contents.
 //! * [`draft`]: an entry of `schemas`, read but not parsed.
 //! * [`settings`], [`rules`]: the registry settings of a subject.
-//! * [`references`]: resolves references to files; [`itself`]: self-references.
+//! * [`references`]: resolves references to files; [`self_reference`]: self-references.
 //! * [`avro`], [`document`]: parses schemas to types.
 
 pub(super) mod file;
@@ -17,7 +17,7 @@ mod draft;
 mod settings;
 mod rules;
 mod references;
-mod itself;
+mod self_reference;
 mod avro;
 mod document;
 #[cfg(test)]
@@ -27,22 +27,22 @@ use std::collections::BTreeMap;
 
 use super::declared::Declared;
 use super::section::Section;
+use crate::files::ProjectFiles;
 use crate::findings::Findings;
 use crate::ir::{Schema, SchemaFile, SchemaId};
-use crate::load::ProjectFiles;
+use crate::rule::Rule;
 use crate::source::{FileId, Location, Sources};
 
 use draft::Draft;
 
-/// Words that `key` and `value` of a topic give another meaning.
-pub(crate) const PAYLOAD_WORDS: [&str; 5] = ["string", "bytes", "int", "long", "none"];
-
-/// The files of a project.
+/// The inputs of resolution besides the syntax tree.
 pub(crate) struct Project<'p> {
     /// The source files. Files that are read here are added.
     pub(crate) sources: &'p mut Sources,
     /// Reads and lists files.
     pub(crate) files: &'p dyn ProjectFiles,
+    /// The rules whose codes `allow` can name.
+    pub(crate) rules: &'p [&'p Rule],
 }
 
 /// The schemas and the types in their files.
@@ -56,7 +56,7 @@ pub(super) struct Contracts<'t> {
 }
 
 impl Contracts<'_> {
-    /// The place of something in an Avro type; that of `otherwise` if the type is from no file of `schemas`.
+    /// The location of a position in an Avro type; that of `otherwise` if the type is not from a file of `schemas`.
     pub(super) fn location(&self, place: schema::avro::Place, otherwise: &Schema) -> Location {
         let file = self.avro_files.get(place.file).copied().unwrap_or(otherwise.source);
         Location { file, span: place.span }

@@ -7,7 +7,6 @@ use super::declared::Declared;
 use super::fields::{Field, Fields, Shortened};
 use super::include::{self, Included};
 use super::policy::non_empty;
-use super::word::Word;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::delegation::DELEGATION;
@@ -15,18 +14,7 @@ use crate::ir::{Action, Boundaries, DelegatedScope, Delegation};
 use crate::source::{FileId, Sources};
 use crate::syntax::Kind;
 
-impl Word for Action {
-    const NOUN: &'static str = "an action that can be delegated";
-    const WORDS: &'static [(&'static str, Self)] = &[
-        ("override", Self::Override),
-        ("grant", Self::Grant),
-        ("write", Self::Write),
-        ("define_environments", Self::DefineEnvironments),
-        ("set_policies", Self::SetPolicies),
-    ];
-}
-
-/// What delegations refer to.
+/// The names that delegations can refer to.
 struct Names<'s, 't> {
     sources: &'s Sources,
     environments: &'s Declared<'t, usize>,
@@ -92,7 +80,7 @@ fn files(field: &Field<'_>, sources: &Sources, findings: &mut Findings) -> BTree
     found
 }
 
-/// Names and prefixes. They need not be declared, because an ACL can be about the topics of other manifests.
+/// Reads names and prefixes. They need not be declared, because an ACL can cover the topics of other manifests.
 fn patterns(field: &Field<'_>, findings: &mut Findings) -> Vec<String> {
     const EXPECTED: &str = "a name, or a prefix such as `orders-*`";
     let items = non_empty(field, "a list of names or prefixes", findings);

@@ -20,11 +20,12 @@ use super::fields::{Field, Shortened, Subject};
 use crate::diagnostic::Diagnostic;
 use crate::encoding;
 use crate::findings::Findings;
+use crate::limit;
 use crate::source::{FileId, Location};
-use crate::syntax::{self, Kind, Tree, limit};
+use crate::syntax::{self, Kind, Tree};
 
-/// How deeply includes may be nested. Symbolic links can form a loop whose paths never repeat.
-const DEEPEST: usize = 32;
+/// The nesting limit for includes. Symbolic links can form a loop whose paths never repeat.
+const MAX_DEPTH: usize = 32;
 
 /// An included file.
 #[derive(Debug)]
@@ -69,7 +70,7 @@ impl Loader<'_, '_, '_> {
         let Some((key, value)) = entries.iter().find(|(key, _)| key.text() == "include") else { return };
         for item in (Field { subject: Subject { noun: "the manifest", name: None }, key, value }).one_or_many() {
             let Some(paths) = self.paths(&item) else {
-                self.findings.break_off();
+                self.findings.mark_incomplete();
                 continue;
             };
             for path in paths {
@@ -107,7 +108,7 @@ impl Loader<'_, '_, '_> {
     }
 
     fn include(&mut self, path: String, item: &Field<'_>) {
-        if self.chain.contains(&path) || self.chain.len() > DEEPEST {
+        if self.chain.contains(&path) || self.chain.len() > MAX_DEPTH {
             return self.findings.push(cycle(item, &self.chain, &path));
         }
         let entries = self.entries.entry(path.clone()).or_default();
@@ -115,7 +116,7 @@ impl Loader<'_, '_, '_> {
         if entries.len() > 1 {
             return;
         }
-        let Some((source, text)) = self.read(&path, item) else { return self.findings.break_off() };
+        let Some((source, text)) = self.read(&path, item) else { return self.findings.mark_incomplete() };
         let text: &str = self.texts.alloc(text);
         if is_blank(text) {
             return;
@@ -149,7 +150,7 @@ impl Loader<'_, '_, '_> {
     }
 }
 
-/// Whether a file has only comments, as that of a new team may.
+/// Whether a file has only comments, like the file of a new team.
 fn is_blank(text: &str) -> bool {
     let mut lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
     lines.all(|line| line.is_empty() || line.starts_with('#') || line == "---")

@@ -1,18 +1,17 @@
-//! Resolves `kubernetes` of a service or an environment, by the rules that an API server has for these values.
+//! Resolves `kubernetes` of a service or an environment, and validates the values as the Kubernetes API server does.
 
 use super::fields::{Field, Fields, Shortened};
-use super::word::Word;
 use super::workload::{amount, is_label, memory};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::kubernetes::{AUTOSCALING, KUBERNETES, SPREAD, TOLERATION, VOLUME};
-use crate::ir::{KubernetesSettings, SpreadConstraint, TaintEffect, Toleration};
+use crate::ir::{KubernetesSettings, SpreadConstraint, Toleration};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
 /// The largest number that Kubernetes accepts in these fields.
-const LARGEST: u32 = i32::MAX.unsigned_abs();
+const MAX_NUMBER: u32 = i32::MAX.unsigned_abs();
 
 /// A kind of name in Kubernetes.
 struct NameRule {
@@ -39,15 +38,6 @@ const LABEL_VALUE: NameRule = NameRule {
     is_valid: |value| value.is_empty() || is_label_name(value),
     help: "write up to 63 letters and digits, with `-`, `_` and `.` between them",
 };
-
-impl Word for TaintEffect {
-    const NOUN: &'static str = "a taint effect";
-    const WORDS: &'static [(&'static str, Self)] = &[
-        (Self::NoSchedule.as_str(), Self::NoSchedule),
-        (Self::PreferNoSchedule.as_str(), Self::PreferNoSchedule),
-        (Self::NoExecute.as_str(), Self::NoExecute),
-    ];
-}
 
 /// Reads the key `kubernetes` of a mapping.
 pub(super) fn resolve(parent: &Fields<'_>, findings: &mut Findings) -> KubernetesSettings {
@@ -88,7 +78,7 @@ fn read_autoscaling(field: &Field<'_>, settings: &mut KubernetesSettings, findin
     }
     let Some(fields) = mapping(&AUTOSCALING, field, findings) else { return };
     let [min, max, threshold] =
-        ["min", "max", "lag_threshold"].map(|key| fields.get(key)?.number(1..=LARGEST, findings));
+        ["min", "max", "lag_threshold"].map(|key| fields.get(key)?.number(1..=MAX_NUMBER, findings));
     if let (Some(min), Some(max)) = (&min, &max)
         && min.value > max.value
     {
@@ -149,7 +139,7 @@ fn constraint(item: &Field<'_>, findings: &mut Findings) -> Option<SpreadConstra
     let fields = mapping(&SPREAD, item, findings)?;
     let key = fields.require("topology_key", "topology.kubernetes.io/zone", findings);
     let key = key.and_then(|field| LABEL_KEY.read(&field, findings));
-    let max_skew = fields.get("max_skew").and_then(|field| field.number(1..=LARGEST, findings));
+    let max_skew = fields.get("max_skew").and_then(|field| field.number(1..=MAX_NUMBER, findings));
     let is_required = fields.get("required").and_then(|field| field.flag(findings)).unwrap_or(false);
     Some(SpreadConstraint { topology_key: key?.value, max_skew: max_skew.map_or(1, |skew| skew.value), is_required })
 }

@@ -10,22 +10,22 @@ use schema::compatibility::Level;
 use super::declared::Declared;
 use super::fields::{Field, Fields, Shortened};
 use super::section::Section;
-use super::word::{Cleanup, Word};
 use super::{topic, unit};
-use crate::access::{Acl, Operation};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::policy::{ACLS, BOUNDS, EXEMPTION, POLICY, SCHEMAS, SERVICES, TOPICS};
+use crate::grammar::word::{Cleanup, Word};
 use crate::ir::{
     Bounds, Constraint, Date, Declaration, Exemption, InternalKind, Policy, PolicyRules, Property, Required, SchemaId,
     ServiceId, TopicId,
 };
-use crate::lint::{config_keys, needs_external_cluster};
+use crate::kafka::acl::{Acl, Operation};
+use crate::kafka::topic_config;
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
-/// What policies refer to.
+/// The declarations that policies can refer to.
 pub(super) struct Names<'s, 't> {
     pub(super) environments: &'s Declared<'t, usize>,
     pub(super) schemas: &'s Declared<'t, SchemaId>,
@@ -35,10 +35,9 @@ pub(super) struct Names<'s, 't> {
     pub(super) principals: RefCell<Vec<Spanned<String>>>,
 }
 
-/// The keys that say what rules apply to.
+/// The keys that select the declarations to which the rules apply.
 const SELECTORS: [&str; 4] = ["matching", "with_cleanup", "with_operation", "internal"];
 
-/// Reads a bound.
 type ReadBound = fn(&Field<'_>, &mut Findings) -> Option<u64>;
 
 pub(super) fn resolve<'t>(section: &Section<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Vec<Policy> {
@@ -165,12 +164,12 @@ fn internal_kinds(field: &Field<'_>, findings: &mut Findings) -> Vec<InternalKin
 
 fn check_config_key(entry: &Field<'_>, findings: &mut Findings) {
     let key = entry.key_name();
-    if config_keys().any(|known| known == key) || needs_external_cluster(key, "") {
+    if topic_config::keys().any(|known| known == key) || topic_config::needs_external_cluster(key, "") {
         return;
     }
     let finding = Diagnostic::error("topic::unknown-config", format!("`{}` is not a topic setting", Shortened(key)));
     let finding = finding.label(entry.key.location(), "no topic can have this setting");
-    let nearest = findings.nearest(key, config_keys().collect::<Vec<&str>>().into_iter());
+    let nearest = findings.nearest(key, topic_config::keys().collect::<Vec<&str>>().into_iter());
     findings.push(finding.help(nearest.map_or_else(|| "remove it".to_owned(), |key| format!("did you mean `{key}`?"))));
 }
 
@@ -271,7 +270,7 @@ fn principal(field: &Field<'_>, names: &Names<'_, '_>, findings: &mut Findings) 
 fn date(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Date>> {
     const EXPECTED: &str = "an existing date such as `2027-03-31`";
     let text = field.text(EXPECTED, findings)?;
-    match unit::moment(&format!("{}T00:00:00Z", text.value)).and_then(|millis| Date::of_unix_time(millis / 1000)) {
+    match unit::timestamp(&format!("{}T00:00:00Z", text.value)).and_then(|millis| Date::of_unix_time(millis / 1000)) {
         Some(date) => Some(Spanned::new(date, text.location)),
         None => field.mismatch(EXPECTED, findings),
     }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::fields::{Field, Fields, Shortened};
 use super::unit;
-use super::word::Grammar;
-use crate::cost::price::{ITEMS, Price, Prices};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::word::Grammar;
 use crate::grammar::{Shape, Type, key};
+use crate::pricing::{ITEMS, Price, Prices};
 use crate::syntax::Tree;
 
 const FILE: Shape = Shape {
@@ -26,10 +26,10 @@ const PRICE: Shape = Shape {
     later: &[],
 };
 
-/// In US dollars. Nothing that is sold by the hour or by the month costs more.
-const HIGHEST: f64 = 1e9;
+/// The highest accepted price in US dollars, far above any hourly or monthly price.
+const MAX_PRICE: f64 = 1e9;
 
-/// The prices of a file, as far as they can be understood; nothing if it is no mapping.
+/// Reads as many prices of a file as possible; `None` if the file is not a mapping.
 pub(crate) fn prices(tree: &Tree<'_>, findings: &mut Findings) -> Option<Prices> {
     let root = Fields::of_root(&FILE, tree.root()?, findings)?;
     if let Some(field) = root.require("version", "1", findings) {
@@ -72,13 +72,13 @@ fn price(entry: &Field<'_>, findings: &mut Findings) -> Option<Price> {
     Some(Price { least, most, date: date?, source: source? })
 }
 
-/// `0.204`, `0.10..0.20`, or `200..` for a price that begins there.
+/// Reads `0.204`, `0.10..0.20`, or `200..` for a starting price.
 fn range(field: &Field<'_>, findings: &mut Findings) -> Option<(f64, Option<f64>)> {
     const EXPECTED: &str = "a price in US dollars such as `0.204`, `0.10..0.20` or `200..`";
     let text = field.text(EXPECTED, findings)?.value;
     let dollars = |text: &str| {
         let is_decimal = text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
-        text.parse::<f64>().ok().filter(|dollars| is_decimal && *dollars <= HIGHEST)
+        text.parse::<f64>().ok().filter(|dollars| is_decimal && *dollars <= MAX_PRICE)
     };
     let range = match text.split_once("..") {
         None => dollars(text).map(|price| (price, Some(price))),
@@ -100,16 +100,16 @@ fn range(field: &Field<'_>, findings: &mut Findings) -> Option<(f64, Option<f64>
     Some((least, most))
 }
 
-/// A day, a month or a year.
+/// Reads a day, a month or a year.
 fn date(field: &Field<'_>, findings: &mut Findings) -> Option<String> {
     let text = field.text("a date such as `2026-06-23`", findings)?.value;
-    // What a shorter date lacks of a whole one.
+    // Pads a month or a year to a full date.
     let rest = match text.len() {
         4 => "-01-01",
         7 => "-01",
         _ => "",
     };
-    if unit::moment(&format!("{text}{rest}T00:00:00Z")).is_some() {
+    if unit::timestamp(&format!("{text}{rest}T00:00:00Z")).is_some() {
         return Some(text.to_owned());
     }
     let message = format!("`date` of {} is `{}`, which is not a date", field.subject, Shortened(text));

@@ -8,10 +8,11 @@ use indexmap::map::Entry as Slot;
 use indexmap::{IndexMap, IndexSet};
 use schema::Span;
 
-use super::{Content, Entry, Link, Node, Scalar, Tree, errors, limit, look_alike};
+use super::{Content, Entry, Link, Node, Scalar, Tree, errors, look_alike};
+use super::{UNRESOLVED_TAG, unresolved};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::import::{UNRESOLVED_TAG, unresolved};
+use crate::limit;
 use crate::source::{FileId, Location};
 use crate::verbatim::{Quotes, Verbatim};
 
@@ -39,7 +40,7 @@ fn build<'t>(mut builder: Builder<'t, '_>) -> Tree<'t> {
             Ok((event, span)) => builder.take(event, builder.span(span)),
             Err(error) => {
                 let opened = builder.open.last().map(|open| builder.location(open.span));
-                Err(Stop::BreaksOff(Box::new(errors::of(&error, file, text, opened))))
+                Err(Stop::Truncated(Box::new(errors::of(&error, file, text, opened))))
             }
         };
         match next {
@@ -48,9 +49,9 @@ fn build<'t>(mut builder: Builder<'t, '_>) -> Tree<'t> {
                 builder.findings.push(*finding);
                 break;
             }
-            Err(Stop::BreaksOff(finding)) => {
+            Err(Stop::Truncated(finding)) => {
                 builder.findings.push(*finding);
-                builder.break_off();
+                builder.truncate_at_error();
                 break;
             }
         }
@@ -58,12 +59,12 @@ fn build<'t>(mut builder: Builder<'t, '_>) -> Tree<'t> {
     builder.finish()
 }
 
-/// Why no further event is taken.
+/// The reason why the builder stops reading events.
 enum Stop {
     /// The document is complete.
     Finished(Box<Diagnostic>),
     /// The rest of the document is unreadable.
-    BreaksOff(Box<Diagnostic>),
+    Truncated(Box<Diagnostic>),
 }
 
 struct Builder<'t, 'f> {
@@ -77,13 +78,13 @@ struct Builder<'t, 'f> {
     findings: &'f mut Findings,
 }
 
-/// A collection whose end has not come yet.
+/// A collection that is still open.
 struct Open {
     node: u32,
     span: Span,
     shape: Shape,
     children: Vec<Link>,
-    /// The number of nodes below, aliases followed.
+    /// The number of descendant nodes, with aliases expanded.
     size: u64,
     anchor: usize,
 }
@@ -94,10 +95,9 @@ enum Shape {
     Sequence,
 }
 
-/// An anchored node.
 struct Anchor {
     node: u32,
-    /// The number of nodes that an alias of it stands for; `None` while the node is open.
+    /// The number of nodes that an alias of it expands to; `None` while the node is open.
     size: Option<u64>,
 }
 
@@ -142,7 +142,7 @@ impl<'t, 'f> Builder<'t, 'f> {
             return self.unusable(span, Some(finding));
         }
         self.check_tag(tag, span);
-        // The parser writes an absent scalar as `~` over no bytes. A block of blank lines has no bytes of its own either.
+        // The parser reports an absent scalar as `~` with an empty span. A block of blank lines has an empty span too.
         let text = if style == ScalarStyle::Plain && span.start == span.end { Cow::Borrowed("") } else { text };
         let has_tag = |name: &str| tag.is_some_and(|tag| tag.is_yaml_core_schema_tag(name));
         let is_typed = ["int", "float", "bool", "null"].into_iter().any(has_tag);
@@ -161,7 +161,7 @@ impl<'t, 'f> Builder<'t, 'f> {
     fn start(&mut self, shape: Shape, span: Span, anchor: usize, tag: Option<&Tag>) -> Result<(), Stop> {
         self.check_tag(tag, span);
         if self.open.len() == limit::DEPTH {
-            return Err(Stop::BreaksOff(Box::new(errors::too_deep(self.location(span)))));
+            return Err(Stop::Truncated(Box::new(errors::too_deep(self.location(span)))));
         }
         let node = self.add(span, Content::Unusable);
         if anchor != 0 {
@@ -173,7 +173,7 @@ impl<'t, 'f> Builder<'t, 'f> {
 
     fn end(&mut self, span: Span) {
         let Some(mut open) = self.open.pop() else { return };
-        // The end of a block collection is an empty place after the comments that follow it.
+        // The end event of a block collection has an empty span, after any trailing comments.
         if span.start < span.end {
             open.span = open.span.to(span);
         }
@@ -287,7 +287,7 @@ impl<'t, 'f> Builder<'t, 'f> {
         }
     }
 
-    /// Adds the entries of what `<<` names, a mapping or a list of mappings, whose keys are not there yet.
+    /// Adds the entries of the mapping or mappings under `<<`, except those whose keys are already present.
     fn merge(&mut self, merged: &[Link], entries: &mut Vec<Entry>) {
         let nodes = &self.tree.nodes;
         let mut sources = Vec::new();
@@ -326,11 +326,11 @@ impl<'t, 'f> Builder<'t, 'f> {
 
     /// Keeps what was complete at a syntax error: whole sections, and whole entries of the open section. Deeper nodes
     /// are likely truncated or misread, and so is a scalar just before the error.
-    fn break_off(&mut self) {
-        const KEPT: usize = 2;
+    fn truncate_at_error(&mut self) {
+        const RETAINED_DEPTH: usize = 2;
         self.findings.truncate(self.tree.file);
-        if self.open.len() > KEPT {
-            self.open.truncate(KEPT);
+        if self.open.len() > RETAINED_DEPTH {
+            self.open.truncate(RETAINED_DEPTH);
         } else if let Some(open) = self.open.last_mut() {
             let nodes = &self.tree.nodes;
             let is_scalar = |link: &Link| matches!(nodes[link.node as usize].content, Content::Scalar(_));
@@ -388,7 +388,7 @@ fn scalar_text<'n>(nodes: &'n [Node<'_>], link: Link) -> &'n str {
     }
 }
 
-/// Where the letters of a scalar's text are in the file.
+/// The positions of a scalar's characters in the file.
 fn verbatim(file: &str, text: &str, style: ScalarStyle, span: Span) -> Option<Verbatim> {
     let written = file.get(span.range())?;
     let (inside, quotes) = match style {

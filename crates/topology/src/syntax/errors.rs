@@ -3,11 +3,12 @@
 use granit_parser::{ErrorKind, ScanError};
 use schema::Span;
 
-use super::{limit, look_alike};
+use super::look_alike;
 use crate::diagnostic::Diagnostic;
+use crate::limit;
 use crate::source::{FileId, Location};
 
-/// The finding of a parser's error. `opened` is the innermost collection that was open.
+/// The finding for a parser error. `opened` is the innermost open collection.
 pub(super) fn of(error: &ScanError, file: FileId, text: &str, opened: Option<Location>) -> Diagnostic {
     if *error.kind() == ErrorKind::RecursionLimitExceeded {
         return too_deep(at(error, file, text));

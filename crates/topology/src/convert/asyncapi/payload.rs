@@ -11,7 +11,7 @@ use crate::convert::node::Node;
 use crate::source::Location;
 
 enum Payload {
-    /// A word of the manifest.
+    /// A primitive type of the manifest.
     Plain(&'static str),
     /// A schema, and the name of its records.
     Schema(Format, String, Option<String>),
@@ -19,7 +19,7 @@ enum Payload {
 }
 
 impl Application<'_> {
-    /// What keys and values of a topic are.
+    /// Sets the key and value types of a topic from its messages.
     pub(super) fn payloads(&self, topic: &str, place: Location, messages: Vec<Node>, draft: &mut Draft) {
         let messages: Vec<Node> = messages.into_iter().map(|message| self.follow(message)).collect();
         let is_single = messages.len() == 1;
@@ -57,13 +57,13 @@ impl Application<'_> {
                             settings: Vec::new(),
                         });
                     }
-                    Payload::Unknown(why) => draft.leave(payload.place, &format!("the schema of the {side}"), &of, why),
+                    Payload::Unknown(why) => draft.skip(payload.place, &format!("the schema of the {side}"), &of, why),
                 }
             }
         }
     }
 
-    /// `format` is what version 2 has at the message, and version 3 beside the schema.
+    /// `format` is the `schemaFormat`, which version 2 puts on the message and version 3 beside the schema.
     fn payload(&self, node: &Node, format: Option<&str>, content: Option<&str>, is_framed: bool) -> Payload {
         let node = self.follow(node.clone());
         let (format, schema) = match (node.get("schemaFormat"), node.get("schema")) {
@@ -93,7 +93,7 @@ impl Application<'_> {
             ("null", ..) => Payload::Plain("none"),
             _ if is_framed && kind == "object" => {
                 let title = value.get("title").and_then(Value::as_str).map(str::to_owned);
-                Payload::Schema(Format::Json, self.whole(value).to_string(), title)
+                Payload::Schema(Format::Json, self.self_contained(value).to_string(), title)
             }
             _ => Payload::Unknown(
                 "the document specifies no registry, and a manifest declares schemas only for records that carry a \
@@ -102,16 +102,16 @@ impl Application<'_> {
         }
     }
 
-    /// A JSON Schema with everything of the document that it refers to.
-    fn whole(&self, mut schema: Value) -> Value {
+    /// Makes a JSON Schema self-contained by adding the schemas of the document that it references.
+    fn self_contained(&self, mut schema: Value) -> Value {
         let mut wanted = BTreeSet::new();
-        point_inside(&mut schema, &mut wanted);
+        localize_references(&mut schema, &mut wanted);
         let mut definitions = serde_json::Map::new();
         while let Some(name) = wanted.pop_first() {
             let Some(node) = self.find(&format!("#/components/schemas/{name}")) else { continue };
             let mut found = Value::from(node);
             let mut more = BTreeSet::new();
-            point_inside(&mut found, &mut more);
+            localize_references(&mut found, &mut more);
             definitions.insert(name, found);
             wanted.extend(more.into_iter().filter(|name| !definitions.contains_key(name)));
         }
@@ -125,8 +125,9 @@ impl Application<'_> {
     }
 }
 
-/// Makes references to the schemas of a document ones to the definitions of this schema, and collects their names.
-fn point_inside(schema: &mut Value, names: &mut BTreeSet<String>) {
+/// Rewrites references to the document's schemas so that they point to this schema's definitions, and collects their
+/// names.
+fn localize_references(schema: &mut Value, names: &mut BTreeSet<String>) {
     match schema {
         Value::Object(members) => {
             for (key, value) in members {
@@ -138,11 +139,11 @@ fn point_inside(schema: &mut Value, names: &mut BTreeSet<String>) {
                     *value = format!("#/definitions/{name}").into();
                     names.insert(name);
                 } else {
-                    point_inside(value, names);
+                    localize_references(value, names);
                 }
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(|item| point_inside(item, names)),
+        Value::Array(items) => items.iter_mut().for_each(|item| localize_references(item, names)),
         _ => {}
     }
 }

@@ -23,7 +23,7 @@ pub(super) const PROVIDER: &str = "topology.builder.access.control.class";
 pub(super) const CONTROL_CENTER_TOPICS: [&str; 3] =
     ["confluent.monitoring.topic", "confluent.command.topic", "confluent.metrics.topic"];
 
-/// The properties that have one value, with JulieOps' defaults.
+/// The single-valued properties, with JulieOps' defaults.
 const DEFAULTS: [(&str, &str); 13] = [
     (TOPIC_FORMAT, "default"),
     (PROJECT_FORMAT, "default"),
@@ -53,8 +53,8 @@ const LISTS: [&str; 5] = [TOPIC_PREFIXES, GROUP_PREFIXES, PRINCIPAL_PREFIXES, DL
 pub(super) struct Properties(BTreeMap<String, String>);
 
 impl Properties {
-    /// Whether a document is what [`parse`] returns, or a YAML file with the same keys.
-    pub(super) fn is_one(document: &Node) -> bool {
+    /// Whether a document is a result of [`parse`], or a YAML file with the same keys.
+    pub(super) fn is_properties_file(document: &Node) -> bool {
         let Kind::Map(entries) = &document.kind else { return false };
         entries.iter().any(|(key, _)| [ROOT, "topology.", "julie."].iter().any(|start| key.text.starts_with(start)))
     }
@@ -67,7 +67,7 @@ impl Properties {
                 || LISTS.iter().any(|list| key.text.starts_with(list));
             let what = format!("`{}`", key.text);
             match node.part() {
-                _ if !is_used => draft.leave(key.place, &what, "", "it configures JulieOps itself"),
+                _ if !is_used => draft.skip(key.place, &what, "", "it configures JulieOps itself"),
                 Ok(value) => drop(self.0.insert(key.text, value)),
                 Err(why) => draft.unresolved(key.place, &what, "", &why),
             }

@@ -5,10 +5,10 @@
 
 use super::{Rows, Slot};
 
-/// How often the layers are sorted; more changes little.
+/// The number of passes. More passes change little.
 const SWEEPS: usize = 16;
 
-/// The same rows in a better order.
+/// Reorders the rows to reduce crossings.
 pub(super) fn find(slots: &mut [Slot], rows: &Rows) -> Rows {
     let mut rows = rows.clone();
     for row in &rows {
@@ -22,10 +22,10 @@ pub(super) fn find(slots: &mut [Slot], rows: &Rows) -> Rows {
         let count = rows.len();
         for index in 0..count {
             let row = &mut rows[if sweep % 2 == 0 { index } else { count - 1 - index }];
-            row.sort_by_cached_key(|slot| wanted(slots, *slot, sweep % 2));
+            row.sort_by_cached_key(|slot| barycenter(slots, *slot, sweep % 2));
             number(slots, row);
         }
-        exchange(slots, &mut rows);
+        swap_adjacent(slots, &mut rows);
         let crossings = crossings(slots, &rows);
         if crossings < best.0 {
             best = (crossings, rows.clone());
@@ -40,16 +40,16 @@ fn number(slots: &mut [Slot], row: &[usize]) {
     }
 }
 
-/// Between the neighbours of one side, in thousandths; where it is, if it has none.
-fn wanted(slots: &[Slot], slot: usize, side: usize) -> i64 {
+/// The mean position of a slot's neighbours on one side, in thousandths; its own position if it has none.
+fn barycenter(slots: &[Slot], slot: usize, side: usize) -> i64 {
     let neighbours = &slots[slot].neighbours[side];
     let sum: i64 = neighbours.iter().map(|neighbour| slots[*neighbour].y * 1000).sum();
     let count = i64::try_from(neighbours.len()).unwrap_or(i64::MAX);
     if count == 0 { slots[slot].y * 1000 } else { sum / count }
 }
 
-/// Exchanges neighbours in a layer whose edges cross less often then.
-fn exchange(slots: &mut [Slot], rows: &mut Rows) {
+/// Swaps adjacent slots of a layer if that reduces crossings.
+fn swap_adjacent(slots: &mut [Slot], rows: &mut Rows) {
     for row in rows {
         for position in 1..row.len() {
             let (upper, lower) = (row[position - 1], row[position]);
@@ -61,7 +61,7 @@ fn exchange(slots: &mut [Slot], rows: &mut Rows) {
     }
 }
 
-/// How many crossings there are fewer if two neighbours in a layer are exchanged.
+/// The number of crossings that swapping two adjacent slots removes.
 fn gain(slots: &[Slot], upper: usize, lower: usize) -> i64 {
     let mut gain = 0;
     for (uppers, lowers) in slots[upper].neighbours.iter().zip(&slots[lower].neighbours) {
@@ -72,11 +72,11 @@ fn gain(slots: &[Slot], upper: usize, lower: usize) -> i64 {
     gain
 }
 
-/// How many pairs of edges cross between the layers.
+/// The number of edge crossings between all layers.
 fn crossings(slots: &[Slot], rows: &Rows) -> usize {
     let mut count = 0;
     for pair in rows.windows(2) {
-        // How many ends there are at each position so far, in a tree of sums (Fenwick).
+        // A Fenwick tree that counts the edge ends at each position so far.
         let mut ends = vec![0; pair[1].len() + 1];
         let mut all = 0;
         for slot in &pair[0] {
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn crossings_are_counted_and_undone() {
+    fn crossings_are_counted_and_removed() {
         let edges = [(0, 2), (1, 1), (2, 0), (0, 1)];
         let (mut slots, rows) = slots([3, 3], &edges);
         assert_eq!(count(&mut slots, &rows), 4);

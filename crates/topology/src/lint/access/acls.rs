@@ -1,11 +1,11 @@
-//! Entries of `access.acls` that lock a service out, or that brokers store but never match.
+//! Finds entries of `access.acls` that lock a service out, or that brokers store but never match.
 
 use std::net::IpAddr;
 
 use crate::access::{Acl, Need, Operation, Resource};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain::Rule;
 use crate::name::TopicName;
+use crate::rule::Rule;
 use crate::source::Spanned;
 
 pub(super) const DENIED: Rule = Rule {

@@ -48,9 +48,9 @@ const DENIES: &str = "denies access to";
 impl Resources {
     fn of(topology: &Topology, needs: &[Need]) -> Self {
         let mut all: BTreeMap<Resource, Vec<Known>> = BTreeMap::new();
-        let rests = rests(topology);
+        let prefix_extensions = prefix_extensions(topology);
         let mut add = |resource, name: String, pattern, target: Target| {
-            let names: Vec<String> = rests.iter().map(|rest| format!("{rest}{name}")).collect();
+            let names: Vec<String> = prefix_extensions.iter().map(|rest| format!("{rest}{name}")).collect();
             let target = Target { topic: (resource == Resource::Topic).then_some(name), ..target };
             let known = names.into_iter().map(|name| Known { name, pattern, target: target.clone() });
             all.entry(resource).or_default().extend(known);
@@ -107,8 +107,9 @@ fn prefixes(topology: &Topology) -> BTreeSet<&str> {
     external.map(|environment| environment.overrides.namespace.prefix()).collect()
 }
 
-/// An environment reaches the resources of another whose prefix begins with its own, by the rest of that prefix.
-fn rests(topology: &Topology) -> BTreeSet<&str> {
+/// The suffixes by which one environment's prefix extends another's. With such a suffix, an environment can name the
+/// resources of the other.
+fn prefix_extensions(topology: &Topology) -> BTreeSet<&str> {
     let (prefixes, mut found) = (prefixes(topology), BTreeSet::from([""]));
     for own in &prefixes {
         found.extend(prefixes.iter().copied().filter_map(|other| other.strip_prefix(*own)));
@@ -129,7 +130,7 @@ fn is_wildcard(right: &Right) -> bool {
     right.pattern == Pattern::Literal && right.name == "*"
 }
 
-/// `was` copies the records of the old topic. One that is still declared is an error of its own.
+/// `was` copies the records of the old topic. Another rule reports an old topic that is still declared.
 fn renames(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
     for topic in &topology.topics {
@@ -144,10 +145,11 @@ fn renames(checker: &mut Checker<'_>, resources: &Resources) {
     }
 }
 
-/// Wherever a topic has no prefix, its name can be the one that another topic has in an environment with a prefix.
+/// The name of an unprefixed topic can equal the prefixed name of another topic in some environment.
 fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
-    for prefix in prefixes(topology).into_iter().chain(rests(topology)).filter(|prefix| !prefix.is_empty()) {
+    for prefix in prefixes(topology).into_iter().chain(prefix_extensions(topology)).filter(|prefix| !prefix.is_empty())
+    {
         for (id, topic) in topology.topics() {
             let was = topic.was.iter().map(|was| (&was.value, was.location));
             for (name, location) in was.chain([(&topic.name, topic.declared)]) {
@@ -170,7 +172,8 @@ fn prefixed_topics(checker: &mut Checker<'_>, resources: &Resources) {
     }
 }
 
-/// A group in which another service stores its progress. Two services with one consumer group are an error of their own.
+/// Checks for a group in which another service commits its offsets. Another rule reports two services with the same
+/// consumer group.
 fn groups(checker: &mut Checker<'_>, resources: &Resources) {
     let topology = checker.topology;
     for service in &topology.services {
@@ -202,7 +205,7 @@ fn acl(checker: &mut Checker<'_>, resources: &Resources, right: &Right, (locatio
         return;
     }
     let effect = Effect::new(Action::Grant, verb, location);
-    // A client that may use a topic needs a group or a transactional id of its own, which no file declares.
+    // A client that may use a topic needs its own group or transactional id, which no file declares.
     let is_for_client = verb != DENIES
         && matches!(right.resource, Resource::Group | Resource::TransactionalId)
         && matches!(right.operation, Operation::Read | Operation::Write | Operation::Describe);
@@ -222,7 +225,7 @@ fn acl(checker: &mut Checker<'_>, resources: &Resources, right: &Right, (locatio
     }
 }
 
-/// An external service with a principal of its choice is a grant in another form.
+/// An external service that chooses its own principal is equivalent to a grant.
 fn external_readers(checker: &mut Checker<'_>) {
     let topology = checker.topology;
     for (id, service) in topology.services().filter(|(_, service)| service.is_external()) {
@@ -247,7 +250,8 @@ fn written_principal<'t>(
     overridden.or(topology[id].principal.as_ref())
 }
 
-/// A team that runs a service as a principal, or sets its password, has all its ACLs. Its quota can stop its clients.
+/// A team that runs a service as a principal, or sets that principal's password, gets all its ACLs. A team that sets
+/// its quota can stall its clients.
 fn principals(checker: &mut Checker<'_>, access: &Access) {
     let topology = checker.topology;
     let mut users: BTreeMap<String, Target> = BTreeMap::new();

@@ -3,7 +3,7 @@
 use schema::near::nearest;
 use syn::{Expr, ExprField, Ident, Member};
 
-use super::infer::{Infer, Made};
+use super::infer::{Infer, Inferred};
 use super::rules::UNKNOWN_FIELD;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
@@ -11,10 +11,10 @@ use crate::ir::{Setting, SettingKind};
 use crate::rust::RustType;
 
 impl Infer<'_> {
-    /// The type of `settings.name`, if it is one that record fields have too.
-    pub(super) fn setting(&self, access: &ExprField) -> Option<Made> {
+    /// The type of `settings.name`, if record fields can have that type too.
+    pub(super) fn setting(&self, access: &ExprField) -> Option<Inferred> {
         let name = self.setting_name(access)?;
-        Some(Made::Rust(match self.scope.settings.iter().find(|setting| *name == setting.field())?.kind {
+        Some(Inferred::Rust(match self.scope.settings.iter().find(|setting| *name == setting.field())?.kind {
             SettingKind::String => RustType::String,
             SettingKind::Int => RustType::I64,
             SettingKind::Float => RustType::F64,
@@ -38,7 +38,7 @@ impl Infer<'_> {
         })
     }
 
-    /// The `name` in `settings.name`, unless a record field or a local variable hides the settings.
+    /// The `name` in `settings.name`, unless a record field or a local variable shadows `settings`.
     fn setting_name<'e>(&self, access: &'e ExprField) -> Option<&'e Ident> {
         let (Expr::Path(base), Member::Named(name)) = (&*access.base, &access.member) else { return None };
         let is_settings = base.path.is_ident(Setting::VARIABLE)

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use super::VIOLATION;
 use crate::diagnostic::Diagnostic;
-use crate::ir::{Bounds, Constraint, Declaration, Policy, Required, Topic, TopicId, Topology, written_duration};
+use crate::ir::{Bounds, Constraint, Declaration, Policy, Required, Topic, TopicId, Topology, format_duration};
 use crate::source::Location;
 
 /// How a declaration violates a rule.
 pub(super) struct Breach {
     /// The declaration, such as ``topic `orders` ``, and the location of its name.
     pub(super) subject: (String, Location),
-    /// What is wrong, as a predicate of the subject.
+    /// The violation, as the predicate of a sentence.
     pub(super) what: String,
     /// The offending value.
     pub(super) location: Location,
@@ -161,5 +161,5 @@ pub(super) fn number(value: u64) -> String {
 }
 
 pub(super) fn time(millis: u64) -> String {
-    if millis == Bounds::UNLIMITED { "forever".to_owned() } else { written_duration(Duration::from_millis(millis)) }
+    if millis == Bounds::UNLIMITED { "forever".to_owned() } else { format_duration(Duration::from_millis(millis)) }
 }

@@ -1,26 +1,15 @@
-//! `acls` of `access`: any Kafka ACL, written out.
+//! Resolves `access.acls`, which can express any Kafka ACL.
 //!
-//! An entry expands to one binding for each of its operations, resource names and hosts. Names are not looked up among the
-//! manifest's topics, because an ACL may be about topics that another team declares.
+//! An entry expands to one binding for each of its operations, resource names and hosts. Names are not looked up among
+//! the manifest's topics, because an ACL may cover topics that another team declares.
 
 use super::super::fields::{Field, Fields, Shortened, either};
-use super::super::word::Word;
-use crate::access::{Acl, Operation, Pattern, Resource, Right};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::access::ACL;
+use crate::kafka::acl::{Acl, Operation, Pattern, Resource, Right};
 use crate::source::Spanned;
 use crate::syntax::Kind;
-
-impl Word for Operation {
-    const NOUN: &'static str = "an ACL operation";
-    const WORDS: &'static [(&'static str, Self)] = Self::KEYS;
-}
-
-impl Word for Pattern {
-    const NOUN: &'static str = "a pattern type";
-    const WORDS: &'static [(&'static str, Self)] = &[("literal", Self::Literal), ("prefixed", Self::Prefixed)];
-}
 
 pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Vec<Spanned<Acl>> {
     let Some(items) = field.items("a list of ACLs", findings) else { return Vec::new() };
@@ -135,12 +124,12 @@ fn each<'t, T>(
         Kind::Sequence(items) if !items.is_empty() => items.iter().map(|value| Field { value, ..*field }).collect(),
         _ => vec![*field],
     };
-    // Every item is read before the first mistake ends the entry, so that all mistakes are reported.
+    // All items are read even after an error, so that every error is reported.
     let values: Vec<Option<T>> = items.iter().map(|item| read(item, findings)).collect();
     values.into_iter().collect()
 }
 
-/// The one key of `choices` that an entry must have, with its meaning.
+/// Finds the key among `choices`, of which an entry must have exactly one. Returns its field and its meaning.
 fn one_of<'t, T: Copy>(fields: &Fields<'t>, choices: &[(&str, T)], findings: &mut Findings) -> Option<(Field<'t>, T)> {
     let present: Vec<_> = choices.iter().filter_map(|(key, meaning)| Some((fields.get(key)?, *meaning))).collect();
     let keys = || either(&choices.iter().map(|(key, _)| *key).collect::<Vec<_>>());

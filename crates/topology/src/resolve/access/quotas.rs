@@ -12,11 +12,11 @@ use crate::name::UserName;
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
-/// Stands for each one that has no quota of its own.
-const EACH: &str = "*";
+/// The default entity, which applies to every user or client id without its own quota.
+const DEFAULT_ENTITY: &str = "*";
 
-/// Far above what a cluster can do; a typing error of several zeros is caught.
-const MOST: f64 = 1e6;
+/// Far above the capacity of any cluster, but low enough to catch several extra zeros.
+const MAX_LIMIT: f64 = 1e6;
 
 pub(super) fn resolve(lists: &[Field<'_>], findings: &mut Findings) -> Vec<Spanned<Quota>> {
     let lists = lists.iter().filter(|list| list.items("a list of quotas", findings).is_some());
@@ -49,7 +49,7 @@ fn quota(item: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Quota>> {
     let mut clients = BTreeMap::new();
     for (field, kind) in [(user, Trait::User), (client_id, Trait::ClientId)] {
         if let Some(field) = field {
-            whom(&field, kind, &mut clients, findings)?;
+            add_entity(&field, kind, &mut clients, findings)?;
         }
     }
     let written: Vec<(Usage, Field<'_>)> =
@@ -62,8 +62,8 @@ fn quota(item: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Quota>> {
     (!limits.is_empty()).then(|| Spanned::new(Quota { clients: Clients(clients), limits }, key.location()))
 }
 
-/// Adds a name, or none where each one is meant.
-fn whom(
+/// Adds a user or a client id to the quota entity, without a name for the default entity.
+fn add_entity(
     field: &Field<'_>,
     kind: Trait,
     clients: &mut BTreeMap<Trait, Option<String>>,
@@ -71,7 +71,7 @@ fn whom(
 ) -> Option<()> {
     let text = field.text("a name", findings)?;
     let name = match kind {
-        _ if text.value == EACH => None,
+        _ if text.value == DEFAULT_ENTITY => None,
         Trait::User => {
             let name: Spanned<UserName> = field.name("user", findings)?;
             Some(name.value.to_string())
@@ -88,12 +88,12 @@ fn whom(
 fn limit(usage: Usage, field: &Field<'_>, findings: &mut Findings) -> Option<Limit> {
     let number = match usage {
         Usage::ProducerByteRate | Usage::ConsumerByteRate => bytes(field, findings)?,
-        Usage::RequestPercentage | Usage::ControllerMutationRate => field.decimal(0.01..=MOST, findings)?,
+        Usage::RequestPercentage | Usage::ControllerMutationRate => field.decimal(0.01..=MAX_LIMIT, findings)?,
     };
     Limit::try_from(number).ok()
 }
 
-/// How many bytes a second.
+/// Reads a rate in bytes per second.
 fn bytes(field: &Field<'_>, findings: &mut Findings) -> Option<f64> {
     let text = field.text("a size such as `10MiB`", findings)?;
     let message = |what: String| {

@@ -14,10 +14,10 @@ use super::super::fields::Field;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::Functions;
+use crate::limit;
 use crate::source::Location;
-use crate::syntax::limit;
 
-/// The most files that are followed from one `functions` file.
+/// The maximum number of files that are followed from one `functions` file.
 const MAX_FILES: usize = 256;
 
 pub(super) fn resolve(field: &Field<'_>, project: &mut Project<'_>, findings: &mut Findings) -> Option<Functions> {
@@ -82,7 +82,7 @@ fn reads_settings(tokens: TokenStream) -> bool {
     has_other_files || (words.contains(&"current") && words.iter().any(|word| word.ends_with("Settings")))
 }
 
-/// The types `X` of all `impl Aggregate for X`; none where a file may have more of them than can be seen.
+/// The types `X` of all `impl Aggregate for X`; `None` if the file may have implementations that cannot be seen.
 fn aggregates(tokens: TokenStream) -> Option<BTreeSet<String>> {
     let mut words = Vec::new();
     flatten(tokens, &mut words);
@@ -103,7 +103,7 @@ fn aggregates(tokens: TokenStream) -> Option<BTreeSet<String>> {
     found.is_disjoint(&renamed).then_some(found)
 }
 
-/// The words and signs of a file, one after the other.
+/// Flattens a file to its identifiers and punctuation.
 fn flatten(tokens: TokenStream, words: &mut Vec<String>) {
     for token in tokens {
         match token {
@@ -117,7 +117,7 @@ fn flatten(tokens: TokenStream, words: &mut Vec<String>) {
     }
 }
 
-/// The names of the functions of a module that others can call.
+/// The names of a module's public functions.
 fn public(tokens: TokenStream) -> BTreeSet<String> {
     let is = |ident: Option<&Ident>, word: &str| ident.is_some_and(|ident| ident == word);
     let mut names = BTreeSet::new();
@@ -131,7 +131,7 @@ fn public(tokens: TokenStream) -> BTreeSet<String> {
                 is_public |= ident == "pub";
                 last = Some(ident);
             }
-            // The end of an item; `pub(crate)` and `const fn` have none in between.
+            // The end of an item. Neither `pub(crate)` nor `const fn` contains one.
             TokenTree::Punct(punct) if punct.as_char() == ';' => (is_public, last) = (false, None),
             TokenTree::Group(group) if group.delimiter() == Delimiter::Brace => {
                 (is_public, last) = (false, None);
@@ -147,16 +147,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn finds_what_can_be_called() {
+    fn finds_public_functions() {
         let text = "use std::fmt;\npub fn risk(a: f64) -> f64 { fn inner() {} a }\nfn own() {}\npub(crate) const fn two<T>() {}\n\
                     pub struct S { x: fn(u8) -> u8 }\nimpl S { pub fn method() {} }\npub static N: u8 = 1;\nfn late() {}";
-        let names: Vec<String> = public(text.parse().expect("it is Rust")).into_iter().collect();
+        let names: Vec<String> = public(text.parse().expect("the source is valid Rust")).into_iter().collect();
         assert_eq!(names, ["risk", "two"]);
     }
 
     #[test]
-    fn finds_the_rules_of_aggregates() {
-        let found = |text: &str| aggregates(text.parse().expect("it is Rust")).map(|names| names.into_iter().collect());
+    fn finds_the_deciders_of_aggregates() {
+        let found = |text: &str| {
+            aggregates(text.parse().expect("the source is valid Rust")).map(|names| names.into_iter().collect())
+        };
         let names = |names: &[&str]| Some(names.iter().map(ToString::to_string).collect::<Vec<_>>());
         assert_eq!(
             found("use crate::events::Account as State;\nimpl crate::Aggregate for crate::Account { fn a() {} }"),

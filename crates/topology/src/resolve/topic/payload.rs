@@ -3,16 +3,16 @@
 use indexmap::IndexSet;
 use schema::avro::NamedKind;
 
-use super::super::contract::{Contracts, PAYLOAD_WORDS};
+use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::STRATEGIES;
+use crate::grammar::word::PAYLOAD_WORDS;
 use crate::ir::{Choice, ChoiceId, Payload, SchemaId, SchemaKind, SubjectNameStrategy};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
-/// Reads keys and values.
 pub(in crate::resolve) struct Payloads<'c, 't> {
     pub(in crate::resolve) contracts: &'c Contracts<'t>,
     /// The lists of schemas so far.
@@ -20,7 +20,7 @@ pub(in crate::resolve) struct Payloads<'c, 't> {
 }
 
 impl<'t> Payloads<'_, 't> {
-    /// A word, a schema or a list of schemas.
+    /// Reads a primitive type, a schema or a list of schemas.
     pub(in crate::resolve) fn read(&mut self, field: &Field<'t>, findings: &mut Findings) -> Option<Spanned<Payload>> {
         match field.value.kind() {
             Kind::Sequence(items) => {
@@ -75,7 +75,7 @@ impl<'t> Payloads<'_, 't> {
         }
     }
 
-    /// The schema of a name; an Avro one must be a record.
+    /// Resolves a schema name. An Avro schema must be a record.
     fn record(
         &self,
         name: &str,

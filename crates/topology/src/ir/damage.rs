@@ -1,0 +1,118 @@
+//! Records which parts of a topology the errors of its manifest have affected.
+//!
+//! `resolve` omits a broken declaration and replaces a broken value with its default. A finding about such a part may be false, so
+//! it is withheld until the error is fixed. Every other finding is reported together with the error.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Topic;
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::source::{FileId, Location};
+
+/// The codes that report the absence of a declaration or of a reference.
+const ABSENCES: [&str; 8] = [
+    "schema::unused",
+    "topic::no-consumer",
+    "topic::no-producer",
+    "topic::unused",
+    "policy::no-match",
+    "access::unmatched-pattern",
+    "access::unused-principal",
+    crate::rule::STARTS_OVER,
+];
+
+/// The parts of a topology that differ from what its manifest was meant to declare.
+#[derive(Debug, Default)]
+pub(crate) struct Damage {
+    /// Whether a file or a section could not be read, so that anything may be missing.
+    pub(crate) is_total: bool,
+    /// The files that were read only up to a syntax error.
+    pub(crate) truncated: BTreeSet<FileId>,
+    /// Whether a declaration, or a reference to one, is omitted.
+    pub(crate) lacks_references: bool,
+    /// Whether an environment has an error outside its overrides.
+    pub(crate) has_broken_environment: bool,
+    /// The names of the omitted topics.
+    pub(crate) omitted_topics: BTreeSet<String>,
+    /// The broken keys of each topic and of its overrides.
+    pub(crate) topic_keys: BTreeMap<String, BTreeSet<String>>,
+    /// The broken keys of any `defaults`.
+    pub(crate) default_keys: BTreeSet<String>,
+    /// The broken keys of each declaration, by the location of its name.
+    pub(crate) broken_keys: BTreeMap<Location, BTreeSet<String>>,
+    /// The end of each affected declaration, by its start. They do not overlap.
+    extents: BTreeMap<(FileId, u32), u32>,
+}
+
+impl Damage {
+    /// Marks a declaration as affected.
+    pub(crate) fn add(&mut self, declaration: Location) {
+        self.extents.insert((declaration.file, declaration.span.start), declaration.span.end);
+    }
+
+    /// Whether nothing is affected.
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.is_total && !self.lacks_references && self.extents.is_empty()
+    }
+
+    /// Whether a location is in an affected declaration.
+    pub(crate) fn covers(&self, location: Location) -> bool {
+        let last = self.extents.range(..=(location.file, location.span.start)).next_back();
+        last.is_some_and(|((file, _), end)| *file == location.file && location.span.start < *end)
+    }
+
+    /// Whether the values that a topic has for these keys are those of the manifest, in every environment.
+    pub(crate) fn is_intact(&self, topic: &Topic, keys: &[&str]) -> bool {
+        let own = self.topic_keys.get(topic.name.as_str());
+        let is_broken = |key: &&str| self.default_keys.contains(*key) || own.is_some_and(|own| own.contains(*key));
+        !self.is_total && !keys.iter().any(is_broken)
+    }
+
+    /// Whether one of these keys of a declaration, or of its overrides, is broken. `declared` is the location of its name.
+    pub(crate) fn is_broken(&self, declared: Location, keys: &[&str]) -> bool {
+        self.broken_keys.get(&declared).is_some_and(|broken| keys.iter().any(|key| broken.contains(*key)))
+    }
+
+    /// Whether a finding depends on an affected part.
+    pub(crate) fn affects(&self, finding: &Diagnostic) -> bool {
+        self.is_total
+            || (self.lacks_references && ABSENCES.contains(&finding.code))
+            || (finding.code == "policy::exemption" && !self.is_empty())
+            || finding
+                .labels
+                .iter()
+                .any(|label| self.covers(label.location) || self.truncated.contains(&label.location.file))
+    }
+
+    /// Whether a finding of `lint` is withheld. Errors concern values that the manifest has, so they are reported,
+    /// except for some policy violations.
+    pub(crate) fn withholds(&self, finding: &Diagnostic) -> bool {
+        if finding.severity < Severity::Error {
+            return self.affects(finding);
+        }
+        finding.code == crate::rule::POLICY_VIOLATION && self.may_cause(finding)
+    }
+
+    /// Whether a broken key may have caused a policy violation, because the key selects the policy or was meant to set
+    /// the value. The violation for an unset value points at the name of the declaration, or at the default of a
+    /// service setting.
+    fn may_cause(&self, violation: &Diagnostic) -> bool {
+        let mentions = |text: &str| violation.message.contains(text);
+        let is_unknown = |declared: Location| {
+            self.is_broken(declared, &["environments", "external"])
+                || (mentions("setting `") && self.is_broken(declared, &["settings"]))
+        };
+        let sets_value = |key: &String| match key.as_str() {
+            "config" | "cleanup" => true,
+            "protected" => mentions("is not protected"),
+            "internal_topics" => mentions("`retention"),
+            key => mentions(&format!("`{key}")),
+        };
+        let keys = violation.labels.first().and_then(|label| self.broken_keys.get(&label.location));
+        violation.labels.iter().any(|label| is_unknown(label.location))
+            || keys.is_some_and(|keys| keys.iter().any(sets_value))
+    }
+}
+
+#[cfg(test)]
+mod tests;
