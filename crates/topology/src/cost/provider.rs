@@ -150,7 +150,7 @@ fn serverless(load: &Load, bill: &mut Bill<'_>) -> Shape {
     one_copy(load, "aws.msk-serverless.storage", bill);
     written(load, "aws.msk-serverless.written", bill);
     read(load, "aws.msk-serverless.read", bill);
-    let remarks = vec!["supports only AWS IAM authentication, which generated services do not support"];
+    let remarks = vec!["supports only AWS IAM authentication (`mechanism: aws-msk-iam`)"];
     Shape { runs_on: "serverless".to_owned(), brokers: None, remarks }
 }
 

@@ -44,8 +44,9 @@ fn content_model(rule: &str, path: &str, [by, from]: [&str; 2]) -> String {
         _ => "has an open content model",
     };
     if rule.contains("_ADDED") {
+        let article = if what == "item" { "an" } else { "a" };
         return format!(
-            "The {by} schema has a {what} at path '{path}' that is not in the {from} schema, which {model}"
+            "The {by} schema has {article} {what} at path '{path}' that is not in the {from} schema, which {model}"
         );
     }
     format!("The {by} schema, which {model}, lacks the {what} at path '{path}' of the {from} schema")
