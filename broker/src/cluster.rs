@@ -1,4 +1,4 @@
-//! The library's door: builds, starts and stops a cluster inside this process, and makes it fail on demand.
+//! The entry point of the library: builds, starts and stops an in-process cluster, and injects faults into it.
 
 pub(crate) mod broker;
 pub(crate) mod listener;
@@ -24,7 +24,7 @@ use crate::net::shared::Shared;
 use crate::security::secret::{Redacted, Secret};
 use crate::status::Status;
 
-/// What a cluster is to be like.
+/// Configures and starts a [`Cluster`].
 #[derive(Clone)]
 pub struct Builder {
     pub(crate) brokers: u16,
@@ -39,78 +39,79 @@ pub struct Builder {
 }
 
 impl Builder {
-    /// How many brokers. Default: 3. Each listens on a port of its own and is in a rack of its own, `az-1` and on.
+    /// Sets the number of brokers. Default: 3. Each broker has its own port and its own rack: `az-1`, `az-2` and so on.
     pub fn brokers(mut self, brokers: u16) -> Self {
         self.brokers = brokers.max(1);
         self
     }
 
-    /// The port of the first broker; the others follow. Default: free ports, which a data folder remembers.
+    /// Sets the port of the first broker; the other brokers use the following ports. Default: free ports, which are
+    /// saved in the data directory and reused after a restart.
     pub fn port(mut self, port: u16) -> Self {
         self.port = Some(port);
         self
     }
 
-    /// The port of each broker; there are as many brokers as ports. Default: see [`port`](Self::port).
+    /// Sets the port of each broker, and with that the number of brokers. Default: see [`port`](Self::port).
     pub fn ports(mut self, ports: impl IntoIterator<Item = u16>) -> Self {
         self.ports = ports.into_iter().collect();
         self.brokers = u16::try_from(self.ports.len()).unwrap_or(u16::MAX).max(1);
         self
     }
 
-    /// Where data lives. Default: in memory.
+    /// Sets the data directory. Default: none, so all data is held in memory.
     pub fn folder(mut self, folder: impl AsRef<Path>) -> Self {
         self.folder = Some(folder.as_ref().to_owned());
         self
     }
 
-    /// A static broker config by Kafka's name, as in `server.properties`. A name that is none, or a value that Kafka would
-    /// not take, is told by [`start`](Self::start).
+    /// Sets a static broker config, as in `server.properties`. [`start`](Self::start) fails if the name is unknown or
+    /// if Kafka would reject the value.
     pub fn config(mut self, key: &str, value: &str) -> Self {
         self.configs.insert(key.to_owned(), value.to_owned());
         self
     }
 
-    /// A listener of every broker. Those that are declared take the place of the default, one `PLAINTEXT`; the first of
-    /// them has the builder's ports unless it has its own, and is what [`Cluster::bootstrap_servers`] names.
+    /// Adds a listener to every broker. Added listeners replace the default `PLAINTEXT` listener. The first listener
+    /// uses the builder's ports unless it has its own, and [`Cluster::bootstrap_servers`] returns its addresses.
     pub fn listener(mut self, listener: Listener) -> Self {
         self.listeners.push(listener);
         self
     }
 
-    /// A user and password for SASL: known to PLAIN, and to SCRAM unless the user has a SCRAM credential already. More
-    /// are declared in `sasl.jaas.config` as in Kafka, and SCRAM users through the admin API.
+    /// Adds a SASL user for PLAIN, and for SCRAM unless the user already has a SCRAM credential. As in Kafka, you can
+    /// also declare users in `sasl.jaas.config`, and create SCRAM users through the admin API.
     pub fn user(mut self, name: &str, password: &str) -> Self {
         self.users.insert(name.to_owned(), Secret(password.to_owned()));
         self
     }
 
-    /// How long a partition reassignment stays visible before its new replicas are in sync. Default: 300 ms.
+    /// Sets how long a partition reassignment stays in progress before its new replicas join the ISR. Default: 300 ms.
     pub fn copy_time(mut self, time: Duration) -> Self {
         self.copy_time = time;
         self
     }
 
-    /// Opens a Unix socket there, for [`remote::Client`](crate::remote::Client)s of other processes. Default: none;
-    /// [`serve`](crate::serve) opens one always.
+    /// Opens a Unix socket at `path`, through which other processes control the cluster with a
+    /// [`remote::Client`](crate::remote::Client). Default: none, but [`serve`](crate::serve) always opens one.
     pub fn control_socket(mut self, path: impl AsRef<Path>) -> Self {
         self.control = Some(path.as_ref().to_owned());
         self
     }
 
-    /// Starts the cluster on threads of its own and returns once every broker answers, within milliseconds; it stops when
-    /// the value is dropped. It may be called from anywhere, also inside an async runtime.
+    /// Starts the cluster on its own threads, and returns once every broker accepts requests, which takes milliseconds.
+    /// The cluster stops when it is dropped. This method can also be called inside an async runtime.
     ///
     /// # Errors
     ///
-    /// When a port cannot be had, the folder cannot be used, or a setting does not hold.
+    /// Fails if a port cannot be bound, the data directory cannot be used, or a config is invalid.
     pub fn start(self) -> Result<Cluster, Error> {
         let (started, ready) = mpsc::channel();
         let (stop, stopped) = oneshot::channel::<()>();
         let failed = started.clone();
         let run = move || {
             let ready = |running: &running::Running| {
-                // Whoever started the cluster waits for this.
+                // `start` blocks until it receives this message.
                 drop(started.send(Ok((Arc::clone(&running.shared), running.started.clone()))));
             };
             let until = async { drop(stopped.await) };
@@ -136,25 +137,25 @@ impl fmt::Debug for Builder {
     }
 }
 
-/// A cluster that runs inside this process. Dropping it stops every broker, closes what is on disk in good order, and
-/// returns when the ports are free.
+/// A cluster that runs inside this process. Dropping it stops every broker, closes the data directory cleanly, and
+/// blocks until the ports are free.
 ///
 /// ```
-/// use topology_broker::{Cluster, Fault, Mishap, RequestFault};
+/// use topology_broker::{Cluster, Fault, FaultEffect, RequestFault};
 ///
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// let cluster = Cluster::builder().brokers(3).start()?;
-/// // Any Kafka client works with these.
+/// // Any Kafka client can connect to these addresses.
 /// let bootstrap_servers = cluster.bootstrap_servers();
 /// assert_eq!(bootstrap_servers.split(',').count(), 3);
 ///
-/// // Clients see broker 2 go, its leaders move, and broker 2 come back on its port.
+/// // Broker 2 stops, its partitions get new leaders, and it restarts on the same port.
 /// cluster.broker(2).stop()?;
 /// assert_eq!(cluster.status().brokers.iter().filter(|broker| broker.is_up()).count(), 2);
 /// cluster.broker(2).start()?;
 ///
-/// // The next two Produce requests fail, whoever sends them.
-/// let fails = Mishap::Fail { error: "NOT_ENOUGH_REPLICAS".to_owned() };
+/// // The next two Produce requests fail, from any client.
+/// let fails = FaultEffect::Fail { error: "NOT_ENOUGH_REPLICAS".to_owned() };
 /// cluster.inject(Fault::Requests(RequestFault::api("Produce", fails).times(2)))?;
 /// cluster.lift_all()?;
 /// # Ok(())
@@ -169,7 +170,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Begins with three brokers on free loopback ports, in memory.
+    /// Returns a builder for three brokers on free loopback ports, with all data in memory.
     pub fn builder() -> Builder {
         Builder {
             brokers: 3,
@@ -184,93 +185,93 @@ impl Cluster {
         }
     }
 
-    /// Every broker's address, comma-separated, as clients want it.
+    /// Returns the value for a client's `bootstrap.servers`: the address of every broker, comma-separated.
     pub fn bootstrap_servers(&self) -> String {
         self.started.bootstrap_servers()
     }
 
-    /// Every broker's address at one of the declared listeners; empty where there is no such listener.
+    /// Returns the bootstrap servers of the named listener, or an empty string if there is no such listener.
     pub fn bootstrap_servers_of(&self, listener: &str) -> String {
         let of = self.started.listeners.get(listener);
         of.map(|addresses| addresses.values().cloned().collect::<Vec<_>>().join(",")).unwrap_or_default()
     }
 
-    /// Each broker's host and port.
+    /// Returns the `host:port` of each broker, by broker id.
     pub fn addresses(&self) -> &BTreeMap<i32, String> {
         &self.started.addresses
     }
 
-    /// What was found at start.
+    /// Returns the cluster's id, its addresses, and the result of log recovery at startup.
     pub fn started(&self) -> &Started {
         &self.started
     }
 
-    /// One broker, to stop, freeze or isolate. Ids begin at 1.
+    /// Returns a handle to stop, freeze or isolate one broker. Broker ids start at 1.
     pub fn broker(&self, id: i32) -> BrokerHandle<'_> {
         BrokerHandle { shared: &self.shared, id }
     }
 
-    /// Whether it runs no more, since somebody asked for that over its control socket.
+    /// Whether the cluster has stopped, which a client of the control socket can request.
     pub fn has_ended(&self) -> bool {
         self.thread.as_ref().is_none_or(JoinHandle::is_finished)
     }
 
-    /// How the cluster is.
+    /// Returns the current status of the cluster.
     pub fn status(&self) -> Status {
         self.shared.status()
     }
 
-    /// Puts a fault in force until it is lifted; returns its number.
+    /// Activates a fault until it is lifted, and returns the fault's id.
     ///
     /// # Errors
     ///
-    /// When it names what does not exist, or is in force already.
+    /// Fails if the fault names an unknown broker, API or error code, or is already active.
     pub fn inject(&self, fault: Fault) -> Result<u32, FaultError> {
         self.shared.fault(|machine| inject::inject(machine, fault))
     }
 
-    /// Lifts a fault.
+    /// Deactivates a fault.
     ///
     /// # Errors
     ///
-    /// When it is not in force.
+    /// Fails if the fault is not active.
     pub fn lift(&self, fault: &Fault) -> Result<(), FaultError> {
         self.shared.fault(|machine| inject::lift(machine, fault))
     }
 
-    /// Lifts every fault. The clock stays where it is.
+    /// Deactivates every fault. A shifted clock stays shifted.
     ///
     /// # Errors
     ///
-    /// When the journal cannot be written.
+    /// Fails if the metadata journal cannot be written.
     pub fn lift_all(&self) -> Result<(), FaultError> {
         self.shared.fault(inject::clear_all)
     }
 
-    /// The faults in force.
+    /// Returns the active faults.
     pub fn faults(&self) -> Vec<FaultInForce> {
         self.shared.with(|machine| machine.faults.list())
     }
 
-    /// Lets another in-sync replica lead a partition: this one, or the next.
+    /// Moves the leadership of a partition to broker `to`, or by default to the next in-sync replica.
     ///
     /// # Errors
     ///
-    /// When there is no such partition, or the replica is not in sync and up.
+    /// Fails if the partition does not exist, or the broker is not a live in-sync replica.
     pub fn move_leader(&self, topic: &str, partition: i32, to: Option<i32>) -> Result<(), FaultError> {
         self.perform(Action::MoveLeader { topic: topic.to_owned(), partition, to })
     }
 
-    /// Makes the coordinator of a group or transactional id read its state back from its log.
+    /// Makes the coordinator of a group or transactional id discard its state and reload it from the internal topic.
     ///
     /// # Errors
     ///
-    /// When the journal cannot be written.
+    /// Fails if the metadata journal cannot be written.
     pub fn forget_coordinator(&self, coordinator: Coordinator, key: &str) -> Result<(), FaultError> {
         self.perform(Action::ForgetCoordinator { coordinator, key: key.to_owned() })
     }
 
-    /// Sets the cluster's clock forward; retention, session timeouts and all that is due then happens.
+    /// Advances the cluster's clock, which triggers retention, session timeouts and all other timers that become due.
     pub fn shift_clock(&self, by: Duration) {
         let millis = i64::try_from(by.as_millis()).unwrap_or(i64::MAX);
         self.shared.fault(|machine| machine.shift_clock(millis));
@@ -280,16 +281,16 @@ impl Cluster {
     ///
     /// # Errors
     ///
-    /// When a log cannot be written.
+    /// Fails if a log cannot be written.
     pub fn clean(&self) -> Result<(), FaultError> {
         self.perform(Action::Clean)
     }
 
-    /// Does something once.
+    /// Performs a one-time action.
     ///
     /// # Errors
     ///
-    /// When it names what does not exist, or cannot be done as things stand.
+    /// Fails if the action names an unknown partition or broker, or is impossible in the cluster's current state.
     pub fn perform(&self, action: Action) -> Result<(), FaultError> {
         self.shared.fault(|machine| inject::perform(machine, action))
     }
@@ -299,7 +300,7 @@ impl Drop for Cluster {
     fn drop(&mut self) {
         drop(self.stop.take());
         if let Some(thread) = self.thread.take() {
-            // A panic of the cluster's thread was reported where it happened.
+            // The panic hook has already reported a panic of the cluster thread.
             drop(thread.join());
         }
     }

@@ -1,14 +1,15 @@
-//! The settings of Kafka 4.3: every topic, broker, group and client-metrics config with its type, default and range.
+//! The topic, broker, group and client-metrics configs of Kafka 4.3, with their types, defaults and ranges.
 //!
-//! - [`definition`]: what there is, read once from a table of facts
-//! - [`check`]: which values are taken, with the words that Kafka refuses the others in
-//! - [`embedded`]: what this cluster's `server.properties` would say
-//! - [`effective`]: which value holds: dynamic over static over default; what other areas ask
-//! - [`topic`](mod@topic): a topic's values, typed, as the data path wants them
-//! - [`sources`]: every place that has a value for a config
-//! - [`entries`]: configs as clients are shown them
-//! - [`documentation`]: what a config is for
-//! - [`validate`]: whether the configs of one resource can stand together
+//! - [`definition`]: the definition of each config, loaded once from a table
+//! - [`check`]: validates one value, with Kafka's error messages
+//! - [`settings`]: the static settings of a cluster; [`secret`] keeps their passwords out of `Debug` output
+//! - [`embedded`]: this cluster's equivalent of `server.properties`
+//! - [`effective`]: resolves a broker config: dynamic overrides static, which overrides the default
+//! - [`topic`]: the typed, effective configs of a topic; [`subject_strategy`] is the type of two of them
+//! - [`sources`]: every source that sets a config, in order of precedence
+//! - [`entries`]: configs as `DescribeConfigs` returns them
+//! - [`documentation`]: the documentation string of each config
+//! - [`validate`]: validates the configs of one resource together
 
 pub(crate) mod definition;
 pub(crate) mod check;

@@ -1,85 +1,85 @@
-//! What can go wrong with a cluster as a whole: starting it, reaching it, and injecting faults into it.
+//! The errors of starting a cluster, setting up TLS, and injecting faults.
 
 use std::io;
 use std::path::PathBuf;
 
 use crate::net::tls::TlsError;
 
-/// Why a cluster could not be started, kept running, or talked to.
+/// An error in starting a cluster.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// A fixed port is taken by somebody else.
+    /// A port cannot be bound, usually because another process uses it.
     #[error("broker {broker} cannot listen on port {port}")]
     Port {
-        /// The broker that was to listen there.
+        /// The broker that needs the port.
         broker: i32,
         /// The port.
         port: u16,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// Another process works on the folder.
+    /// Another process has locked the data directory.
     #[error("{} is in use by process {pid}", folder.display())]
     FolderInUse {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
-        /// Who has it.
+        /// The process that holds the lock.
         pid: u32,
     },
-    /// The folder holds files, and no cluster made it.
+    /// The directory is not empty, and is not the data directory of a cluster.
     #[error("{} contains files that do not belong to an embedded cluster", folder.display())]
     FolderForeign {
-        /// The folder.
+        /// The directory.
         folder: PathBuf,
     },
-    /// Another version of this program made the folder.
+    /// The data directory has a format that this version does not support.
     #[error("{} has format `{found}`, but this version reads format {known}", folder.display())]
     FolderFormat {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
-        /// What it says.
+        /// The format version of the directory.
         found: String,
-        /// What this program reads and writes.
+        /// The format version that this program reads and writes.
         known: u32,
     },
-    /// The data folder cannot be read or written.
+    /// The data directory cannot be read or written.
     #[error("cannot use {} as a data directory", folder.display())]
     Folder {
-        /// The folder.
+        /// The data directory.
         folder: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
     /// The control socket cannot be opened.
     #[error("cannot open the control socket {}", path.display())]
     ControlSocket {
-        /// Where it was to be.
+        /// The path of the socket.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: io::Error,
     },
-    /// A setting that the cluster was to be started with does not hold.
+    /// A static broker config or a listener is invalid.
     #[error("{0}")]
     Setting(String),
-    /// A listener's TLS cannot be had.
+    /// TLS cannot be set up for a listener.
     #[error("cannot set up TLS for listener {listener}")]
     Tls {
-        /// The listener.
+        /// The name of the listener.
         listener: String,
-        /// Why not.
+        /// The cause.
         #[source]
         source: TlsError,
     },
-    /// The threads of the cluster cannot be had.
+    /// The cluster's threads cannot be started.
     #[error("cannot start the cluster's threads")]
     Threads(#[source] io::Error),
 }
 
-/// Why a fault was not injected, or an action not done.
+/// An error in injecting or lifting a fault, or in performing an action.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, serde::Serialize, serde::Deserialize)]
 #[serde(tag = "error", rename_all = "snake_case")]
 #[non_exhaustive]
@@ -87,52 +87,52 @@ pub enum FaultError {
     /// No broker has this id.
     #[error("there is no broker {broker}")]
     UnknownBroker {
-        /// The id that was given.
+        /// The requested broker id.
         broker: i32,
     },
     /// The topic does not exist, or it has no such partition.
     #[error("there is no partition {topic}-{partition}")]
     UnknownPartition {
-        /// The topic that was given.
+        /// The requested topic.
         topic: String,
-        /// The partition that was given.
+        /// The requested partition.
         partition: i32,
     },
-    /// Kafka's protocol knows no such API, or it cannot be made to fail.
+    /// The Kafka protocol has no API of this name.
     #[error("there is no API `{api}`")]
     UnknownApi {
-        /// The name that was given.
+        /// The requested name.
         api: String,
     },
-    /// Kafka's protocol knows no such error.
+    /// The Kafka protocol has no error of this name or code.
     #[error("there is no error `{code}`")]
     UnknownErrorCode {
-        /// The name that was given.
+        /// The requested name or code.
         code: String,
     },
-    /// The fault is in force already.
+    /// The fault is already active.
     #[error("this fault is already active, as number {id}")]
     InForce {
-        /// Its number.
+        /// The id of the active fault.
         id: u32,
     },
-    /// No such fault is in force.
+    /// The fault is not active.
     #[error("no such fault is active")]
     NotInForce,
-    /// The broker cannot lead the partition now: it holds no replica in sync, or it is not up.
+    /// The broker cannot become the partition's leader, because it is down or is not an in-sync replica.
     #[error("broker {broker} cannot lead {topic}-{partition}: it is not a live in-sync replica")]
     NotEligible {
-        /// The broker that was asked for; −1 where any would have done.
+        /// The requested broker, or −1 if any broker was acceptable.
         broker: i32,
         /// The topic.
         topic: String,
         /// The partition.
         partition: i32,
     },
-    /// The change could not be written to the journal.
+    /// The change cannot be written to the metadata journal.
     #[error("cannot write the metadata journal: {reason}")]
     Journal {
-        /// What the system said.
+        /// The message of the underlying I/O error.
         reason: String,
     },
 }

@@ -1,9 +1,8 @@
-//! What can be made to fail on demand, as values: faults, which hold until they are lifted, and actions, which happen
-//! once.
+//! Fault injection. A fault stays active until it is lifted, and an action happens once.
 //!
-//! Faults are state of the machine, so that a scenario with faults is as replayable as one without. Sockets only ask:
-//! may this request go on ([`gate`]), is this broker's port open. What a fault does to leaders and in-sync replicas is
-//! decided in [`control`](crate::control).
+//! Faults are part of the state machine, so a scenario with faults is as reproducible as one without. The network layer
+//! only asks whether a request may proceed ([`gate`]) and whether a broker's ports are open. The
+//! [`controller`](crate::api::controller) decides how a fault affects leaders and in-sync replicas.
 
 pub(crate) mod gate;
 pub(crate) mod inject;
@@ -17,147 +16,149 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use inject::Faults;
 
-/// Something that is wrong until it is lifted.
+/// A simulated failure that stays active until it is lifted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "fault", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Fault {
-    /// The broker was shut down: its ports refuse, its connections are cut, its leaders move at once.
+    /// The broker is shut down: it closes its connections and refuses new ones, and its partitions get new leaders
+    /// immediately.
     BrokerStopped {
         /// The broker.
         broker: i32,
     },
-    /// The broker hangs: it accepts connections and requests and answers nothing until this is lifted. Its replicas leave
-    /// the ISR after `replica.lag.time.max.ms`; after `broker.session.timeout.ms` it is fenced and its leaders move.
+    /// The broker hangs: it accepts connections and requests, but sends no responses. Its replicas leave the ISR after
+    /// `replica.lag.time.max.ms`. After `broker.session.timeout.ms` it is fenced, and its partitions get new leaders.
     BrokerFrozen {
         /// The broker.
         broker: i32,
     },
-    /// The other brokers do not see the broker, but clients do: its leaders move at once; clients that ask it get the
-    /// metadata as it was, and what needs the controller gets no answer until this is lifted.
+    /// A network partition separates the broker from the other brokers, but not from clients. Its partitions get new
+    /// leaders immediately. It serves stale metadata, and requests that need the controller wait until the fault is
+    /// lifted.
     BrokerIsolated {
         /// The broker.
         broker: i32,
     },
-    /// Appends fail with `KAFKA_STORAGE_ERROR`. (Apache Kafka would take the log directory offline; this does not.)
+    /// Appends fail with `KAFKA_STORAGE_ERROR`. Unlike in Apache Kafka, the log directory does not go offline.
     DiskFull {
-        /// The broker; every broker without it.
+        /// The broker, or `None` for all brokers.
         broker: Option<i32>,
     },
-    /// Chosen requests are delayed or fail.
+    /// Matching requests are delayed or fail.
     Requests(RequestFault),
 }
 
-/// Which requests meet with what. What is not given matches everything.
+/// Selects requests and applies a [`FaultEffect`] to them. A filter that is `None` matches every request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestFault {
-    /// The API by Kafka's name: `Produce`, `FindCoordinator`, ...
+    /// Kafka's name of the API, such as `Produce` or `FindCoordinator`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api: Option<String>,
-    /// The broker that is asked.
+    /// The broker that receives the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broker: Option<i32>,
     /// The client's `client.id`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_id: Option<String>,
-    /// After how many requests the fault lifts itself. Default: never.
+    /// The number of matching requests after which the fault is lifted automatically. Default: unlimited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub times: Option<u32>,
-    /// What happens to them.
+    /// The effect on matching requests.
     pub mishap: Mishap,
 }
 
 impl RequestFault {
-    /// Every request meets with this.
+    /// Applies the effect to every request.
     pub fn any(mishap: Mishap) -> Self {
         Self { api: None, broker: None, client_id: None, times: None, mishap }
     }
 
-    /// Requests of this API meet with this.
+    /// Applies the effect to the requests of one API.
     pub fn api(api: &str, mishap: Mishap) -> Self {
         Self { api: Some(api.to_owned()), ..Self::any(mishap) }
     }
 
-    /// Lifts itself after so many requests.
+    /// Lifts the fault automatically after this number of matching requests.
     pub fn times(mut self, times: u32) -> Self {
         self.times = Some(times);
         self
     }
 }
 
-/// What happens to a request.
+/// The effect of a [`RequestFault`] on a matching request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Mishap {
-    /// It is handled so much later. Requests behind it on its connection wait too, as in Kafka.
+    /// The request is delayed. As in Kafka, later requests on the same connection wait behind it.
     Delay {
-        /// Milliseconds.
+        /// The delay in milliseconds.
         millis: u64,
     },
-    /// It is not handled; the answer is this error wherever the response has room for one.
+    /// The request is not handled, and the response has this error in its error code fields.
     Fail {
-        /// Kafka's name, as `NOT_LEADER_OR_FOLLOWER`, or its number.
+        /// Kafka's name of the error, such as `NOT_LEADER_OR_FOLLOWER`, or its numeric code.
         error: String,
     },
-    /// It is not handled, and its connection is cut.
+    /// The request is not handled, and the connection is closed.
     Disconnect,
-    /// It is handled, and its connection is cut instead of an answer.
+    /// The request is handled, but the response is lost: the connection is closed instead.
     LoseAnswer,
 }
 
-/// Something that happens once.
+/// A one-time change to a running cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Action {
-    /// Another replica leads the partition.
+    /// Moves the leadership of a partition to another replica.
     MoveLeader {
         /// The topic.
         topic: String,
         /// The partition.
         partition: i32,
-        /// The new leader; the next in-sync replica without it.
+        /// The new leader. Default: the next in-sync replica.
         to: Option<i32>,
     },
-    /// The coordinator of a key loses its memory and reads it back from its log, with a new leader epoch.
+    /// Makes the coordinator of a key discard its state and reload it from the internal topic, with a new leader epoch.
     ForgetCoordinator {
-        /// What it coordinates.
+        /// The type of coordinator.
         coordinator: Coordinator,
         /// The group or transactional id.
         key: String,
     },
-    /// The cluster's clock jumps, and what is due then happens.
+    /// Shifts the cluster's clock, which triggers the timers that become due.
     ShiftClock {
-        /// Milliseconds; negative goes back, and timers wait that much longer.
+        /// The shift in milliseconds. A negative value sets the clock back, and delays timers by that amount.
         millis: i64,
     },
-    /// Retention and compaction run now.
+    /// Runs retention and compaction now.
     Clean,
 }
 
-/// Kinds of coordinators.
+/// The type of a coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Coordinator {
-    /// Of consumer groups.
+    /// The group coordinator.
     Group,
-    /// Of transactions.
+    /// The transaction coordinator.
     Transaction,
-    /// Of share groups' state.
+    /// The share coordinator, which stores the state of share groups.
     Share,
 }
 
-/// A fault that is in force.
+/// An active fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultInForce {
-    /// Its number, to lift it by.
+    /// The id by which the fault can be lifted.
     pub id: u32,
-    /// What is wrong.
+    /// The fault.
     #[serde(flatten)]
     pub fault: Fault,
-    /// Since when, in milliseconds of the cluster's clock.
+    /// The time of injection, in milliseconds on the cluster's clock.
     pub since: i64,
-    /// How many requests have met with it.
+    /// The number of requests that the fault has affected.
     pub hits: u64,
 }

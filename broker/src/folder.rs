@@ -1,14 +1,14 @@
-//! A cluster's folder: whose it is, who uses it, and how the last run ended.
+//! The data directory of a cluster: its format version, its lock, and its clean shutdown marker.
 //!
-//! | name | what it is |
+//! | name | content |
 //! |---|---|
-//! | `topology-cluster` | says that the folder is ours, and in which format |
-//! | `cluster.lock` | held while a process uses the folder; has its pid |
-//! | `clean-shutdown` | there while nothing need be checked |
-//! | `metadata.log` | the [`Journal`] |
-//! | `logs` | a folder for each partition that has records |
+//! | `topology-cluster` | marks the directory as a cluster's, and contains the format version |
+//! | `cluster.lock` | locked by the process that uses the directory, and contains its pid |
+//! | `clean-shutdown` | exists after a clean shutdown, so that startup can skip log recovery |
+//! | `metadata.log` | the metadata [`Journal`] |
+//! | `logs` | a directory for each partition that has records |
 //!
-//! A folder that holds anything else and not the first of these is refused: nothing of anybody's is overwritten.
+//! A directory that has unknown files and no `topology-cluster` is rejected, so that no unrelated data is overwritten.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -27,34 +27,34 @@ use crate::metadata::journal::Journal;
 const MARK: &str = "topology-cluster";
 const LOCK: &str = "cluster.lock";
 const CLEAN: &str = "clean-shutdown";
-/// The format of everything below a folder.
+/// The format version of everything in the data directory.
 const FORMAT: u32 = 1;
 
-/// What others of this program put beside it before a cluster is opened: remembered ports, the control socket, the log of a
-/// cluster in the background and its record.
+/// Files that other parts of this program can create before the cluster first opens the directory: locks, saved ports,
+/// the control socket, and the log and process record of a background cluster.
 const BESIDE: [&str; 6] = [LOCK, "lock", "ports.json", "control.sock", "cluster.log", "served.json"];
 
-/// What opening a folder had to mend.
+/// The repairs that were needed to open a data directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Recovery {
-    /// Whether the last run had not ended cleanly.
+    /// Whether the previous shutdown was unclean.
     pub unclean: bool,
-    /// How many bytes at the end of the journal of metadata were no whole change. They are kept in `metadata.cut`.
+    /// The number of invalid bytes that were truncated from the metadata journal. They are saved in `metadata.cut`.
     pub journal_cut: u64,
-    /// Logs that ended in something that is no whole batch.
+    /// The logs that were truncated because they ended in an incomplete or corrupt batch.
     pub truncated: Vec<Truncated>,
 }
 
-/// A folder that this process holds.
+/// A data directory that this process has locked.
 #[derive(Debug)]
 pub(crate) struct Folder {
     path: PathBuf,
-    /// Locked while it is open.
+    /// The lock is held as long as this file is open.
     _lock: File,
 }
 
-/// What is in a folder; of a cluster in memory, nothing.
+/// The contents of a data directory. The default value is the empty storage of an in-memory cluster.
 #[derive(Debug, Default)]
 pub(crate) struct Opened {
     pub(crate) folder: Option<Folder>,
@@ -64,11 +64,11 @@ pub(crate) struct Opened {
     pub(crate) recovery: Recovery,
 }
 
-/// Takes a folder, which is made if it is not there, and reads what is in it.
+/// Creates the data directory if needed, locks it, and loads its contents.
 ///
 /// # Errors
 ///
-/// When it is somebody else's, in use, or cannot be read and written.
+/// Fails if the directory has unrelated files or another format, is in use, or cannot be read or written.
 pub(crate) fn open(path: &Path, now: Timestamp) -> Result<Opened, Error> {
     let failed = |source| Error::Folder { folder: path.to_owned(), source };
     fs::create_dir_all(path).map_err(failed)?;
@@ -99,7 +99,7 @@ fn read(folder: Folder, now: Timestamp) -> io::Result<Opened> {
     Ok(Opened { folder: Some(folder), metadata, journal, logs, recovery })
 }
 
-/// Whether the folder is ours, or nobody's.
+/// Checks that the directory is a data directory of the supported format, or is unused.
 fn check(path: &Path) -> Result<(), Error> {
     let folder = path.to_owned();
     match fs::read_to_string(path.join(MARK)) {
@@ -132,7 +132,7 @@ fn lock(path: &Path) -> Result<File, Error> {
     }
 }
 
-/// The locked file, or who has locked it: 0 where that one has not said so yet.
+/// Returns the locked file, or else the pid of the lock's owner, which is 0 if the owner has not written it yet.
 fn try_lock(path: &Path) -> io::Result<Result<File, u32>> {
     let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
     match flock(&file, FlockOperation::NonBlockingLockExclusive) {
@@ -151,11 +151,11 @@ fn try_lock(path: &Path) -> io::Result<Result<File, u32>> {
 }
 
 impl Folder {
-    /// Ends cleanly: everything is on the disk, and the next run need not check. Nothing may be written afterwards.
+    /// Syncs the directory and writes the clean shutdown marker. Nothing may be written afterwards.
     ///
     /// # Errors
     ///
-    /// When the disk refuses; then the next run checks.
+    /// After an I/O error the marker is missing, so the next startup recovers the logs.
     pub(crate) fn close(self) -> io::Result<()> {
         host::current().sync_directory(&self.path)?;
         fs::write(self.path.join(CLEAN), [])

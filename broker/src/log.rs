@@ -1,15 +1,17 @@
-//! Partition logs: record batches on disk or in memory, and what is known from them.
+//! Partition logs: record batches on disk or in memory, and the state that is derived from them.
 //!
-//! One log a partition, whatever the replication factor: replication is logical. In reading order:
+//! Each partition has one log regardless of its replication factor, because replication is only simulated. In reading
+//! order:
 //!
 //! - [`partition`]: appends and reads
-//! - [`segment`]: one file of a log, with its sparse index; [`body`] is where its bytes are
-//! - [`lookup`]: records by time
-//! - [`replay`]: the logs that the cluster keeps its own state in, read back
-//! - [`epochs`], [`producers`]: what batches say about leaders and producers
-//! - [`recovery`]: opening, and checking after a crash; [`home`] is a log's folder
-//! - [`clean`]: when what is cleaned; [`retain`]: retention; [`compact`], [`filter`]: compaction
-//! - [`common`], [`files`], [`tail`], [`slices`]: what logs share
+//! - [`segment`]: one file of a log, with its sparse index; [`segment_data`] stores its bytes
+//! - [`time_lookup`]: finds records by timestamp
+//! - [`replay`]: reads the internal topics in which the cluster stores its own state
+//! - [`leader_epochs`], [`producer_state`]: the leader epochs and producer state that the batches imply
+//! - [`recovery`]: loads logs, and validates them after a crash; [`log_dir`] is the directory of one log
+//! - [`retention`]: deletes old segments; [`compaction`], [`compaction_filter`]: compact a log
+//! - [`shared`], [`file_cache`], [`tail_cache`]: the resources that all logs share
+//! - [`slices`]: extracts whole batches from buffers
 
 pub(crate) mod partition;
 pub(crate) mod segment;
@@ -48,18 +50,18 @@ pub(crate) use partition::Log;
 #[cfg(test)]
 use partition::Rolling;
 
-/// Every log of the cluster.
+/// All partition logs of the cluster, like Kafka's `LogManager`.
 #[derive(Debug, Default)]
 pub(crate) struct Logs {
     all: HashMap<TopicPartition, Log>,
     common: Arc<Common>,
-    /// Where logs' folders are; in memory there are none.
+    /// The parent directory of the log directories, or `None` for an in-memory cluster.
     folder: Option<PathBuf>,
     cleaner: clean::Cleaner,
 }
 
 impl Logs {
-    /// Makes the log of a new partition; one that is there already stays as it is. Files come with the first append.
+    /// Creates the log of a partition unless it exists. Its files are created by the first append.
     pub(crate) fn create(&mut self, topic: Uuid, name: &str, partition: i32) -> io::Result<()> {
         let key = TopicPartition { topic, partition };
         if self.all.contains_key(&key) {
@@ -69,7 +71,8 @@ impl Logs {
             None => None,
             Some(folder) => {
                 let mut home = Home::new(folder, topic, name, partition);
-                // A topic of this name may be gone whose folder could not be removed; `find` moves that away.
+                // A deleted topic of the same name may have left its directory behind. `find` marks that directory as
+                // stray.
                 home.find()?;
                 Some(home)
             }
@@ -82,7 +85,7 @@ impl Logs {
         self.all.insert(key, log);
     }
 
-    /// Removes every log of a topic, with its files.
+    /// Deletes all logs of a topic, including their files.
     pub(crate) fn delete(&mut self, topic: Uuid) -> io::Result<()> {
         let keys: Vec<TopicPartition> = self.all.keys().filter(|key| key.topic == topic).copied().collect();
         for key in keys {
@@ -101,22 +104,22 @@ impl Logs {
         self.all.get_mut(&key)
     }
 
-    /// Every log, in no order.
+    /// Iterates over all logs in arbitrary order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (TopicPartition, &Log)> {
         self.all.iter().map(|(key, log)| (*key, log))
     }
 
-    /// Whether any log ever had a record.
+    /// Whether any log has ever had a record.
     pub(crate) fn hold_records(&self) -> bool {
         self.common.is_used()
     }
 
-    /// The machine's time, which appends are stamped with.
+    /// Sets the current time, which is recorded for appends.
     pub(crate) fn set_now(&self, now: Timestamp) {
         self.common.set_now(now);
     }
 
-    /// From now on appends to these logs are refused as by a full disk, and to the others not.
+    /// Simulates a full disk for the logs that match `is_full`, and clears that state for all other logs.
     pub(crate) fn set_full(&mut self, is_full: impl Fn(TopicPartition) -> bool) {
         for (key, log) in &mut self.all {
             log.disk_full = is_full(*key);

@@ -1,11 +1,11 @@
-//! The state machine of the whole cluster: a request is a value in, a reply and effects out, time is a parameter.
+//! The state machine of the whole cluster. It takes a request and the current time, and returns a response and effects.
 //!
-//! It owns every piece of state and knows no socket and no clock, so that groups, transactions and the log can be driven
-//! by tests under simulated time, and a scenario that failed once can be replayed. Disk is reached through
-//! [`Logs`] and the [`Journal`] alone.
+//! It owns all state and uses no sockets and no clock. Tests can therefore drive groups, transactions and logs in
+//! simulated time, and reproduce any failure. It accesses the disk only through [`Logs`] and the [`Journal`].
 //!
-//! A request that cannot be answered yet is parked by its area under its [`Ticket`]; the area answers later with
-//! [`Machine::reply`]. Deadlines go through [`Machine::wake_at`], and every area looks at its own in its `tick`.
+//! A handler that cannot respond yet parks the request under its [`RequestId`], like a delayed operation in Kafka's
+//! purgatory, and responds later with [`Machine::reply`]. Each component registers its deadlines with
+//! [`Machine::wake_at`], and checks them in its `tick` function.
 
 pub(crate) mod commit;
 pub(crate) mod context;
@@ -34,7 +34,6 @@ use crate::security::sasl::Exchange;
 use crate::share::Shares;
 use crate::transaction::Transactions;
 
-/// Milliseconds since the Unix epoch, on the cluster's own clock.
 pub(crate) type Timestamp = i64;
 
 /// The state of the cluster.
@@ -55,14 +54,14 @@ pub(crate) struct Machine {
     pub(crate) control: Control,
     pub(crate) schemas: Schemas,
     now: Timestamp,
-    /// How far the cluster's clock is ahead of the one on the wall.
+    /// How far the cluster's clock is ahead of the wall clock.
     shift: Timestamp,
     deadline: Option<Timestamp>,
     effects: Vec<Effect>,
 }
 
 impl Machine {
-    /// A machine over opened storage. Call [`recover`](Machine::recover) before the first request.
+    /// Creates a state machine from opened storage. Call [`recover`](Machine::recover) before the first request.
     pub(crate) fn new(settings: Settings, metadata: Metadata, journal: Journal, logs: Logs, now: Timestamp) -> Self {
         let security = Security::new(&settings);
         let quotas = Quotas::new(&settings.configs);
@@ -88,7 +87,7 @@ impl Machine {
         }
     }
 
-    /// Rebuilds what lives in internal topics, and makes every configured broker the replica that it was.
+    /// Restores the state of the controller, and loads the coordinators' state from the internal topics.
     pub(crate) fn recover(&mut self) {
         crate::log::clean::recover(self);
         crate::control::recover(self);
@@ -97,18 +96,18 @@ impl Machine {
         crate::share::recover(self);
     }
 
-    /// The time of the request or tick under way.
+    /// Returns the time of the current request or tick.
     pub(crate) fn now(&self) -> Timestamp {
         self.now
     }
 
-    /// Takes note of the time on the wall, which the cluster's clock may be ahead of. Time never goes back by itself.
+    /// Advances the cluster's clock to the wall-clock time plus the shift. This never moves the clock backwards.
     pub(crate) fn arrive(&mut self, wall: Timestamp) {
         self.now = self.now.max(wall + self.shift);
         self.logs.set_now(self.now);
     }
 
-    /// Sets the cluster's clock forward or back; what is due then happens at the next tick, which is asked for.
+    /// Shifts the cluster's clock forward or back, and schedules a tick for the timers that become due.
     pub(crate) fn shift_clock(&mut self, by: Timestamp) {
         self.shift += by;
         self.now += by;
@@ -119,13 +118,13 @@ impl Machine {
         self.wake_at(self.now);
     }
 
-    /// How far the cluster's clock is ahead of the one on the wall.
+    /// Returns how far the cluster's clock is ahead of the wall clock.
     pub(crate) fn clock_shift(&self) -> Timestamp {
         self.shift
     }
 
-    /// Moves time forward and lets every area act on what has come due. Returns when, on the wall's clock, it wants to
-    /// be called again.
+    /// Advances the clock, and lets every component process its expired deadlines. Returns the wall-clock time of the
+    /// next tick.
     pub(crate) fn tick(&mut self, wall: Timestamp) -> Option<Timestamp> {
         self.arrive(wall);
         self.deadline = None;
@@ -139,34 +138,35 @@ impl Machine {
         self.deadline()
     }
 
-    /// The earliest deadline known, on the wall's clock.
+    /// Returns the earliest deadline, in wall-clock time.
     pub(crate) fn deadline(&self) -> Option<Timestamp> {
         self.deadline.map(|at| at - self.shift)
     }
 
-    /// Asks for a tick at this time or before. Each area's `tick` calls it again while it still has a deadline.
+    /// Requests a tick no later than `at`. Every tick clears the deadline, so a component's `tick` must request it
+    /// again.
     pub(crate) fn wake_at(&mut self, at: Timestamp) {
         self.deadline = Some(self.deadline.map_or(at, |known| known.min(at)));
     }
 
-    /// Answers a parked request. A ticket whose connection is gone is ignored by the caller of the machine.
+    /// Responds to a parked request. The server discards the response if the connection has closed.
     pub(crate) fn reply(&mut self, ticket: Ticket, response: impl Into<kafka_protocol::messages::ResponseKind>) {
         let mut response = Box::new(response.into());
         crate::quota::enforce::end_parked(self, ticket, &mut response);
         self.effects.push(Effect::Reply(ticket, response));
     }
 
-    /// Asks the world outside to do something.
+    /// Queues an effect for the server to perform.
     pub(crate) fn effect(&mut self, effect: Effect) {
         self.effects.push(effect);
     }
 
-    /// Takes what the last calls want done outside.
+    /// Takes the queued effects.
     pub(crate) fn take_effects(&mut self) -> Vec<Effect> {
         std::mem::take(&mut self.effects)
     }
 
-    /// Forgets a connection: parked requests of it need no answer.
+    /// Drops the state of a closed connection, including its parked requests.
     pub(crate) fn disconnected(&mut self, connection: ConnectionId) {
         crate::admin::disconnected(self, connection);
         crate::data::disconnected(self, connection);
@@ -174,13 +174,13 @@ impl Machine {
         crate::quota::forget(self, connection);
     }
 
-    /// The end: from now on nothing is written, so that what is on the disk is whole.
+    /// Rejects all further writes, so that the data on disk stays consistent during shutdown.
     pub(crate) fn close(&mut self) {
         self.logs.set_full(|_| true);
         self.journal.close();
     }
 
-    /// A connection that was accepted by a broker's listener.
+    /// Creates the state of a connection that a broker's listener has accepted.
     pub(crate) fn connected(&mut self, id: ConnectionId, broker: i32, listener: &str, peer: IpAddr) -> Connection {
         let mut connection = Connection::new(id, broker, listener, peer);
         if self.security.sasl(listener).is_some() {

@@ -1,6 +1,6 @@
-//! What the cluster knows about itself: brokers, topics, partitions, configs, users, quotas.
+//! The cluster metadata: brokers, topics, partitions, configs, ACLs, SCRAM credentials and quotas.
 //!
-//! It changes only through [`Change`]s, so that the [`Journal`](journal::Journal) of them is the whole truth.
+//! Durable metadata changes only through a [`Change`], so replaying the [`Journal`](journal::Journal) restores it.
 
 pub(crate) mod change;
 pub(crate) mod journal;
@@ -16,19 +16,19 @@ use crate::quota::Entity;
 use crate::security::acl::Acls;
 use crate::security::scram::ScramCredential;
 
-/// One partition of one topic: a key of nearly every map.
+/// Identifies a partition by topic id and partition index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct TopicPartition {
     pub(crate) topic: Uuid,
     pub(crate) partition: i32,
 }
 
-/// What a config belongs to.
+/// The resource that a dynamic config applies to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct ConfigResource {
     /// Kafka's `ConfigResource.Type`: 2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group.
     pub(crate) kind: i8,
-    /// The topic, the broker's id (empty for the cluster-wide default), the group, the subscription.
+    /// The name of the topic, group or subscription, or the broker id. Empty for the cluster-wide broker default.
     pub(crate) name: String,
 }
 
@@ -44,12 +44,12 @@ impl ConfigResource {
     }
 }
 
-/// A broker, as clients see it. Where it listens and whether it is up are facts of this run, never journaled.
+/// A broker's registration. It applies only to the current run, and is never written to the journal.
 #[derive(Clone, Debug)]
 pub(crate) struct Broker {
     pub(crate) id: i32,
     pub(crate) rack: Option<String>,
-    /// Listener name to the host and port that clients are told.
+    /// The advertised host and port of each listener.
     pub(crate) endpoints: BTreeMap<String, (String, u16)>,
     pub(crate) alive: bool,
 }
@@ -63,24 +63,24 @@ pub(crate) struct Topic {
 }
 
 impl Topic {
-    /// Whether clients must not produce to it by themselves: `__consumer_offsets` and its kin.
+    /// Whether this is one of Kafka's internal topics, to which clients must not produce.
     pub(crate) fn is_internal(&self) -> bool {
         is_internal(&self.name)
     }
 }
 
-/// Whether Kafka keeps this topic for itself.
+/// Whether this is the name of one of Kafka's internal topics.
 pub(crate) fn is_internal(name: &str) -> bool {
     matches!(name, "__consumer_offsets" | "__transaction_state" | "__share_group_state")
 }
 
-/// A partition: who holds it and who leads it.
+/// The replica assignment and leadership of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(clippy::struct_field_names, reason = "`partition_epoch` is Kafka's word, beside `leader_epoch`")]
 pub(crate) struct Partition {
     pub(crate) replicas: Vec<i32>,
     pub(crate) isr: Vec<i32>,
-    /// −1 where none of the replicas is up.
+    /// −1 if the partition has no leader.
     pub(crate) leader: i32,
     pub(crate) leader_epoch: i32,
     pub(crate) partition_epoch: i32,
@@ -102,24 +102,24 @@ impl Partition {
     }
 }
 
-/// All of it.
+/// The current metadata of the cluster, like Kafka's `MetadataImage`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Metadata {
     pub(crate) cluster_id: String,
     pub(crate) brokers: BTreeMap<i32, Broker>,
     topics: HashMap<Uuid, Topic>,
     names: BTreeMap<String, Uuid>,
-    /// Dynamic configs; static ones are in [`Settings`](crate::machine::Settings).
+    /// The dynamic configs. The static configs are in [`Settings`](crate::storage::config::Settings).
     pub(crate) configs: BTreeMap<ConfigResource, BTreeMap<String, String>>,
     pub(crate) acls: Acls,
-    /// By user and mechanism (1 SCRAM-SHA-256, 2 SCRAM-SHA-512).
+    /// The SCRAM credentials, by user and mechanism (1 for SCRAM-SHA-256, 2 for SCRAM-SHA-512).
     pub(crate) scram: BTreeMap<(String, i8), ScramCredential>,
     pub(crate) quotas: BTreeMap<Entity, BTreeMap<String, f64>>,
     pub(crate) features: BTreeMap<String, i16>,
-    /// How often features were changed.
+    /// The number of changes to feature levels.
     pub(crate) features_epoch: i64,
     pub(crate) next_producer_id: i64,
-    /// How many changes were made since start: what a quorum's log would have as its end.
+    /// The number of changes applied since startup, which stands in for the end offset of the KRaft metadata log.
     pub(crate) applied: i64,
 }
 
@@ -132,7 +132,7 @@ impl Metadata {
         self.topics.get(&id)
     }
 
-    /// Every topic, by name.
+    /// Iterates over all topics, sorted by name.
     pub(crate) fn topics(&self) -> impl Iterator<Item = &Topic> {
         self.names.values().filter_map(|id| self.topics.get(id))
     }
@@ -145,13 +145,13 @@ impl Metadata {
         self.brokers.get(&broker).is_some_and(|broker| broker.alive)
     }
 
-    /// The dynamic value of a config, exactly as set for this resource.
+    /// Returns the dynamic value that is set on exactly this resource, without fallbacks.
     pub(crate) fn config(&self, kind: i8, resource: &str, key: &str) -> Option<&str> {
         let resource = ConfigResource { kind, name: resource.to_owned() };
         self.configs.get(&resource)?.get(key).map(String::as_str)
     }
 
-    /// Makes a change true. Changes come from handlers that checked them, or from the journal.
+    /// Applies a change that a handler has validated, or that was read from the journal.
     pub(crate) fn apply(&mut self, change: &Change) {
         self.applied += 1;
         match change {

@@ -1,4 +1,4 @@
-//! Sockets, and the clock that drives the machine.
+//! The network layer, and the timer that drives the state machine.
 
 pub(crate) mod connection;
 pub(crate) mod door;

@@ -1,6 +1,6 @@
-//! Record batches of format v2 (magic 2): the header, reading, checking and building records, compression.
+//! Parses, validates, builds and compresses record batches of format v2 (magic 2).
 //!
-//! Older formats are refused, as Kafka 4 does. Nothing here knows partitions or offsets beyond what a batch says.
+//! Older formats are rejected, as in Kafka 4. This module sees single batches, and has no access to logs.
 
 pub(crate) mod build;
 pub(crate) mod compression;

@@ -1,8 +1,8 @@
-//! A cluster that runs as a process of its own, and how it is asked and told from outside.
+//! Runs a cluster as a separate process, and controls it from other processes.
 //!
-//! [`serve`] runs a cluster until it is asked to stop. It opens a Unix socket, `control.sock` in the data folder (in a
-//! private folder where the cluster is ephemeral), and [`Client`] talks to it: one request a line, one reply a line,
-//! both JSON, each request with the version of this protocol.
+//! [`serve`] runs a cluster until it is asked to stop. It opens the Unix socket `control.sock` in the data directory,
+//! or in a private temporary directory for an in-memory cluster. A [`Client`] connects to that socket. Each request and
+//! each reply is one line of JSON, and each request includes the protocol version.
 
 pub(crate) mod server;
 
@@ -20,80 +20,80 @@ use crate::error::{Error, FaultError};
 use crate::fault::{Action, Fault, FaultInForce};
 use crate::status::Status;
 
-/// The version of the protocol of the control socket.
+/// The version of the control protocol.
 pub const VERSION: u32 = 1;
 
-/// The socket's name in a data folder.
+/// The file name of the control socket in a data directory.
 pub const SOCKET: &str = "control.sock";
 
 /// How long a client waits for a reply.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// What is asked of a cluster.
+/// A request of the control protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "request", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Request {
-    /// How the cluster is.
+    /// Returns the status of the cluster.
     Status,
-    /// Put a fault in force.
+    /// Activates a fault.
     Inject {
         /// The fault.
         fault: Fault,
     },
-    /// Lift a fault, by what it is.
+    /// Lifts the active fault that equals the given one.
     Lift {
         /// The fault.
         fault: Fault,
     },
-    /// Lift a fault, by its number.
+    /// Lifts a fault by its id.
     Clear {
-        /// The number.
+        /// The id of the fault.
         id: u32,
     },
-    /// Lift every fault.
+    /// Lifts every fault.
     ClearAll,
-    /// Do something once.
+    /// Performs a one-time action.
     Perform {
-        /// What.
+        /// The action.
         action: Action,
     },
-    /// Stop the cluster. The connection closes when it has ended.
+    /// Stops the cluster. The connection closes when the shutdown is complete.
     Stop,
 }
 
-/// What a cluster answers.
+/// A reply of the control protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "reply", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Reply {
-    /// How the cluster is.
+    /// The reply to [`Request::Status`].
     Status {
-        /// How.
+        /// The status of the cluster.
         status: Box<Status>,
     },
-    /// A fault is in force.
+    /// The fault is now active.
     Injected {
-        /// Its number.
+        /// The id of the fault.
         id: u32,
     },
-    /// What was asked for is done.
+    /// The request succeeded.
     Done,
-    /// What was asked for is not done.
+    /// The request failed.
     Refused {
-        /// Why.
+        /// The cause.
         reason: FaultError,
     },
-    /// The request cannot be read, or is of another version.
+    /// The request is malformed, or has an unsupported protocol version.
     NotUnderstood {
-        /// Why.
+        /// The error message.
         reason: String,
-        /// The version that the cluster speaks.
+        /// The protocol version that the cluster supports.
         version: u32,
     },
 }
 
-/// A request with the version that it is written in.
+/// One line of the protocol: a request and its protocol version.
 #[derive(Debug, Serialize, Deserialize)]
 struct Line {
     version: u32,
@@ -101,14 +101,14 @@ struct Line {
     request: Request,
 }
 
-/// Runs a cluster as this process's work until `stop` completes or a [`Client`] asks for its end.
+/// Runs a cluster on the current thread until `stop` completes or a [`Client`] requests a shutdown.
 ///
-/// `ready` is called once, when every broker answers. Nothing is printed, and no signal is handled: both are the
-/// caller's. `stop` is polled inside a tokio runtime.
+/// `ready` is called once, when every broker accepts requests. `stop` is polled inside a Tokio runtime. Printing and
+/// signal handling are left to the caller.
 ///
 /// # Errors
 ///
-/// When the cluster cannot be started; then `ready` was not called.
+/// Fails if the cluster cannot start, in which case `ready` is not called.
 pub fn serve(builder: &Builder, ready: impl FnOnce(&Started), stop: impl Future<Output = ()>) -> Result<(), Error> {
     let (folder, private) = match &builder.folder {
         Some(folder) => (folder.clone(), false),
@@ -123,67 +123,67 @@ pub fn serve(builder: &Builder, ready: impl FnOnce(&Started), stop: impl Future<
     let builder = builder.clone().control_socket(builder.control.clone().unwrap_or_else(|| folder.join(SOCKET)));
     let result = run(&builder, |running: &Running| ready(&running.started), stop);
     if private {
-        // It holds nothing but the socket.
+        // The directory contains only the socket.
         drop(std::fs::remove_dir_all(&folder));
     }
     result
 }
 
-/// Why a cluster's process could not be talked to.
+/// An error in controlling a cluster that runs in another process.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClientError {
-    /// Nobody listens on the socket: no cluster runs there.
+    /// The connection failed, usually because no cluster listens on the socket.
     #[error("no cluster responds at {}", path.display())]
     Unreachable {
-        /// The socket.
+        /// The path of the socket.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         #[source]
         source: std::io::Error,
     },
-    /// The conversation broke off.
+    /// The connection was lost or timed out.
     #[error("the cluster did not respond")]
     BrokenOff(#[source] std::io::Error),
-    /// The reply does not read, or is not one to the request.
+    /// The reply is malformed, or does not match the request.
     #[error("cannot parse the cluster's response: {0}")]
     Unreadable(String),
-    /// The cluster refuses.
+    /// The cluster rejected the request.
     #[error(transparent)]
     Refused(FaultError),
-    /// The cluster does not understand: it is of another version of this program.
+    /// The cluster cannot parse the request, because it runs another version of this program.
     #[error(
         "the cluster uses version {theirs} of the control protocol, but this program uses version {VERSION}: {reason}"
     )]
     OtherVersion {
-        /// The cluster's version.
+        /// The cluster's protocol version.
         theirs: u32,
-        /// What it did not understand.
+        /// The cluster's error message.
         reason: String,
     },
 }
 
-/// A conversation with a cluster's process; each method is one request, and blocks until the reply is there.
+/// A connection to the control socket of a cluster. Each method sends one request, and blocks until the reply arrives.
 #[derive(Debug)]
 pub struct Client {
     stream: BufReader<UnixStream>,
 }
 
 impl Client {
-    /// Reaches the cluster that runs on a data folder.
+    /// Connects to the cluster that uses a data directory.
     ///
     /// # Errors
     ///
-    /// When none runs.
+    /// Fails if no cluster is running in that directory.
     pub fn of_folder(folder: &Path) -> Result<Self, ClientError> {
         Self::connect(&folder.join(SOCKET))
     }
 
-    /// Reaches a cluster by its socket, as [`Started::control`] names it.
+    /// Connects to a control socket, such as [`Started::control`].
     ///
     /// # Errors
     ///
-    /// When nobody listens there.
+    /// Fails if no cluster listens on the socket.
     pub fn connect(socket: &Path) -> Result<Self, ClientError> {
         let unreachable = |source| ClientError::Unreachable { path: socket.to_owned(), source };
         let stream = server::short(socket, |path| UnixStream::connect(path)).map_err(unreachable)?;
@@ -191,11 +191,11 @@ impl Client {
         Ok(Self { stream: BufReader::new(stream) })
     }
 
-    /// How the cluster is.
+    /// Returns the current status of the cluster.
     ///
     /// # Errors
     ///
-    /// When the cluster does not answer.
+    /// Fails if the cluster does not respond.
     pub fn status(&mut self) -> Result<Status, ClientError> {
         match self.ask(Request::Status)? {
             Reply::Status { status } => Ok(*status),
@@ -203,20 +203,20 @@ impl Client {
         }
     }
 
-    /// The faults in force.
+    /// Returns the active faults.
     ///
     /// # Errors
     ///
-    /// When the cluster does not answer.
+    /// Fails if the cluster does not respond.
     pub fn faults(&mut self) -> Result<Vec<FaultInForce>, ClientError> {
         self.status().map(|status| status.faults)
     }
 
-    /// Puts a fault in force; returns its number.
+    /// Activates a fault and returns its id.
     ///
     /// # Errors
     ///
-    /// When it names what does not exist, or is in force already.
+    /// Fails if the fault names an unknown broker, API or error code, or is already active.
     pub fn inject(&mut self, fault: Fault) -> Result<u32, ClientError> {
         match self.ask(Request::Inject { fault })? {
             Reply::Injected { id } => Ok(id),
@@ -224,51 +224,51 @@ impl Client {
         }
     }
 
-    /// Lifts a fault.
+    /// Deactivates a fault.
     ///
     /// # Errors
     ///
-    /// When it is not in force.
+    /// Fails if the fault is not active.
     pub fn lift(&mut self, fault: Fault) -> Result<(), ClientError> {
         self.done(Request::Lift { fault })
     }
 
-    /// Lifts a fault by its number.
+    /// Deactivates a fault by its id.
     ///
     /// # Errors
     ///
-    /// When it is not in force.
+    /// Fails if the fault is not active.
     pub fn clear(&mut self, id: u32) -> Result<(), ClientError> {
         self.done(Request::Clear { id })
     }
 
-    /// Lifts every fault.
+    /// Deactivates every fault.
     ///
     /// # Errors
     ///
-    /// When the cluster does not answer.
+    /// Fails if the cluster does not respond.
     pub fn clear_all(&mut self) -> Result<(), ClientError> {
         self.done(Request::ClearAll)
     }
 
-    /// Does something once.
+    /// Performs a one-time action.
     ///
     /// # Errors
     ///
-    /// When it names what does not exist, or cannot be done as things stand.
+    /// Fails if the action names an unknown partition or broker, or is impossible in the cluster's current state.
     pub fn perform(&mut self, action: Action) -> Result<(), ClientError> {
         self.done(Request::Perform { action })
     }
 
-    /// Stops the cluster; returns when it has ended.
+    /// Stops the cluster, and waits until the shutdown is complete.
     ///
     /// # Errors
     ///
-    /// When the cluster does not answer.
+    /// Fails if the cluster does not respond.
     pub fn stop(mut self) -> Result<(), ClientError> {
         self.done(Request::Stop)?;
         let mut rest = String::new();
-        // Its end closes the connection, one way or the other.
+        // The shutdown closes the connection, so this read ends with either EOF or an error.
         drop(self.stream.read_line(&mut rest));
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! How a cluster is: brokers, leaders, what is not well, and what was made so.
+//! Reports the status of a cluster: its brokers, the health of its partitions, and its active faults.
 
 use std::collections::BTreeMap;
 
@@ -7,87 +7,87 @@ use serde::{Deserialize, Serialize};
 use crate::fault::FaultInForce;
 use crate::machine::Machine;
 
-/// How a cluster is, at one moment.
+/// A snapshot of a cluster's status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Status {
     /// The cluster's id.
     pub cluster_id: String,
-    /// The version of the program that runs it.
+    /// The version of the program that runs the cluster.
     pub version: String,
-    /// The process that runs it.
+    /// The id of the process that runs the cluster.
     pub pid: u32,
-    /// How long it has run.
+    /// The time since the cluster started, in milliseconds.
     pub uptime_ms: u64,
-    /// How much memory the process holds; 0 where the system does not say.
+    /// The resident memory of the process, or 0 if the OS does not report it.
     pub memory_bytes: u64,
-    /// Every broker, by id.
+    /// All brokers, sorted by id.
     pub brokers: Vec<BrokerStatus>,
-    /// Topics that people made.
+    /// The number of topics, excluding internal topics.
     pub topics: usize,
-    /// Topics that Kafka keeps for itself.
+    /// The number of Kafka's internal topics.
     pub internal_topics: usize,
-    /// Partitions of all topics.
+    /// The number of partitions in all topics.
     pub partitions: usize,
-    /// Partitions with replicas that are not in sync.
+    /// The number of under-replicated partitions.
     pub under_replicated: usize,
-    /// Partitions that nobody leads.
+    /// The number of offline partitions, which have no leader.
     pub leaderless: usize,
-    /// Partitions that are being reassigned.
+    /// The number of partitions that are being reassigned.
     pub reassigning: usize,
-    /// Groups of every kind.
+    /// The number of groups of all types.
     pub groups: usize,
     /// The cluster's clock, in milliseconds since the Unix epoch.
     pub clock_ms: i64,
-    /// How far that is ahead of the one on the wall.
+    /// How far the cluster's clock is ahead of the wall clock, in milliseconds.
     pub clock_shift_ms: i64,
-    /// The faults in force.
+    /// The active faults.
     pub faults: Vec<FaultInForce>,
 }
 
-/// How a broker is.
+/// The status of one broker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct BrokerStatus {
-    /// Its id; the first is 1.
+    /// The broker id. Ids start at 1.
     pub id: i32,
-    /// Its rack.
+    /// The broker's rack.
     pub rack: Option<String>,
-    /// Host and port by listener.
+    /// The `host:port` of each listener.
     pub addresses: BTreeMap<String, String>,
-    /// Whether it is up, and in which way not.
+    /// Whether the broker is up, or which fault affects it.
     pub state: BrokerState,
-    /// How many partitions it leads.
+    /// The number of partitions that the broker leads.
     pub leaders: usize,
-    /// How many partitions it holds.
+    /// The number of replicas on the broker.
     pub replicas: usize,
 }
 
 impl BrokerStatus {
-    /// Whether it is up and nothing was done to it.
+    /// Whether the broker is in the state [`BrokerState::Up`].
     pub fn is_up(&self) -> bool {
         self.state == BrokerState::Up
     }
 }
 
-/// Whether a broker is up.
+/// The availability of a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum BrokerState {
-    /// It serves.
+    /// The broker serves requests normally.
     Up,
-    /// It was stopped.
+    /// The broker is shut down.
     Stopped,
-    /// It hangs; the others have not noticed yet.
+    /// The broker hangs, but its session has not expired yet.
     Frozen,
-    /// It hangs, and the others took its leaders over.
+    /// The broker hangs and its session has expired, so its partitions have new leaders.
     Fenced,
-    /// The others do not see it.
+    /// The other brokers cannot reach the broker.
     Isolated,
 }
 
-/// How the cluster of a machine is; how long it has run is for others to say.
+/// Returns the status of the cluster. The caller fills in the uptime.
 pub(crate) fn of(machine: &Machine) -> Status {
     let metadata = &machine.metadata;
     let all = || metadata.topics().flat_map(|topic| &topic.partitions);
@@ -137,7 +137,7 @@ fn brokers(machine: &Machine) -> Vec<BrokerStatus> {
     machine.metadata.brokers.values().map(status).collect()
 }
 
-/// What the system says this process holds.
+/// Returns the resident memory of this process.
 fn memory() -> u64 {
     host::current().process(std::process::id()).map_or(0, |process| process.resident_bytes)
 }

@@ -1,10 +1,10 @@
-//! One broker of a running cluster, and what can be done to it.
+//! Injects faults into a single broker of a running cluster.
 
 use crate::error::FaultError;
 use crate::fault::{Fault, inject};
 use crate::net::shared::Shared;
 
-/// One broker of a running cluster. What is done to it has happened when the method returns.
+/// A handle to one broker of a running cluster. Each method returns after its change has taken effect.
 #[derive(Clone, Copy, Debug)]
 pub struct BrokerHandle<'a> {
     pub(crate) shared: &'a Shared,
@@ -12,74 +12,75 @@ pub struct BrokerHandle<'a> {
 }
 
 impl BrokerHandle<'_> {
-    /// Shuts the broker down: its port refuses connections, those it had are cut, its leaders move. It keeps its port.
+    /// Shuts the broker down: it closes its connections, refuses new ones, and its partitions get new leaders. Its
+    /// ports stay reserved.
     ///
     /// # Errors
     ///
-    /// When there is no such broker, or it is stopped already.
+    /// Fails if the broker does not exist or is already stopped.
     pub fn stop(&self) -> Result<(), FaultError> {
         self.inject(Fault::BrokerStopped { broker: self.id })
     }
 
-    /// Starts the broker again, on the port it had.
+    /// Restarts the broker on the same ports.
     ///
     /// # Errors
     ///
-    /// When it was not stopped.
+    /// Fails if the broker is not stopped.
     pub fn start(&self) -> Result<(), FaultError> {
         self.lift(&Fault::BrokerStopped { broker: self.id })
     }
 
-    /// Makes the broker hang: it accepts connections and requests, and answers nothing.
+    /// Makes the broker hang: it accepts connections and requests, but sends no responses.
     ///
     /// # Errors
     ///
-    /// When there is no such broker, or it is frozen already.
+    /// Fails if the broker does not exist or is already frozen.
     pub fn freeze(&self) -> Result<(), FaultError> {
         self.inject(Fault::BrokerFrozen { broker: self.id })
     }
 
-    /// Lets a frozen broker go on; it answers what has come in meanwhile.
+    /// Resumes a frozen broker, which then responds to the requests that it received while frozen.
     ///
     /// # Errors
     ///
-    /// When it was not frozen.
+    /// Fails if the broker is not frozen.
     pub fn thaw(&self) -> Result<(), FaultError> {
         self.lift(&Fault::BrokerFrozen { broker: self.id })
     }
 
-    /// Cuts the broker off from the other brokers, not from clients.
+    /// Simulates a network partition between this broker and the other brokers. Clients can still reach it.
     ///
     /// # Errors
     ///
-    /// When there is no such broker, or it is isolated already.
+    /// Fails if the broker does not exist or is already isolated.
     pub fn isolate(&self) -> Result<(), FaultError> {
         self.inject(Fault::BrokerIsolated { broker: self.id })
     }
 
-    /// Lets an isolated broker see the others again.
+    /// Reconnects an isolated broker to the other brokers.
     ///
     /// # Errors
     ///
-    /// When it was not isolated.
+    /// Fails if the broker is not isolated.
     pub fn rejoin(&self) -> Result<(), FaultError> {
         self.lift(&Fault::BrokerIsolated { broker: self.id })
     }
 
-    /// Makes the broker's appends fail.
+    /// Simulates a full disk, so that the broker's appends fail.
     ///
     /// # Errors
     ///
-    /// When there is no such broker, or its disk is full already.
+    /// Fails if the broker does not exist or its disk is already full.
     pub fn fill_disk(&self) -> Result<(), FaultError> {
         self.inject(Fault::DiskFull { broker: Some(self.id) })
     }
 
-    /// Makes room on the broker's disk.
+    /// Reverts [`fill_disk`](Self::fill_disk).
     ///
     /// # Errors
     ///
-    /// When it was not full.
+    /// Fails if the broker's disk is not full.
     pub fn free_disk(&self) -> Result<(), FaultError> {
         self.lift(&Fault::DiskFull { broker: Some(self.id) })
     }

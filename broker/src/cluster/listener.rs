@@ -1,25 +1,25 @@
-//! A listener: a name, what is spoken there, and a port at each broker.
+//! Configures a listener: its name, its security protocol, and its port on each broker.
 
 use std::collections::BTreeSet;
 
 use crate::error::Error;
 use crate::net::tls::Tls;
 
-/// What is spoken on a listener; Kafka's `security.protocol`.
+/// The security protocol of a listener, as in Kafka's `security.protocol`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Protocol {
     /// Neither encrypted nor authenticated.
     Plaintext,
-    /// Encrypted; clients may be known by their certificates.
+    /// TLS. Clients can authenticate with certificates.
     Ssl,
-    /// Clients say who they are with SASL.
+    /// SASL authentication, without encryption.
     SaslPlaintext,
-    /// Encrypted, and clients say who they are with SASL.
+    /// SASL authentication over TLS.
     SaslSsl,
 }
 
 impl Protocol {
-    /// Kafka's name of it.
+    /// Returns Kafka's name for the protocol, such as `SASL_SSL`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Plaintext => "PLAINTEXT",
@@ -38,10 +38,10 @@ impl Protocol {
     }
 }
 
-/// A listener of every broker. It is on loopback only.
+/// A listener that every broker opens. It binds only to the loopback interface.
 ///
-/// SASL mechanisms, their JAAS configs and `connections.max.reauth.ms` are broker configs, as in Kafka; without
-/// `sasl.enabled.mechanisms` all are enabled.
+/// As in Kafka, the SASL mechanisms, their JAAS configs and `connections.max.reauth.ms` are broker configs. All
+/// mechanisms are enabled unless `sasl.enabled.mechanisms` is set.
 #[derive(Clone, Debug)]
 pub struct Listener {
     pub(crate) name: String,
@@ -52,42 +52,43 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// A listener without TLS, named as its protocol.
+    /// Creates a listener that is named after its protocol and has no certificate yet.
     pub fn new(protocol: Protocol) -> Self {
         Self { name: protocol.name().to_owned(), protocol, port: None, ports: Vec::new(), tls: None }
     }
 
-    /// Its certificate. Without one, an authority is made on the spot that nobody knows: for clients that do not verify.
+    /// Sets the listener's certificate. Default: a certificate from a newly generated CA, which works only with clients
+    /// that skip verification.
     pub fn tls(mut self, tls: Tls) -> Self {
         self.tls = Some(tls);
         self
     }
 
-    /// Its name. Default: that of its protocol.
+    /// Sets the listener's name. Default: the name of its protocol.
     pub fn name(mut self, name: &str) -> Self {
         name.clone_into(&mut self.name);
         self
     }
 
-    /// The port at the first broker; the others follow. Default: free ports.
+    /// Sets the port of the first broker; the other brokers use the following ports. Default: free ports.
     pub fn port(mut self, port: u16) -> Self {
         self.port = Some(port);
         self
     }
 
-    /// The port at each broker.
+    /// Sets the port of each broker.
     pub fn ports(mut self, ports: impl IntoIterator<Item = u16>) -> Self {
         self.ports = ports.into_iter().collect();
         self
     }
 
-    /// The port that it is to have at a broker, counted from 0; `None` for a free one.
+    /// Returns the configured port of the broker at the zero-based `index`, or `None` for any free port.
     pub(crate) fn port_at(&self, index: u16) -> Option<u16> {
         let following = self.port.map(|first| first.saturating_add(index));
         self.ports.get(usize::from(index)).copied().or(following).filter(|port| *port > 0)
     }
 
-    /// What takes its connections, where it has TLS.
+    /// Builds the TLS acceptor, if the listener's protocol uses TLS.
     pub(crate) fn acceptor(&self) -> Result<Option<tokio_rustls::TlsAcceptor>, Error> {
         if !self.protocol.has_tls() {
             return Ok(None);
@@ -98,7 +99,7 @@ impl Listener {
     }
 }
 
-/// Whether listeners can be told apart.
+/// Checks that the listener names are unique.
 pub(crate) fn check(listeners: &[Listener]) -> Result<(), Error> {
     let mut names = BTreeSet::new();
     match listeners.iter().find(|listener| !names.insert(&listener.name)) {

@@ -1,4 +1,5 @@
-//! The ports of brokers: fixed, or free ones that a data folder remembers, so that clients find a cluster where it was.
+//! Binds the ports of brokers. Automatically chosen ports are saved in the data directory, so that clients find a
+//! restarted cluster at the same addresses.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -8,7 +9,7 @@ use tokio::net::TcpListener;
 
 use crate::error::Error;
 
-/// The ports that were in use last, by broker and listener.
+/// The most recently used ports, by broker and listener.
 #[derive(Debug, Default)]
 pub(crate) struct Ports {
     file: Option<PathBuf>,
@@ -16,7 +17,7 @@ pub(crate) struct Ports {
 }
 
 impl Ports {
-    /// What a folder remembers; nothing where there is no folder, or it was never used.
+    /// Loads the saved ports. There are none without a data directory, or in a new one.
     pub(crate) fn remembered(folder: Option<&Path>) -> Self {
         let file = folder.map(|folder| folder.join("ports.json"));
         let text = file.as_ref().and_then(|file| std::fs::read(file).ok());
@@ -24,11 +25,7 @@ impl Ports {
         Self { file, known }
     }
 
-    /// Listens for a broker: on the fixed port, else on the one it had, else on a free one.
-    ///
-    /// # Errors
-    ///
-    /// When the fixed port is taken, or none can be had.
+    /// Binds the `fixed` port if there is one. Otherwise tries the broker's previous port, and then any free port.
     pub(crate) async fn listen(
         &mut self,
         broker: i32,
@@ -50,11 +47,7 @@ impl Ports {
         Ok(socket)
     }
 
-    /// Writes the ports down.
-    ///
-    /// # Errors
-    ///
-    /// When the folder cannot be written.
+    /// Saves the ports in the data directory.
     pub(crate) fn remember(&self) -> Result<(), Error> {
         let Some(file) = &self.file else { return Ok(()) };
         let folder = file.parent().unwrap_or(file).to_owned();

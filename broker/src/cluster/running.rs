@@ -1,4 +1,4 @@
-//! A cluster at work: storage opened, brokers listening, time kept; and its end in good order.
+//! The lifecycle of a cluster: opens its storage, starts its listeners and its timer, and shuts it down cleanly.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -23,47 +23,47 @@ use crate::metadata::{Broker, ConfigResource};
 use crate::net::door::{self, Door};
 use crate::net::shared::{Shared, now};
 
-/// What there is to say about a cluster that has just started.
+/// Describes a cluster that has just started.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Started {
     /// The cluster's id.
     pub cluster_id: String,
-    /// Each broker's host and port; those of the first listener where there are several.
+    /// The `host:port` of each broker on the first listener, by broker id.
     pub addresses: BTreeMap<i32, String>,
-    /// By listener, each broker's host and port.
+    /// The `host:port` of each broker, by listener name and broker id.
     pub listeners: BTreeMap<String, BTreeMap<i32, String>>,
-    /// Where it is controlled from; only a cluster that runs as a process is.
+    /// The path of the control socket, if the cluster has one.
     pub control: Option<PathBuf>,
-    /// What opening the folder had to mend.
+    /// The repairs that were needed to open the data directory.
     pub recovery: Recovery,
-    /// How long it took until every broker answered.
+    /// The time from the start until every broker accepted requests.
     pub took: Duration,
 }
 
 impl Started {
-    /// Every broker's address, comma-separated, as clients want it.
+    /// Returns the value for a client's `bootstrap.servers`: the address of every broker, comma-separated.
     pub fn bootstrap_servers(&self) -> String {
         self.addresses.values().cloned().collect::<Vec<_>>().join(",")
     }
 }
 
-/// A cluster at work.
+/// A running cluster.
 #[derive(Debug)]
 pub(crate) struct Running {
     pub(crate) shared: Arc<Shared>,
     pub(crate) started: Started,
     folder: Option<Folder>,
     tasks: JoinSet<()>,
-    /// The control socket, which closes last: who waits for the end waits for that.
+    /// The task of the control socket. It closes last, because a client that stops the cluster waits for it to close.
     control: JoinSet<()>,
 }
 
-/// Runs a cluster on this thread, and some workers, until `stop` is there or somebody asks for it.
+/// Runs a cluster on this thread and two workers, until `stop` completes or a control client requests a shutdown.
 ///
 /// # Errors
 ///
-/// When it cannot be started; then `ready` was not called.
+/// Fails if the cluster cannot start, in which case `ready` is not called.
 pub(crate) fn run(
     builder: &Builder,
     ready: impl FnOnce(&Running),
@@ -138,7 +138,7 @@ impl Running {
         Ok(Self { shared, started, folder, tasks, control })
     }
 
-    /// Closes every listener and connection, then what is on disk, then the control socket.
+    /// Closes the listeners and connections, then the data directory, and finally the control socket.
     async fn stop(mut self) {
         self.tasks.shutdown().await;
         self.shared.with(Machine::close);
@@ -149,7 +149,7 @@ impl Running {
     }
 }
 
-/// The declared listeners, or the default one. The builder's ports are the first's.
+/// Returns the configured listeners, or the default one. The first listener uses the builder's ports by default.
 fn declared(builder: &Builder) -> Vec<Listener> {
     let mut listeners = builder.listeners.clone();
     if listeners.is_empty() {
@@ -161,7 +161,7 @@ fn declared(builder: &Builder) -> Vec<Listener> {
     listeners
 }
 
-/// Every listener of every broker.
+/// Binds every listener of every broker.
 async fn listen(builder: &Builder, listeners: &[Listener]) -> Result<Vec<(i32, Arc<Door>, TcpListener)>, Error> {
     let mut ports = Ports::remembered(builder.folder.as_deref());
     let mut sockets = Vec::new();
@@ -177,7 +177,7 @@ async fn listen(builder: &Builder, listeners: &[Listener]) -> Result<Vec<(i32, A
     Ok(sockets)
 }
 
-/// A machine over the cluster that was found, or a new one; with what is not the machine's.
+/// Creates the state machine from the opened storage, and initializes the metadata if the cluster is new.
 fn open(
     builder: &Builder,
     listeners: &[Listener],
@@ -203,12 +203,13 @@ fn open(
     Ok((machine, folder, recovery))
 }
 
-/// The changes that make a cluster out of nothing.
+/// Returns the initial metadata changes of a new cluster.
 fn birth(machine: &Machine) -> Vec<Change> {
     let cluster_id = URL_SAFE_NO_PAD.encode(uuid::Uuid::new_v4().as_bytes());
     let features =
         FEATURES.iter().map(|(name, _, level)| Change::FeatureChanged { name: (*name).to_owned(), level: *level });
-    // With eligible leader replicas, one value for all brokers: Kafka writes it when the feature is turned on.
+    // Eligible leader replicas need a cluster-wide `min.insync.replicas`, so Kafka writes one when it enables the
+    // feature.
     let in_sync = Change::ConfigChanged {
         resource: ConfigResource { kind: ConfigResource::BROKER, name: String::new() },
         key: "min.insync.replicas".to_owned(),

@@ -1,12 +1,12 @@
-//! Which values a config takes, with the words that Kafka refuses the others in.
+//! Parses and validates config values, with Kafka's error messages.
 
 use super::definition::{Definition, Type};
 
-/// What a value must be beyond its type.
+/// A constraint on a value in addition to its type, like Kafka's `ConfigDef.Validator`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Check {
     Any,
-    /// Kept as text, since the messages say the bound as Kafka writes it.
+    /// The bounds are strings, because error messages must format them exactly as Kafka does.
     Range {
         min: Option<&'static str>,
         max: Option<&'static str>,
@@ -24,7 +24,7 @@ pub(crate) enum Check {
 }
 
 impl Check {
-    /// Reads the notation of the table.
+    /// Parses the notation of `kafka-4.3.txt`.
     pub(crate) fn parse(text: &'static str) -> Self {
         let (word, rest) = text.split_once(' ').unwrap_or((text, ""));
         let items = |text: &'static str| text.split(',').filter(|item| !item.is_empty()).collect::<Vec<_>>();
@@ -49,11 +49,12 @@ impl Check {
 }
 
 impl Definition {
-    /// The value as Kafka shows it after parsing: trimmed, a list without blanks, a double as Java writes it.
+    /// Validates a value and normalizes it as Kafka does: trims it, removes spaces from a list, and formats a double as
+    /// Java does.
     ///
     /// # Errors
     ///
-    /// What Kafka says to a value that the config does not take.
+    /// Returns Kafka's error message if the value is invalid.
     pub(crate) fn normal(&self, value: &str) -> Result<String, String> {
         let normal = parse(self, value)?;
         hold(self, &normal)?;
@@ -61,7 +62,7 @@ impl Definition {
     }
 }
 
-/// Kafka's sentence for a refused value.
+/// Formats the message of Kafka's `ConfigException`.
 pub(crate) fn invalid(name: &str, value: &str, why: &str) -> String {
     format!("Invalid value {value} for configuration {name}: {why}")
 }
@@ -86,7 +87,7 @@ fn parse(definition: &Definition, value: &str) -> Result<String, String> {
     }
 }
 
-/// Kafka drops what a list says twice.
+/// Kafka removes duplicates from lists.
 fn without_repeats(items: Vec<&str>) -> Vec<&str> {
     let mut once = Vec::new();
     for item in items {
@@ -97,7 +98,7 @@ fn without_repeats(items: Vec<&str>) -> Vec<&str> {
     once
 }
 
-/// The elements of a list; blanks around commas do not count.
+/// Splits a comma-separated list, and trims its elements.
 pub(crate) fn list(value: &str) -> Vec<&str> {
     if value.trim().is_empty() { Vec::new() } else { value.trim().split(',').map(str::trim).collect() }
 }
@@ -171,7 +172,7 @@ fn is_offset_reset(value: &str) -> bool {
     matches!(value, "latest" | "earliest") || value.strip_prefix("by_duration:").is_some_and(is_duration)
 }
 
-/// ISO-8601 as Java's `Duration` reads it, without the sign: `P1DT2H3M4.5S`.
+/// Whether Java's `Duration` parses the text as an unsigned ISO-8601 duration, such as `P1DT2H3M4.5S`.
 fn is_duration(text: &str) -> bool {
     let Some(text) = text.strip_prefix('P') else { return false };
     let (days, time) = text.split_once('T').map_or((text, None), |(days, time)| (days, Some(time)));
@@ -184,7 +185,7 @@ fn is_duration(text: &str) -> bool {
         && !(days.is_empty() && time.is_none())
 }
 
-/// A double as Java's `Double.toString` writes it.
+/// Formats a double as Java's `Double.toString` does.
 fn java_double(value: f64) -> String {
     if value.is_nan() {
         return "NaN".to_owned();

@@ -1,11 +1,11 @@
-//! What configs there are: a table of facts that is read once.
+//! The definition of every config, parsed once from embedded tables.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use super::check::Check;
 
-/// What a config belongs to.
+/// The type of resource that a config applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
     Topic,
@@ -14,7 +14,7 @@ pub(crate) enum Scope {
     ClientMetrics,
 }
 
-/// A config's type; the numbers are those of DescribeConfigs.
+/// The type of a config. The discriminants are the type ids of `DescribeConfigs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Type {
     Boolean = 1,
@@ -29,7 +29,7 @@ pub(crate) enum Type {
 }
 
 impl Type {
-    /// Kafka's name of it, as its messages say it.
+    /// Returns the name of the type in Kafka's error messages.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Boolean => "BOOLEAN",
@@ -59,26 +59,26 @@ impl Type {
     }
 }
 
-/// When a broker config may change.
+/// The dynamic update mode of a broker config (KIP-226).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Update {
-    /// Only at start.
+    /// Requires a restart.
     ReadOnly,
-    /// For one broker at a time.
+    /// Can be updated for a single broker.
     PerBroker,
-    /// For one broker or for all.
+    /// Can be updated for a single broker, or as a cluster-wide default.
     ClusterWide,
 }
 
-/// A broker config that a topic's or a group's falls back to.
+/// A broker config that provides the default of a topic or group config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Synonym {
     pub(crate) name: &'static str,
-    /// What its unit is of the other's: hours to milliseconds are 3,600,000.
+    /// Converts the synonym's unit to the config's unit: 3,600,000 from hours to milliseconds.
     pub(crate) factor: i64,
 }
 
-/// One config.
+/// The definition of one config, like Kafka's `ConfigDef.ConfigKey`.
 #[derive(Clone, Debug)]
 pub(crate) struct Definition {
     pub(crate) name: &'static str,
@@ -86,14 +86,14 @@ pub(crate) struct Definition {
     pub(crate) default: Option<&'static str>,
     pub(crate) check: Check,
     pub(crate) update: Update,
-    /// Nearest first.
+    /// In order of precedence.
     pub(crate) synonyms: Vec<Synonym>,
-    /// Known, but shown only where it is set.
+    /// Internal configs are described only when they are set.
     pub(crate) internal: bool,
 }
 
 impl Definition {
-    /// Whether its value is never told.
+    /// Whether the value is hidden from clients.
     pub(crate) fn is_sensitive(&self) -> bool {
         self.kind == Type::Password
     }
@@ -116,7 +116,7 @@ impl Definitions {
     }
 }
 
-/// The configs of a scope.
+/// Returns the configs of a scope.
 pub(crate) fn definitions(scope: Scope) -> &'static Definitions {
     &TABLE[scope as usize]
 }

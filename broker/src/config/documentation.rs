@@ -1,9 +1,10 @@
-//! What a config is for: a sentence of our own for those of topics, the facts for the others.
+//! The documentation strings of `DescribeConfigs`: our own sentence for topic configs, and the type and range for all
+//! others.
 
 use super::check::Check;
 use super::definition::Definition;
 
-/// What a config is for, in few words.
+/// Returns the documentation string of a config.
 pub(crate) fn of(definition: &Definition) -> String {
     match about(definition.name) {
         Some(sentence) => sentence.to_owned(),

@@ -1,4 +1,4 @@
-//! What this cluster's `server.properties` would say: the values that `topology` also starts Apache Kafka with.
+//! This cluster's equivalent of `server.properties`. `topology` starts Apache Kafka with the same values.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use super::definition::{Scope, definitions};
 use super::sources::listener_config;
 use crate::machine::Machine;
 
-/// The same on every broker.
+/// The defaults that do not depend on the size of the cluster.
 const SMALL: [(&str, &str); 10] = [
     ("auto.create.topics.enable", "false"),
     ("background.threads", "2"),
@@ -20,7 +20,7 @@ const SMALL: [(&str, &str); 10] = [
     ("transaction.state.log.num.partitions", "5"),
 ];
 
-/// Static configs of a cluster of that many brokers; what the person says wins.
+/// Returns the static configs of a cluster of this size. The user's `overrides` take precedence.
 pub(crate) fn configs(brokers: u16, person: BTreeMap<String, String>) -> BTreeMap<String, String> {
     let mut configs: BTreeMap<String, String> =
         SMALL.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
@@ -42,7 +42,7 @@ pub(crate) fn configs(brokers: u16, person: BTreeMap<String, String>) -> BTreeMa
     configs
 }
 
-/// What each broker says of itself, so that no setting for all of them can.
+/// Configs that differ between brokers, and so cannot be set for the whole cluster.
 const OF_EACH: [&str; 8] = [
     "advertised.listeners",
     "broker.id",
@@ -54,15 +54,15 @@ const OF_EACH: [&str; 8] = [
     "process.roles",
 ];
 
-/// Read by the authorizer, which has no table of its own.
+/// The authorizer's configs, which are not in the table of definitions.
 const OF_AUTHORIZER: [&str; 2] = ["allow.everyone.if.no.acl.found", "super.users"];
 
-/// Checks what a person says in the place of `server.properties`. Kafka passes over a name that it does not know, since a
-/// plugin may read it; here there are no plugins, and such a name is a mistake.
+/// Validates the user's static configs. Kafka ignores an unknown name because a plugin may read it. This broker has no
+/// plugins, so an unknown name is an error.
 ///
 /// # Errors
 ///
-/// What is wrong with the first that does not hold.
+/// Returns a message about the first invalid config.
 pub(crate) fn check(person: &BTreeMap<String, String>) -> Result<(), String> {
     person.iter().try_for_each(|(name, value)| check_one(name, value))
 }
@@ -86,7 +86,7 @@ fn check_one(name: &str, value: &str) -> Result<(), String> {
     })
 }
 
-/// What a broker's file would say beyond that: who it is, and where.
+/// Returns a static config that is specific to one broker, such as its id or its listeners.
 pub(crate) fn of_broker(machine: &Machine, broker: i32, name: &str) -> Option<String> {
     let known = machine.metadata.brokers.get(&broker)?;
     let listeners = || {
@@ -104,7 +104,8 @@ pub(crate) fn of_broker(machine: &Machine, broker: i32, name: &str) -> Option<St
     }
 }
 
-/// The folder that a broker says its logs are in. One store serves all brokers, but tools expect one each.
+/// Returns the log directory that a broker reports. All brokers share one store, but tools expect a directory for each
+/// broker.
 pub(crate) fn log_dir(machine: &Machine, broker: i32) -> String {
     match &machine.settings.folder {
         Some(folder) => folder.join(format!("broker-{broker}")).display().to_string(),

@@ -1,4 +1,4 @@
-//! Configs as clients are shown them: a value, where it was set, and every other place that has one.
+//! Configs as `DescribeConfigs` returns them: each with its value, its source and its synonyms.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use super::sources::{self, Held, Source};
 use crate::machine::Machine;
 use crate::metadata::ConfigResource;
 
-/// One config with its value.
+/// A config with its effective value.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
     pub(crate) definition: &'static Definition,
@@ -24,7 +24,7 @@ impl Entry {
         StrBytes::from_static_str(self.definition.name)
     }
 
-    /// The entry where the resource itself may have set a value.
+    /// Returns this entry with the resource's own value applied, if the resource sets one.
     pub(crate) fn overridden(&self, own: Option<&String>, source: Source) -> Self {
         let mut entry = self.clone();
         if let Some(own) = own {
@@ -36,12 +36,13 @@ impl Entry {
     }
 }
 
-/// What a topic shows that sets nothing itself, by name. The same for every topic, so that many are cheap.
+/// Returns the configs of a topic without overrides, sorted by name. They are the same for every topic, so a request
+/// for many topics computes them once.
 pub(crate) fn inherited_by_topics(machine: &Machine, broker: i32) -> Vec<Entry> {
     inherited(machine, broker, Scope::Topic)
 }
 
-/// What a group shows that sets nothing itself, by name.
+/// Returns the configs of a group without overrides, sorted by name.
 pub(crate) fn inherited_by_groups(machine: &Machine, broker: i32) -> Vec<Entry> {
     let mut entries = inherited(machine, broker, Scope::Group);
     for entry in entries.iter_mut().filter(|entry| entry.synonyms.is_empty()) {
@@ -58,14 +59,14 @@ fn inherited(machine: &Machine, broker: i32, scope: Scope) -> Vec<Entry> {
     sorted(definitions(scope).iter().filter(|definition| !definition.internal).map(entry).collect())
 }
 
-/// What a metrics subscription shows that sets nothing itself.
+/// Returns the default configs of a client metrics subscription.
 pub(crate) fn client_metrics() -> Vec<Entry> {
     let entry =
         |definition: &'static Definition| of(definition, definition.default.map(StrBytes::from_static_str), Vec::new());
     sorted(definitions(Scope::ClientMetrics).iter().map(entry).collect())
 }
 
-/// Every config of a broker, by name.
+/// Returns every config of a broker, sorted by name.
 pub(crate) fn of_broker(machine: &Machine, broker: i32) -> Vec<Entry> {
     let entry = |definition: &'static Definition| {
         let held = sources::told_of_broker(machine, broker, definition.name);
@@ -77,18 +78,18 @@ pub(crate) fn of_broker(machine: &Machine, broker: i32) -> Vec<Entry> {
     sorted(definitions(Scope::Broker).iter().filter(shown).map(entry).collect())
 }
 
-/// A config that a broker has set though its table does not show it.
+/// A broker config that is described only when it is set.
 #[derive(Clone, Debug)]
 pub(crate) struct Other {
     pub(crate) name: String,
-    /// What it is like, where its name, or its name behind a listener's, is known.
+    /// The definition, if the name is known with or without its listener prefix.
     pub(crate) definition: Option<&'static Definition>,
     pub(crate) value: Option<StrBytes>,
     pub(crate) source: Source,
     pub(crate) synonyms: Vec<DescribeConfigsSynonym>,
 }
 
-/// What is set for all brokers together.
+/// Returns the dynamic cluster-wide defaults.
 pub(crate) fn cluster_wide(machine: &Machine) -> Vec<Other> {
     let resource = ConfigResource { kind: ConfigResource::BROKER, name: String::new() };
     let set = machine.metadata.configs.get(&resource).into_iter().flatten();
@@ -99,7 +100,7 @@ pub(crate) fn cluster_wide(machine: &Machine) -> Vec<Other> {
     set.map(other).collect()
 }
 
-/// What is set for a broker beyond the configs of its table.
+/// Returns the configs that are set for a broker, but that [`of_broker`] does not list.
 pub(crate) fn others_of_broker(machine: &Machine, broker: i32) -> Vec<Other> {
     let mut names: BTreeSet<&String> = machine.settings.configs.keys().collect();
     for resource in [String::new(), broker.to_string()] {
@@ -123,7 +124,7 @@ fn other(name: &str, held: Vec<Held>) -> Other {
     Other { name: name.to_owned(), definition, value, source, synonyms: held.into_iter().map(tell).collect() }
 }
 
-/// A topic's config that is shown only where it is set.
+/// Returns the entry of an internal topic config, which is described only when it is set.
 pub(crate) fn internal_of_topic(name: &str, value: &str) -> Option<Entry> {
     let definition = definitions(Scope::Topic).get(name).filter(|definition| definition.internal)?;
     let (name, value) = (StrBytes::from_static_str(definition.name), StrBytes::from_string(value.to_owned()));
@@ -131,7 +132,7 @@ pub(crate) fn internal_of_topic(name: &str, value: &str) -> Option<Entry> {
     Some(of(definition, Some(value), vec![held]))
 }
 
-/// Configs of brokers that only exist once they are set.
+/// The replication quotas, which Kafka describes only when they are set.
 const QUOTAS: [&str; 3] = [
     "follower.replication.throttled.rate",
     "leader.replication.throttled.rate",

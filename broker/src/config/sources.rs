@@ -1,4 +1,4 @@
-//! Where a value comes from: every place that has one, nearest first, as DescribeConfigs tells it.
+//! Lists every source that sets a config, in order of precedence, for the synonyms of `DescribeConfigs`.
 
 use kafka_protocol::protocol::StrBytes;
 
@@ -7,7 +7,7 @@ use super::embedded;
 use crate::machine::Machine;
 use crate::metadata::ConfigResource;
 
-/// Where a value was set; the numbers are those of DescribeConfigs.
+/// The source of a config value. The discriminants are the source ids of `DescribeConfigs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
     Topic = 1,
@@ -20,7 +20,7 @@ pub(crate) enum Source {
     Group = 8,
 }
 
-/// A value in one of the places that may have one.
+/// The value of a config in one source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Held {
     pub(crate) name: StrBytes,
@@ -28,7 +28,7 @@ pub(crate) struct Held {
     pub(crate) source: Source,
 }
 
-/// Every place that has a value for a broker config, nearest first.
+/// Returns the values of a broker config and its synonyms from every source, in order of precedence.
 pub(crate) fn of_broker(machine: &Machine, broker: i32, name: &str) -> Vec<Held> {
     let names = together(name);
     let mut held = Vec::new();
@@ -58,13 +58,13 @@ pub(crate) fn of_broker(machine: &Machine, broker: i32, name: &str) -> Vec<Held>
     held
 }
 
-/// The places that DescribeConfigs tells of: what comes before the first that has the config under its own name is left
-/// out.
+/// Like [`of_broker`], but as `DescribeConfigs` reports it: the list starts at the first source that sets the config
+/// under its own name.
 pub(crate) fn told_of_broker(machine: &Machine, broker: i32, name: &str) -> Vec<Held> {
     of_broker(machine, broker, name).into_iter().skip_while(|held| *held.name != *name).collect()
 }
 
-/// The configs that say the same thing in other units, the finest first.
+/// Returns the config together with its synonyms in other units, the finest unit first.
 fn together(name: &str) -> Vec<&str> {
     const ROLL: [&str; 2] = ["log.roll.ms", "log.roll.hours"];
     const JITTER: [&str; 2] = ["log.roll.jitter.ms", "log.roll.jitter.hours"];
@@ -81,12 +81,12 @@ fn together(name: &str) -> Vec<&str> {
     }
 }
 
-/// The config behind `listener.name.<listener>.<config>`.
+/// Returns `<config>` for a name of the form `listener.name.<listener>.<config>`.
 pub(crate) fn listener_config(name: &str) -> Option<&str> {
     name.strip_prefix("listener.name.")?.split_once('.').map(|(_, config)| config)
 }
 
-/// What a topic or a group gets from the broker where it sets nothing itself, and the places that have it.
+/// Returns the value that a topic or group config inherits from the broker, and the sources that set it.
 pub(crate) fn inherited(machine: &Machine, broker: i32, definition: &Definition) -> (Option<StrBytes>, Vec<Held>) {
     let held = definition.synonyms.first().map(|synonym| of_broker(machine, broker, synonym.name)).unwrap_or_default();
     let factor = |held: &Held| {

@@ -1,5 +1,4 @@
-//! Every config's default is taken, and what is out of its range is refused in Kafka's words; so is what a cluster is
-//! started with.
+//! Tests that defaults are valid, that invalid values get Kafka's messages, and that static configs are validated.
 
 use super::check::Check;
 use super::definition::{Scope, definitions};

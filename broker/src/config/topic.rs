@@ -1,4 +1,4 @@
-//! A topic's values, typed, as the data path wants them.
+//! The typed, effective configs of a topic, for the produce and fetch paths and the log cleaner.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use crate::contract::Strategy;
 use crate::machine::Machine;
 use crate::metadata::ConfigResource;
 
-/// What the records of a topic are compressed with when they are stored.
+/// A topic's `compression.type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CompressionType {
-    /// As the producer sent them.
+    /// Retains the producer's codec.
     Producer,
     Uncompressed,
     Gzip,
@@ -20,14 +20,14 @@ pub(crate) enum CompressionType {
     Zstd,
 }
 
-/// Whose time a record carries.
+/// A topic's `message.timestamp.type`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimestampType {
     CreateTime,
     LogAppendTime,
 }
 
-/// What a topic demands of its records: schemas of subjects that follow from a strategy.
+/// A topic's schema validation: the subject name strategy for keys and for values, or `None` if they are not validated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Contracts {
     pub(crate) key: Option<Strategy>,
@@ -40,7 +40,7 @@ impl Contracts {
     }
 }
 
-/// A topic's effective configs. Times are in milliseconds, sizes in bytes; −1 means without bound where Kafka says so.
+/// A topic's effective configs. Times are in milliseconds and sizes in bytes. As in Kafka, −1 can mean no limit.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct TopicConfig {
     pub(crate) max_message_bytes: i64,
@@ -70,7 +70,7 @@ pub(crate) struct TopicConfig {
     pub(crate) contracts: Contracts,
 }
 
-/// A topic's effective configs; of a topic that is not there, what a new one would have.
+/// Returns a topic's effective configs, or the defaults if the topic does not exist.
 pub(crate) fn topic(machine: &Machine, name: &str) -> TopicConfig {
     let values = Values::new(machine, machine.metadata.configs.get(&ConfigResource::topic(name)));
     let policy = check::list(values.text("cleanup.policy"));
@@ -113,12 +113,12 @@ pub(crate) fn topic(machine: &Machine, name: &str) -> TopicConfig {
     }
 }
 
-/// The number that a topic has where it sets nothing itself.
+/// Returns the value that a numeric topic config has if the topic does not override it.
 pub(crate) fn inherited_number(machine: &Machine, name: &str) -> i64 {
     Values::new(machine, None).number(name)
 }
 
-/// The places where a value may be set, nearest first, found once for all values.
+/// The sources of a topic's configs in order of precedence, looked up once for all configs.
 struct Values<'a> {
     own: Option<&'a BTreeMap<String, String>>,
     brokers: [Option<&'a BTreeMap<String, String>>; 2],

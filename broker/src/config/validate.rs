@@ -1,4 +1,6 @@
-//! Whether the configs of a topic, a group or a metrics subscription can stand together, checked in Kafka's order.
+//! Validates the configs of a topic, a group or a client metrics subscription as a whole.
+//!
+//! The checks run in Kafka's order, and each function returns Kafka's error for the first check that fails.
 
 use std::collections::BTreeMap;
 
@@ -9,17 +11,13 @@ use super::{broker_bool, broker_i64, check};
 use crate::machine::Machine;
 use crate::wire::refusal::Refusal;
 
-/// The configs that a resource sets itself.
+/// The configs that a resource overrides.
 pub(crate) type Set = BTreeMap<String, String>;
 
-/// The longest value that Kafka's metadata log takes.
+/// The maximum length of a value in Kafka's metadata log.
 const LONGEST_VALUE: usize = 32_767;
 
-/// Checks a topic's configs.
-///
-/// # Errors
-///
-/// What Kafka says to the first thing that is wrong.
+/// Validates a topic's configs.
 pub(crate) fn topic(machine: &Machine, set: &Set) -> Result<(), Refusal> {
     known(Scope::Topic, set, "Unknown topic config name: ")?;
     values(Scope::Topic, set)?;
@@ -43,11 +41,7 @@ pub(crate) fn topic(machine: &Machine, set: &Set) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Checks a group's configs, against the bounds that the broker sets.
-///
-/// # Errors
-///
-/// What Kafka says to the first thing that is wrong.
+/// Validates a group's configs, including the bounds that broker configs set for them.
 pub(crate) fn group(machine: &Machine, set: &Set) -> Result<(), Refusal> {
     known(Scope::Group, set, "Unknown group config name: ")?;
     values(Scope::Group, set)?;
@@ -78,7 +72,7 @@ pub(crate) fn group(machine: &Machine, set: &Set) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The group configs that the broker bounds, in the order in which Kafka looks at them.
+/// The group configs that have bounds in the broker's configs, in the order in which Kafka checks them.
 const BOUNDED: [&str; 12] = [
     "consumer.heartbeat.interval.ms",
     "consumer.session.timeout.ms",
@@ -94,11 +88,7 @@ const BOUNDED: [&str; 12] = [
     "streams.assignment.interval.ms",
 ];
 
-/// Checks a metrics subscription's configs.
-///
-/// # Errors
-///
-/// What Kafka says to the first thing that is wrong.
+/// Validates the configs of a client metrics subscription.
 pub(crate) fn client_metrics(set: &Set) -> Result<(), Refusal> {
     for (name, value) in set {
         match name.as_str() {
@@ -127,7 +117,7 @@ pub(crate) fn client_metrics(set: &Set) -> Result<(), Refusal> {
     values(Scope::ClientMetrics, set)
 }
 
-/// What a subscription may choose clients by.
+/// The client attributes that a subscription can match on (KIP-714).
 const SELECTORS: [&str; 6] = [
     "client_instance_id",
     "client_id",
@@ -165,11 +155,7 @@ fn values(scope: Scope, set: &Set) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Checks the length of a value.
-///
-/// # Errors
-///
-/// When Kafka's metadata log could not hold it.
+/// Checks that a value fits in Kafka's metadata log.
 pub(crate) fn length(value: &str) -> Result<(), Refusal> {
     if value.len() <= LONGEST_VALUE {
         return Ok(());

@@ -1,4 +1,4 @@
-//! Whether a request goes on to be handled, and what happens to it otherwise.
+//! Applies the active faults to a request before it is handled.
 
 use std::time::Duration;
 
@@ -7,24 +7,24 @@ use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
 use super::{Fault, Mishap, RequestFault, inject, isolation, refusal};
 use crate::machine::Machine;
 
-/// What a request meets with before it is handled.
+/// What the active faults do to a request.
 #[derive(Debug)]
 pub(crate) enum Gate {
-    /// It is handled.
+    /// Handle the request normally.
     Pass,
-    /// It is handled; the connection is cut instead of an answer.
+    /// Handle the request, then close the connection without a response.
     Mute,
-    /// It waits until faults change, and asks again.
+    /// Wait until the active faults change, then check again.
     Hold,
-    /// It is handled after so much time.
+    /// Handle the request after this delay.
     Delay(Duration),
-    /// It is not handled; this is the answer.
+    /// Send this response without handling the request.
     Answer(Box<ResponseKind>),
-    /// It is not handled; the connection is cut.
+    /// Close the connection without handling the request.
     Close,
 }
 
-/// Who asks what.
+/// The attributes of a request that faults match on.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Asked<'a> {
     pub(crate) broker: i32,
@@ -34,7 +34,7 @@ pub(crate) struct Asked<'a> {
     pub(crate) body: &'a RequestKind,
 }
 
-/// Decides about a request, and counts it where it meets with a fault.
+/// Decides what happens to a request, and counts a hit for the fault that matches it.
 pub(crate) fn gate(machine: &mut Machine, asked: Asked<'_>) -> Gate {
     if is_held(machine, asked.broker) {
         return Gate::Hold;
@@ -52,7 +52,7 @@ pub(crate) fn gate(machine: &mut Machine, asked: Asked<'_>) -> Gate {
     let (id, hits) = (known.id, known.hits);
     let Fault::Requests(chosen) = known.fault.clone() else { return Gate::Pass };
     if chosen.times.is_some_and(|times| hits >= u64::from(times)) {
-        // Lifting a fault on requests moves nothing, so that nothing can fail.
+        // Lifting a request fault changes no metadata, so it cannot fail.
         drop(inject::clear(machine, id));
     }
     match chosen.mishap {
@@ -65,7 +65,7 @@ pub(crate) fn gate(machine: &mut Machine, asked: Asked<'_>) -> Gate {
     }
 }
 
-/// Whether a broker answers nothing for now.
+/// Whether a broker currently holds back all responses.
 pub(crate) fn is_held(machine: &Machine, broker: i32) -> bool {
     machine.faults.is_frozen(broker)
 }

@@ -1,4 +1,4 @@
-//! Puts faults in force and lifts them: what each does to the cluster at once, and what it does when time passes.
+//! Injects and lifts faults, and applies their immediate and delayed effects to the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,12 +11,12 @@ use crate::error::FaultError;
 use crate::machine::{Effect, Machine};
 use crate::metadata::{Metadata, TopicPartition};
 
-/// The faults in force, and what they have come to.
+/// The active faults and their state.
 #[derive(Debug, Default)]
 pub(crate) struct Faults {
     pub(super) standing: BTreeMap<u32, FaultInForce>,
     next: u32,
-    /// What a broker that is isolated still believes.
+    /// The metadata that each isolated broker had when it became isolated.
     pub(super) stale: BTreeMap<i32, Metadata>,
 }
 
@@ -49,7 +49,7 @@ impl Faults {
         self.has(&Fault::BrokerIsolated { broker })
     }
 
-    /// Whether a broker's appends are to fail.
+    /// Whether a broker's appends must fail.
     fn is_disk_full(&self, broker: i32) -> bool {
         self.standing.values().any(
             |known| matches!(known.fault, Fault::DiskFull { broker: full } if full.is_none_or(|full| full == broker)),
@@ -60,7 +60,7 @@ impl Faults {
         self.standing.values().any(|known| matches!(known.fault, Fault::DiskFull { .. }))
     }
 
-    /// Since when each frozen broker has been frozen.
+    /// Returns each frozen broker with the time at which it was frozen.
     pub(crate) fn frozen(&self) -> impl Iterator<Item = (i32, i64)> {
         self.standing.values().filter_map(|known| match known.fault {
             Fault::BrokerFrozen { broker } => Some((broker, known.since)),
@@ -69,11 +69,11 @@ impl Faults {
     }
 }
 
-/// Puts a fault in force; returns its number.
+/// Activates a fault and returns its id.
 ///
 /// # Errors
 ///
-/// When it names what does not exist, or is in force already; then nothing has changed.
+/// Fails without any change if the fault names an unknown broker, API or error code, or is already active.
 pub(crate) fn inject(machine: &mut Machine, fault: Fault) -> Result<u32, FaultError> {
     check(machine, &fault)?;
     if let Some(id) = machine.faults.number_of(&fault) {
@@ -94,21 +94,13 @@ pub(crate) fn inject(machine: &mut Machine, fault: Fault) -> Result<u32, FaultEr
     Ok(id)
 }
 
-/// Lifts a fault by its value.
-///
-/// # Errors
-///
-/// When it is not in force.
+/// Lifts the active fault that equals `fault`.
 pub(crate) fn lift(machine: &mut Machine, fault: &Fault) -> Result<(), FaultError> {
     let id = machine.faults.number_of(fault).ok_or(FaultError::NotInForce)?;
     clear(machine, id)
 }
 
-/// Lifts a fault by its number.
-///
-/// # Errors
-///
-/// When it is not in force.
+/// Lifts the active fault with this id.
 pub(crate) fn clear(machine: &mut Machine, id: u32) -> Result<(), FaultError> {
     let known = machine.faults.standing.remove(&id).ok_or(FaultError::NotInForce)?;
     match known.fault {
@@ -122,21 +114,13 @@ pub(crate) fn clear(machine: &mut Machine, id: u32) -> Result<(), FaultError> {
     settle(machine)
 }
 
-/// Lifts every fault; the clock stays where it is.
-///
-/// # Errors
-///
-/// When the journal cannot be written.
+/// Lifts every fault. A shifted clock stays shifted.
 pub(crate) fn clear_all(machine: &mut Machine) -> Result<(), FaultError> {
     let all: Vec<u32> = machine.faults.standing.keys().copied().collect();
     all.into_iter().try_for_each(|id| clear(machine, id))
 }
 
-/// Does something once.
-///
-/// # Errors
-///
-/// When it names what does not exist, or cannot be done as things stand.
+/// Performs a one-time action.
 pub(crate) fn perform(machine: &mut Machine, action: Action) -> Result<(), FaultError> {
     match action {
         Action::MoveLeader { topic, partition, to } => elect::move_leader(machine, &topic, partition, to),
@@ -183,13 +167,14 @@ fn check_requests(chosen: &RequestFault) -> Result<(), FaultError> {
     }
 }
 
-/// Brings brokers in line with the faults: who is up, who is seen by the others.
+/// Fences and unfences brokers according to the active faults.
 pub(crate) fn settle(machine: &mut Machine) -> Result<(), FaultError> {
     let away: BTreeSet<i32> = machine.metadata.brokers.keys().copied().filter(|id| is_away(machine, *id)).collect();
     brokers::set_away(machine, &away).map_err(|error| FaultError::Journal { reason: error.to_string() })
 }
 
-/// Lets appends fail at leaders whose disk is full; leaders may have moved and logs been made since it was.
+/// Makes appends fail on leaders whose disk is full. This runs again after metadata changes, which can move leaders and
+/// create logs.
 pub(crate) fn fill_disks(machine: &mut Machine) {
     if machine.faults.any_disk_full() {
         refuse_appends(machine);
@@ -201,7 +186,7 @@ fn refuse_appends(machine: &mut Machine) {
     machine.logs.set_full(|key| metadata.partition(key).is_some_and(|known| faults.is_disk_full(known.leader)));
 }
 
-/// Whether the other brokers do not see this one: stopped, isolated, or frozen for longer than its session lasts.
+/// Whether the other brokers cannot reach a broker: it is stopped, isolated, or frozen beyond its session timeout.
 fn is_away(machine: &Machine, broker: i32) -> bool {
     let faults = &machine.faults;
     let session = brokers::session_timeout(machine);

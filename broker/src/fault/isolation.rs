@@ -1,14 +1,14 @@
-//! A broker that the others do not see, but clients do: it goes on telling what it knew when it was cut off.
+//! Simulates an isolated broker, which clients can reach but other brokers cannot. It keeps serving stale metadata.
 
 use kafka_protocol::messages::RequestKind;
 
 use crate::machine::{Context, Machine, Outcome};
 
-/// Answers a request; an isolated broker describes the cluster as it was when it lost the others.
+/// Dispatches a request. An isolated broker describes the cluster as it was when the isolation began.
 pub(crate) fn answer(machine: &mut Machine, cx: &Context, mut body: RequestKind) -> Outcome {
     let describes = match &mut body {
         RequestKind::Metadata(body) => {
-            // A topic that the stale view lacks must not be made in it.
+            // A topic must not be auto-created in the stale copy of the metadata.
             body.allow_auto_topic_creation &= !machine.faults.stale.contains_key(&cx.broker);
             true
         }

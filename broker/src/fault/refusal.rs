@@ -1,4 +1,4 @@
-//! The answer that says no: an error wherever a response has room for one, as a broker would give it.
+//! Builds the error response for a request, like Kafka's `AbstractRequest.getErrorResponse`.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{
@@ -22,10 +22,10 @@ use kafka_protocol::messages::{
 
 use crate::control::elect;
 
-/// The highest code of Kafka 4.3, and some room.
+/// The error codes of Kafka 4.3, with a margin for newer ones.
 const CODES: std::ops::RangeInclusive<i16> = -1..=140;
 
-/// An error by Kafka's name (`NOT_LEADER_OR_FOLLOWER`) or number.
+/// Looks up an error by Kafka's name, such as `NOT_LEADER_OR_FOLLOWER`, or by its numeric code.
 pub(crate) fn error(name: &str) -> Option<ResponseError> {
     let plain = |text: &str| text.chars().filter(|c| *c != '_').collect::<String>().to_ascii_lowercase();
     let known = CODES.filter_map(ResponseError::try_from_code).filter(|e| !matches!(e, ResponseError::Unknown(_)));
@@ -34,7 +34,7 @@ pub(crate) fn error(name: &str) -> Option<ResponseError> {
     known.into_iter().find(|error| number == Some(error.code()) || plain(&format!("{error:?}")) == wanted)
 }
 
-/// The response that refuses a request; `None` where its API has no room for an error that is known here.
+/// Builds a response that fails the request with `error`. Returns `None` for APIs that are not covered here.
 pub(crate) fn refuse(body: &RequestKind, version: i16, error: ResponseError) -> Option<ResponseKind> {
     let code = error.code();
     Some(match body {
@@ -61,7 +61,7 @@ pub(crate) fn refuse(body: &RequestKind, version: i16, error: ResponseError) -> 
     })
 }
 
-/// Responses with one error for the whole request.
+/// Builds the responses that have a single top-level error code.
 fn whole(body: &RequestKind, code: i16) -> Option<ResponseKind> {
     Some(match body {
         RequestKind::JoinGroup(_) => JoinGroupResponse::default().with_error_code(code).into(),
@@ -100,7 +100,7 @@ fn produce(body: &ProduceRequest, code: i16) -> ProduceResponse {
     ProduceResponse::default().with_responses(topics.collect())
 }
 
-/// Of a session only the changes are asked for, so that the error stands for the whole request there.
+/// An incremental fetch lists only the changed partitions, so it also needs a top-level error.
 fn fetch(body: &FetchRequest, version: i16, code: i16) -> FetchResponse {
     let topics = body.topics.iter().map(|topic| {
         let told = |partition: i32| {

@@ -1,4 +1,4 @@
-//! Faults on requests: who meets with them, and that every refusal can be written.
+//! Tests which requests a fault matches, and that every error response can be encoded.
 
 use bytes::BytesMut;
 use kafka_protocol::error::ResponseError;
@@ -77,7 +77,7 @@ fn errors_have_kafkas_names_and_numbers() {
     assert_eq!(refusal::error("NOT_TODAY"), None);
 }
 
-/// Every API that can be refused, with a request that asks for nothing.
+/// Returns an empty request for every API that has an error response.
 fn refusable() -> Vec<(ApiKey, RequestKind)> {
     macro_rules! every {
         ($($api:ident $request:ident),* $(,)?) => { vec![$((ApiKey::$api, $request::default().into())),*] };

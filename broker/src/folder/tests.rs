@@ -1,4 +1,4 @@
-//! A folder is one cluster's, one process's, and says how it was left.
+//! Tests the ownership check, the lock and the clean shutdown marker of a data directory.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! The bytes of one segment: a file, or memory.
+//! Stores the bytes of one segment in a file or in memory.
 
 use std::collections::VecDeque;
 use std::fs;
@@ -19,23 +19,19 @@ pub(crate) enum Body {
 }
 
 impl Body {
-    /// A file, which is made when it is first written.
+    /// Creates file-backed data. The file is created on first use.
     pub(crate) fn file(path: PathBuf, common: &Arc<Common>) -> Self {
         Self::File { id: common.next_id(), path, common: Arc::clone(common) }
     }
 
-    /// Writes at the end, which is at `at`.
-    ///
-    /// # Errors
-    ///
-    /// When the disk refuses; then the end is where it was.
+    /// Appends bytes at position `at`, which must be the current end. After an I/O error, the end is unchanged.
     pub(crate) fn write(&mut self, at: u64, bytes: &Bytes) -> io::Result<()> {
         match self {
             Self::Memory(chunks) => chunks.push(bytes.clone()),
             Self::File { id, path, common } => {
                 let file = common.files.get(*id, path)?;
                 if let Err(error) = file.write_all_at(bytes, at) {
-                    // What is there beyond `at` is never read, and the next write goes over it; this is tidiness.
+                    // This is only cleanup: bytes beyond `at` are never read, and the next write overwrites them.
                     if let Err(error) = file.set_len(at) {
                         tracing::debug!(%error, "cannot truncate a partially written batch");
                     }
@@ -46,11 +42,7 @@ impl Body {
         Ok(())
     }
 
-    /// The bytes from `at` on, fewer than `length` only where the segment ends.
-    ///
-    /// # Errors
-    ///
-    /// When the disk cannot be read.
+    /// Reads `length` bytes at position `at`, or fewer at the end of the segment.
     pub(crate) fn read(&self, at: u64, length: usize) -> io::Result<Bytes> {
         match self {
             Self::Memory(chunks) => Ok(chunks.read(at, length)),
@@ -72,7 +64,7 @@ impl Body {
         }
     }
 
-    /// Cuts everything from `to` on.
+    /// Truncates the data to `to` bytes.
     pub(crate) fn truncate(&mut self, to: u64) -> io::Result<()> {
         match self {
             Self::Memory(chunks) => chunks.truncate(to),
@@ -81,7 +73,7 @@ impl Body {
         Ok(())
     }
 
-    /// Makes the file of an empty segment, whose name alone says something: where the log goes on.
+    /// Creates the file of an empty segment, whose name preserves the log end offset.
     pub(crate) fn touch(&mut self) -> io::Result<()> {
         match self {
             Self::Memory(_) => Ok(()),
@@ -89,7 +81,7 @@ impl Body {
         }
     }
 
-    /// Takes the place of a file at one stroke; in memory nothing is to be done.
+    /// Renames the file, atomically replacing any file at `to`. Does nothing for data in memory.
     pub(crate) fn rename(&mut self, to: PathBuf) -> io::Result<()> {
         if let Self::File { path, .. } = self {
             fs::rename(&*path, &to)?;
@@ -98,14 +90,14 @@ impl Body {
         Ok(())
     }
 
-    /// Closes the file, which somebody else has put another one in the place of.
+    /// Closes the file, for example after it has been replaced.
     pub(crate) fn close(&self) {
         if let Self::File { id, common, .. } = self {
             common.files.close(*id);
         }
     }
 
-    /// Removes the bytes for good.
+    /// Deletes the data.
     pub(crate) fn remove(self) -> io::Result<()> {
         self.close();
         match self {
@@ -118,7 +110,7 @@ impl Body {
     }
 }
 
-/// Bytes in memory, as they were appended.
+/// The bytes of an in-memory segment, one chunk for each append.
 #[derive(Debug, Default)]
 pub(crate) struct Chunks {
     chunks: VecDeque<(u64, Bytes)>,

@@ -1,7 +1,7 @@
-//! The cleaner: retention by time and size, compaction; on a schedule and on request.
+//! Schedules retention and compaction, like Kafka's `LogManager` and `LogCleaner`, or runs them on demand.
 //!
-//! Time is the machine's. A compaction goes on in steps of about a megabyte, each under the machine's lock for some
-//! milliseconds, and asks to be called again; in between, clients are served.
+//! The schedule follows the state machine's clock. Compaction runs in steps of about one megabyte, each of which holds
+//! the state machine's lock for a few milliseconds. Requests are served between the steps.
 
 use std::collections::HashMap;
 
@@ -12,12 +12,12 @@ use crate::machine::{Machine, Timestamp};
 use crate::metadata::change::Change;
 use crate::metadata::{ConfigResource, TopicPartition};
 
-/// How long after start retention is first looked at, in milliseconds, as in Kafka.
+/// The delay of the first retention check after startup, in milliseconds, as in Kafka.
 const FIRST_CHECK: i64 = 30_000;
-/// How many bytes of log one step of a compaction reads.
+/// The number of bytes that one step of a compaction reads.
 const STEP: u64 = 1024 * 1024;
 
-/// What is due when, and the compaction under way.
+/// The cleaner's schedule, and the compaction in progress.
 #[derive(Debug, Default)]
 pub(crate) struct Cleaner {
     next_check: Option<Timestamp>,
@@ -25,7 +25,7 @@ pub(crate) struct Cleaner {
     under_way: Option<Compaction>,
 }
 
-/// Cleans what has come due.
+/// Runs the retention check and the compaction step that are due.
 pub(crate) fn tick(machine: &mut Machine) {
     if !machine.logs.hold_records() {
         return;
@@ -46,14 +46,14 @@ fn check_retention(machine: &mut Machine) {
         retain(machine);
         machine.logs.cleaner.next_check = Some(now.saturating_add(interval));
     }
-    // A clock that was set back must not put the next check off.
+    // Setting the clock back must not postpone the next check.
     let first = now.saturating_add(FIRST_CHECK.min(interval));
     let latest = now.saturating_add(interval);
     let next = machine.logs.cleaner.next_check.map_or(first, |at| at.min(latest));
     machine.logs.cleaner.next_check = Some(next);
 }
 
-/// Drops what every topic need not keep.
+/// Deletes the segments that exceed their topic's retention limits.
 fn retain(machine: &mut Machine) {
     for (key, settings) in logs(machine) {
         let now = machine.now();
@@ -82,7 +82,7 @@ fn compact(machine: &mut Machine) {
     step(machine, STEP);
 }
 
-/// Goes on with the compaction under way.
+/// Runs the next step of the compaction in progress.
 fn step(machine: &mut Machine, budget: u64) {
     let Some(mut job) = machine.logs.cleaner.under_way.take() else { return };
     let Some(log) = machine.logs.get_mut(job.key()) else { return };
@@ -93,7 +93,7 @@ fn step(machine: &mut Machine, budget: u64) {
     }
 }
 
-/// The log that is worth compacting most.
+/// Starts a compaction of the eligible log with the highest dirty ratio.
 fn filthiest(machine: &Machine) -> Option<Compaction> {
     let mut best: Option<(f64, Compaction)> = None;
     for (key, settings) in logs(machine) {
@@ -108,8 +108,8 @@ fn filthiest(machine: &Machine) -> Option<Compaction> {
     best.map(|(_, job)| job)
 }
 
-/// Cleans everything that can be cleaned, due or not. Active segments of compacted topics are rolled, so that what was just
-/// written is compacted too.
+/// Runs retention and compaction on all logs, regardless of the schedule. The active segments of compacted topics are
+/// rolled first, so that the latest records are compacted too.
 pub(crate) fn now(machine: &mut Machine) {
     retain(machine);
     let now = machine.now();
@@ -127,7 +127,7 @@ pub(crate) fn now(machine: &mut Machine) {
     }
 }
 
-/// Every log that has records, with its topic's configs.
+/// Returns every log that has records, with its topic's configs.
 fn logs(machine: &Machine) -> Vec<(TopicPartition, TopicConfig)> {
     let mut settings = HashMap::new();
     let mut out = Vec::new();
@@ -139,7 +139,7 @@ fn logs(machine: &Machine) -> Vec<(TopicPartition, TopicConfig)> {
     out
 }
 
-/// Topics that are new, or whose configs have changed, roll their segments accordingly.
+/// Updates the segment roll settings of the logs that a metadata change creates or reconfigures.
 pub(crate) fn follow(machine: &mut Machine, change: &Change) {
     let names: Vec<String> = match change {
         Change::TopicCreated { name, .. } => vec![name.clone()],
@@ -155,7 +155,7 @@ pub(crate) fn follow(machine: &mut Machine, change: &Change) {
     }
 }
 
-/// As [`follow`], for everything that was found at start.
+/// Sets the segment roll settings of all logs at startup.
 pub(crate) fn recover(machine: &mut Machine) {
     for name in &every_topic(machine) {
         configure(machine, name);

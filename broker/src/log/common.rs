@@ -1,4 +1,4 @@
-//! What all logs share: open files, the newest batches, and the time.
+//! The resources that all logs share: open files, the cache of recent batches, and the current time.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -7,7 +7,7 @@ use super::files::Files;
 use super::tail::Tail;
 use crate::machine::Timestamp;
 
-/// What all logs share. The machine is behind one lock, so the ones in here are never waited for.
+/// The resources that all logs share. Their locks are never contended, because one lock guards the whole state machine.
 #[derive(Debug, Default)]
 pub(crate) struct Common {
     pub(crate) files: Files,
@@ -22,12 +22,12 @@ impl Common {
         self.tail.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A number for a log or a file.
+    /// Returns a unique id for a log or a file.
     pub(crate) fn next_id(&self) -> u64 {
         self.ids.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Whether there was ever a record: without one there is nothing to clean.
+    /// Whether any log has ever had a record. Until then, the cleaner has no work.
     pub(crate) fn is_used(&self) -> bool {
         self.used.load(Ordering::Relaxed)
     }

@@ -1,9 +1,9 @@
-//! Compaction of one log: of each key only the last record stays, at its offset.
+//! Compacts one log, retaining only the latest record of each key, at its original offset.
 //!
-//! A compaction goes through the dirty part once, to learn the last offset of each key, and then through everything before
-//! the end of that part, to write each segment anew. The new file takes the old one's place at one stroke, so that a crash
-//! leaves one or the other. The active segment, open transactions and what is younger than `min.compaction.lag.ms` are
-//! left alone. Which records and batches stay is decided in [`filter`](super::filter).
+//! As in Kafka, the first pass builds an offset map from the dirty section. The second pass rewrites every segment up
+//! to the end of that section. Each new file replaces the old one atomically, so a crash leaves one or the other. The
+//! active segment, open transactions and records younger than `min.compaction.lag.ms` are not compacted.
+//! [`compaction_filter`](super::compaction_filter) decides which records and batches are retained.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hasher};
@@ -20,22 +20,22 @@ use crate::machine::Timestamp;
 use crate::metadata::TopicPartition;
 use crate::records::read;
 
-/// How many keys one compaction keeps in memory, which takes about 32 MB; a log with more is compacted in several.
+/// The maximum size of the offset map, about 32 MB. A log with more dirty keys needs several compactions.
 const KEYS: usize = 1 << 19;
 
-/// What there is to compact in a log.
+/// The cleanable section of a log.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Dirt {
-    /// The offset before which it may be compacted: the base of a segment.
+    /// The first uncleanable offset, which is the base offset of a segment.
     pub(crate) until: i64,
-    /// How much of that was written since the last compaction.
+    /// The dirty ratio: the share of the bytes before `until` that were written since the last compaction.
     pub(crate) ratio: f64,
-    /// Whether some of it has waited for longer than `max.compaction.lag.ms`.
+    /// Whether a dirty segment is older than `max.compaction.lag.ms`.
     pub(crate) overdue: bool,
 }
 
 impl Log {
-    /// What there is to compact; `None` where that is nothing.
+    /// Returns the cleanable section, or `None` if it has no dirty bytes.
     pub(crate) fn dirt(&self, settings: &TopicConfig, now: Timestamp) -> Option<Dirt> {
         let until = self.compactable_until(settings.min_compaction_lag_ms, now);
         let clean = self.clean_until();
@@ -54,12 +54,12 @@ impl Log {
         Some(Dirt { until, ratio, overdue })
     }
 
-    /// Up to where the log was compacted.
+    /// Returns the offset up to which the log has been compacted.
     fn clean_until(&self) -> i64 {
         self.cleaned.max(self.start)
     }
 
-    /// The base of the first segment that must be left alone.
+    /// Returns the base offset of the first segment that must not be compacted.
     fn compactable_until(&self, min_lag_ms: i64, now: Timestamp) -> i64 {
         let Some(active) = self.segments.last() else { return self.start };
         let clean = self.clean_until();
@@ -68,12 +68,12 @@ impl Log {
         };
         let first_young = self.segments.iter().find(young).map_or(i64::MAX, |segment| segment.base);
         let bound = self.last_stable_offset().min(active.base).min(first_young);
-        // Whole segments only.
+        // Only whole segments are compacted.
         let whole = self.segments.iter().zip(self.segments.iter().skip(1));
         whole.map(|(_, next)| next.base).take_while(|base| *base <= bound).last().unwrap_or(self.start)
     }
 
-    /// Ends the active segment, so that it can be compacted.
+    /// Rolls the active segment, so that it can be compacted.
     pub(crate) fn roll_for_cleaning(&mut self) -> io::Result<()> {
         if self.segments.last().is_none_or(|active| active.size == 0) {
             return Ok(());
@@ -83,14 +83,14 @@ impl Log {
     }
 }
 
-/// Whether a compaction has come to its end.
+/// Whether a compaction needs more steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Progress {
     More,
     Done,
 }
 
-/// A key, as good as certain to be another one's never.
+/// A 128-bit hash of a record key. Collisions are negligible.
 type KeyHash = [u64; 2];
 
 fn hash(key: &[u8]) -> KeyHash {
@@ -102,14 +102,14 @@ fn hash(key: &[u8]) -> KeyHash {
     })
 }
 
-/// The last offset of every key of the dirty part.
+/// The latest offset of every key in the dirty section.
 #[derive(Debug, Default)]
 pub(crate) struct LastOffsets {
     offsets: HashMap<KeyHash, i64>,
 }
 
 impl LastOffsets {
-    /// Whether no later record of the same key is known.
+    /// Whether the map has no later offset for this key.
     pub(crate) fn is_last(&self, key: &[u8], offset: i64) -> bool {
         self.offsets.get(&hash(key)).is_none_or(|last| offset >= *last)
     }
@@ -119,21 +119,21 @@ impl LastOffsets {
     }
 }
 
-/// What a compaction does next.
+/// The current pass of a compaction, and its position.
 #[derive(Debug)]
 enum Phase {
     Learn { offset: i64 },
     Write { base: i64, position: u64, new: Option<New> },
 }
 
-/// A segment that is being written anew.
+/// The replacement for a segment, while it is being written.
 #[derive(Debug)]
 struct New {
     segment: Segment,
     changed: bool,
 }
 
-/// The compaction of one log, in steps.
+/// The compaction of one log, which runs in steps.
 #[derive(Debug)]
 pub(crate) struct Compaction {
     key: TopicPartition,
@@ -145,7 +145,7 @@ pub(crate) struct Compaction {
 }
 
 impl Compaction {
-    /// Of a log up to the base of one of its segments.
+    /// Starts a compaction up to `until`, which is the base offset of a segment.
     pub(crate) fn new(key: TopicPartition, log: &Log, until: i64, delete_retention_ms: i64, now: Timestamp) -> Self {
         let filter = Filter::new(log, until, delete_retention_ms, now);
         let phase = Phase::Learn { offset: log.clean_until() };
@@ -156,13 +156,10 @@ impl Compaction {
         self.key
     }
 
-    /// Goes on for about so many bytes of log.
-    ///
-    /// # Errors
-    ///
-    /// When the disk refuses; then every segment is the old one or the new one.
+    /// Processes about `budget` bytes of the log. After an I/O error, each segment is either unchanged or fully
+    /// replaced.
     pub(crate) fn step(&mut self, log: &mut Log, budget: u64) -> io::Result<Progress> {
-        // The topic may have been deleted and made again meanwhile.
+        // The topic may have been deleted and recreated since the last step.
         if log.id != self.log {
             return Ok(Progress::Done);
         }
@@ -185,7 +182,8 @@ impl Compaction {
         }
     }
 
-    /// Learns keys from an offset on; where to go on, or `None` when all is learnt.
+    /// Adds the keys from offset `from` to the offset map. Returns the offset to resume at, or `None` when the map is
+    /// complete.
     fn learn(&mut self, log: &Log, from: i64, budget: u64) -> io::Result<Option<i64>> {
         let Some(segment) = log.segments.iter().find(|s| s.end > from && s.base < self.until) else { return Ok(None) };
         let mut walk = segment.walk();
@@ -211,7 +209,7 @@ impl Compaction {
             .map_err(io::Error::other)?;
         }
         if self.last.offsets.len() >= KEYS {
-            // Enough for now: what comes after this segment is for another time.
+            // The map is full, so later segments are left for the next compaction.
             self.until = log.segments.iter().map(|s| s.base).find(|base| *base >= segment.end).unwrap_or(self.until);
         }
         Ok(Some(segment.end).filter(|end| *end < self.until))
@@ -223,7 +221,7 @@ impl Compaction {
             return self.finish(log);
         };
         let old = &log.segments[index];
-        // Retention may have taken the segment away that was being written.
+        // Retention may have deleted the segment that was being rewritten.
         let (position, new) = if old.base == base { (position, new) } else { (0, None) };
         let mut new = match new {
             Some(new) => new,
@@ -240,7 +238,8 @@ impl Compaction {
         Ok(Progress::More)
     }
 
-    /// Copies what stays of a segment; where to go on, or `None` at its end.
+    /// Copies the retained batches of a segment. Returns the position to resume at, or `None` at the end of the
+    /// segment.
     fn copy(&mut self, old: &Segment, new: &mut New, from: u64, budget: u64) -> io::Result<Option<u64>> {
         let mut walk = Walk::new(old, from);
         let mut out = Vec::new();
@@ -287,7 +286,7 @@ fn cleaned_body(log: &Log, old: &Segment) -> Body {
     }
 }
 
-/// Puts a segment that was written anew in its place; an empty one goes, unless the log begins with it.
+/// Replaces a segment with its cleaned copy. An empty result is deleted, unless it is the first segment of the log.
 fn replace(log: &mut Log, index: usize, new: New) -> io::Result<()> {
     let New { mut segment, changed } = new;
     if !changed {

@@ -1,13 +1,13 @@
-//! Which leader epoch began at which offset.
+//! Maps each leader epoch to its start offset (KIP-101).
 
-/// The epochs of a log, oldest first; both numbers only grow.
+/// The leader epochs of a log and their start offsets, both in ascending order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Epochs {
     known: Vec<(i32, i64)>,
 }
 
 impl Epochs {
-    /// From `offset` on, records belong to `epoch`. An epoch without records gives way to the next one.
+    /// Records that `epoch` starts at `offset`. This replaces any earlier epoch that has no records.
     pub(crate) fn begin(&mut self, epoch: i32, offset: i64) {
         if epoch < 0 || self.known.last().is_some_and(|(latest, _)| *latest >= epoch) {
             return;
@@ -18,19 +18,18 @@ impl Epochs {
         self.known.push((epoch, offset));
     }
 
-    /// The latest epoch that is known.
     pub(crate) fn latest(&self) -> Option<i32> {
         self.known.last().map(|(epoch, _)| *epoch)
     }
 
-    /// The epoch at an offset.
+    /// Returns the leader epoch of an offset.
     pub(crate) fn at(&self, offset: i64) -> Option<i32> {
         let after = self.known.partition_point(|(_, start)| *start <= offset);
         self.known.get(after.checked_sub(1)?).map(|(epoch, _)| *epoch)
     }
 
-    /// The largest epoch known up to the one asked for, and the offset where the next begins, which for the latest is the
-    /// log's end.
+    /// Returns the largest epoch that is at most `requested`, and its end offset: the start of the next epoch, or
+    /// `log_end` for the latest epoch.
     pub(crate) fn end(&self, asked: i32, log_end: i64) -> Option<(i32, i64)> {
         let after = self.known.partition_point(|(epoch, _)| *epoch <= asked);
         match self.known.get(after) {
@@ -43,7 +42,7 @@ impl Epochs {
         }
     }
 
-    /// The log begins at `offset` now.
+    /// Drops the entries before a new log start offset.
     pub(crate) fn trim(&mut self, offset: i64) {
         let after = self.known.partition_point(|(_, start)| *start <= offset);
         if let Some(last) = after.checked_sub(1) {

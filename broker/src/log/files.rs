@@ -1,4 +1,4 @@
-//! A bounded number of open files, however many segments there are.
+//! An LRU cache of open segment files, which limits the number of file descriptors.
 
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
@@ -6,11 +6,11 @@ use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// How many segments are open at once. A thousand topics of eight partitions must stay far below the 1,024 descriptors
-/// that a shell allows by default, beside some hundred connections; opening a file again costs microseconds.
+/// The maximum number of open segment files. A thousand topics with eight partitions each, plus a few hundred
+/// connections, must stay well below the common limit of 1,024 descriptors. Reopening a file takes microseconds.
 const OPEN_LIMIT: usize = 256;
 
-/// Open segment files, by the number of their [`Body`](super::body::Body).
+/// Open segment files, by the id of their [`SegmentData`](super::segment_data::SegmentData).
 #[derive(Debug, Default)]
 pub(crate) struct Files {
     open: Mutex<Open>,
@@ -23,11 +23,7 @@ struct Open {
 }
 
 impl Files {
-    /// The file, opened for reading and writing, and made if it is not there.
-    ///
-    /// # Errors
-    ///
-    /// When it cannot be opened.
+    /// Returns the file, opened for reading and writing. Creates the file if it does not exist.
     pub(crate) fn get(&self, id: u64, path: &Path) -> io::Result<Arc<File>> {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         open.uses += 1;
@@ -46,7 +42,7 @@ impl Files {
         Ok(file)
     }
 
-    /// Closes a file that is to be removed or replaced.
+    /// Closes a file that is being deleted or replaced.
     pub(crate) fn close(&self, id: u64) {
         self.open.lock().unwrap_or_else(PoisonError::into_inner).files.remove(&id);
     }

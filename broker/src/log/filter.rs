@@ -1,9 +1,9 @@
-//! What stays of a batch when its log is compacted, as Kafka decides it.
+//! Decides which records of a batch compaction retains, following Kafka's rules.
 //!
-//! Records without a key, records of aborted transactions, and records whose key has a later one go. A tombstone stays until
-//! `delete.retention.ms` after it was first compacted, which its batch notes down (the delete horizon); so does the marker
-//! of a transaction of which nothing is left. The last batch of a producer stays, empty if need be: its sequence must not
-//! be forgotten. Offsets never change.
+//! Compaction removes records without a key, records of aborted transactions, and records whose key has a later record.
+//! A tombstone is retained for `delete.retention.ms` after its first compaction, and its batch stores that deadline as
+//! the delete horizon (KIP-534). The same applies to the marker of a transaction that has no records left. The last
+//! batch of each producer is retained, even if empty, to preserve its sequence number. Offsets never change.
 
 use std::collections::{HashMap, HashSet};
 use std::io;
@@ -19,10 +19,10 @@ use crate::records::header::Compression;
 use crate::records::walk::RecordView;
 use crate::records::{Header, read};
 
-/// The bit of a batch whose base timestamp is the time at which its tombstones go.
+/// The batch attribute which indicates that the base timestamp is the delete horizon.
 const HORIZON: i16 = 0b100_0000;
 
-/// What becomes of a batch.
+/// What compaction does with a batch.
 #[derive(Debug)]
 pub(crate) enum Verdict {
     Keep,
@@ -30,15 +30,15 @@ pub(crate) enum Verdict {
     Replace(Header, Vec<u8>),
 }
 
-/// What is known about the transactions and producers of the part that is compacted.
+/// The transaction and producer state that is needed to filter the batches of one compaction.
 #[derive(Debug)]
 pub(crate) struct Filter {
     now: Timestamp,
     delete_retention_ms: i64,
     aborted: Vec<Aborted>,
-    /// Where each producer's last batch begins.
+    /// The base offset of each producer's last batch.
     last_batches: HashMap<i64, i64>,
-    /// Producers with a batch since their last marker.
+    /// The producers that have written a transactional batch since their last marker.
     with_data: HashSet<i64>,
 }
 
@@ -63,11 +63,7 @@ impl Filter {
         header.is_transactional() && !header.is_control() && self.aborted.iter().any(within)
     }
 
-    /// What becomes of the next batch; all of a log's come here in order.
-    ///
-    /// # Errors
-    ///
-    /// When its records cannot be read.
+    /// Decides what to do with a batch. Must be called for all batches of the log in offset order.
     pub(crate) fn judge(&mut self, header: &Header, batch: &Bytes, last: &LastOffsets) -> io::Result<Verdict> {
         let idle = if header.is_control() { !self.with_data.remove(&header.producer_id) } else { false };
         if header.is_transactional() && !header.is_control() {
@@ -99,7 +95,7 @@ impl Filter {
         header.producer_id >= 0 && self.last_batches.get(&header.producer_id) == Some(&header.base_offset)
     }
 
-    /// Nothing of the batch's records stays.
+    /// Removes all records of a batch. An empty batch remains if it is the last batch of its producer.
     fn emptied(&self, header: &Header) -> Verdict {
         if !self.is_last_of_producer(header) {
             return Verdict::Drop;
@@ -109,7 +105,8 @@ impl Filter {
         replaced(&empty, Compression::None, &[]).unwrap_or(Verdict::Keep)
     }
 
-    /// The batch with the records that stay, and a delete horizon where it has something that goes later.
+    /// Rebuilds a batch from the retained records, and sets its delete horizon if it has tombstones or an obsolete
+    /// marker.
     fn rewritten(
         &self,
         header: &Header,

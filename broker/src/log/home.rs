@@ -1,7 +1,7 @@
-//! The folder of one log, and the small files beside its segments.
+//! The directory of one log, and the checkpoint files next to its segments.
 //!
-//! It is named after topic and partition, for people; `topic-id` in it says which topic of that name it belongs to, so that
-//! a topic that was deleted and made again never sees old records. It is made when something is first appended.
+//! The directory is named `<topic>-<partition>` for readability, and is created by the first append. Its file
+//! `topic-id` identifies the topic, so that a recreated topic never sees the records of its predecessor.
 
 use std::fs;
 use std::io;
@@ -12,12 +12,12 @@ use uuid::Uuid;
 const TOPIC_ID: &str = "topic-id";
 const START_OFFSET: &str = "start-offset";
 const CLEANED_OFFSET: &str = "cleaned-offset";
-/// What a folder is called while it is being removed.
+/// The suffix of a directory that is being deleted.
 pub(super) const DELETED: &str = ".deleted";
-/// What a folder's name ends in that was moved out of the way.
+/// The suffix of a directory that belongs to no current partition.
 pub(super) const STRAY: &str = ".stray";
 
-/// The folder of one log.
+/// The directory of one log.
 #[derive(Clone, Debug)]
 pub(crate) struct Home {
     logs: PathBuf,
@@ -28,7 +28,7 @@ pub(crate) struct Home {
 }
 
 impl Home {
-    /// The folder of a partition's log below `logs`; nothing is touched yet.
+    /// Describes the directory of a partition under `logs`, without accessing the disk.
     pub(super) fn new(logs: &Path, topic: Uuid, name: &str, partition: i32) -> Self {
         Self { logs: logs.to_owned(), topic, name: name.to_owned(), partition, made: false }
     }
@@ -49,7 +49,7 @@ impl Home {
         self.path().join(format!("{base:020}.log"))
     }
 
-    /// Makes the folder, unless it is known to be there.
+    /// Creates the directory, unless it is known to exist.
     pub(super) fn make(&mut self) -> io::Result<()> {
         if self.made {
             return Ok(());
@@ -61,7 +61,7 @@ impl Home {
         Ok(())
     }
 
-    /// Whether the folder is there and is this topic's own; one of another topic is moved out of the way.
+    /// Whether the directory exists and belongs to this topic. A directory of another topic is marked as stray.
     pub(super) fn find(&mut self) -> io::Result<bool> {
         match fs::read_to_string(self.path().join(TOPIC_ID)) {
             Ok(id) if id.trim() == self.topic.to_string() => {
@@ -75,7 +75,7 @@ impl Home {
         }
     }
 
-    /// The base offsets of the segments that are there, in order.
+    /// Returns the base offsets of the segment files, in ascending order.
     pub(super) fn segments(&self) -> io::Result<Vec<i64>> {
         let mut bases = Vec::new();
         for entry in fs::read_dir(self.path())? {
@@ -83,7 +83,7 @@ impl Home {
             let stem = path.file_stem().and_then(|stem| stem.to_str()).and_then(|stem| stem.parse::<i64>().ok());
             match (stem, path.extension().and_then(|extension| extension.to_str())) {
                 (Some(base), Some("log")) => bases.push(base),
-                // What a cleaning that was cut short had begun.
+                // An interrupted compaction left this file behind.
                 (_, Some("cleaned")) => fs::remove_file(&path)?,
                 _ => {}
             }
@@ -92,7 +92,7 @@ impl Home {
         Ok(bases)
     }
 
-    /// Where records were deleted up to; 0 where none were.
+    /// Reads the log start offset, which is 0 if no records were deleted.
     pub(super) fn read_start(&self) -> io::Result<i64> {
         self.read_offset(START_OFFSET)
     }
@@ -101,7 +101,7 @@ impl Home {
         self.write_offset(START_OFFSET, offset)
     }
 
-    /// Up to where the log was compacted; 0 where it never was.
+    /// Reads the cleaner checkpoint, which is 0 if the log was never compacted.
     pub(super) fn read_cleaned(&self) -> io::Result<i64> {
         self.read_offset(CLEANED_OFFSET)
     }
@@ -123,7 +123,7 @@ impl Home {
         replace(&self.path().join(name), offset.to_string().as_bytes())
     }
 
-    /// Removes the folder: first its name, at one stroke, then what is in it.
+    /// Deletes the directory. It is renamed first, so that the log disappears atomically.
     pub(super) fn remove(self) -> io::Result<()> {
         let path = self.path();
         let gone = self.logs.join(format!("{}-{}{DELETED}", self.topic, self.partition));
@@ -135,7 +135,7 @@ impl Home {
     }
 }
 
-/// Moves a folder out of the way that nobody knows; nothing is deleted that was not asked for.
+/// Renames a directory that belongs to no partition. Its data is preserved, because no request deleted it.
 pub(super) fn stray(path: &Path) -> io::Result<()> {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     let kept: String = name.chars().take(200).collect();
@@ -148,7 +148,7 @@ pub(super) fn stray(path: &Path) -> io::Result<()> {
     fs::rename(path, to)
 }
 
-/// Puts a small file in place at one stroke.
+/// Writes a small file atomically.
 pub(crate) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let new = path.with_extension("new");
     fs::write(&new, bytes)?;

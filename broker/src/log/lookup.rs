@@ -1,4 +1,4 @@
-//! Which record has which time.
+//! Finds records by timestamp, for `ListOffsets`.
 
 use std::io;
 
@@ -10,7 +10,7 @@ use crate::machine::Timestamp;
 use crate::records::header::TimestampType;
 use crate::records::{Header, read};
 
-/// A record's time and place.
+/// The timestamp, offset and leader epoch of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Found {
     pub(crate) timestamp: Timestamp,
@@ -19,11 +19,7 @@ pub(crate) struct Found {
 }
 
 impl Log {
-    /// The first record whose timestamp is `timestamp` or later.
-    ///
-    /// # Errors
-    ///
-    /// When the disk cannot be read.
+    /// Finds the first record whose timestamp is at least `timestamp`.
     pub(crate) fn at_time(&self, timestamp: Timestamp) -> io::Result<Option<Found>> {
         let mut from = self.start;
         for segment in self.segments.iter().filter(|segment| segment.end > self.start) {
@@ -38,11 +34,7 @@ impl Log {
         Ok(None)
     }
 
-    /// The first record with the largest timestamp of all.
-    ///
-    /// # Errors
-    ///
-    /// When the disk cannot be read.
+    /// Finds the first record that has the largest timestamp in the log.
     pub(crate) fn latest_time(&self) -> io::Result<Option<Found>> {
         let mut best: Option<&Segment> = None;
         for segment in &self.segments {
@@ -58,8 +50,8 @@ impl Log {
     }
 }
 
-/// The first record of a batch that is wanted by its offset and time. Where the broker's clock stamped the batch, all of
-/// its records have one time, and nothing is unpacked.
+/// Finds the first record of a batch whose offset and timestamp match. With `LogAppendTime`, all records have the
+/// batch's timestamp, so the batch is not decompressed.
 fn record(segment: &Segment, located: &Located, wanted: impl Fn(i64, Timestamp) -> bool) -> io::Result<Option<Found>> {
     let header = &located.header;
     let leader_epoch = header.leader_epoch;

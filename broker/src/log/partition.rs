@@ -1,4 +1,4 @@
-//! The log of one partition: segments, and what is known from their batches.
+//! The log of one partition: its segments, leader epochs and producer state.
 
 use std::io;
 use std::sync::Arc;
@@ -15,10 +15,10 @@ use crate::machine::Timestamp;
 use crate::records::Header;
 use crate::records::header::place;
 
-/// How much of a log is read at once by who reads all of it.
+/// The number of bytes that a scan of the whole log reads at a time.
 const STRETCH: usize = 1 << 20;
 
-/// When a segment is full.
+/// The limits at which the active segment is rolled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Rolling {
     /// `segment.bytes`.
@@ -38,18 +38,18 @@ impl Default for Rolling {
 pub(crate) struct Log {
     pub(super) id: u64,
     pub(super) common: Arc<Common>,
-    /// Its folder; in memory it has none.
+    /// The log's directory, or `None` for a log in memory.
     pub(super) home: Option<Home>,
-    /// By base offset; empty until something is appended.
+    /// Sorted by base offset. Empty until the first append.
     pub(super) segments: Vec<Segment>,
     pub(super) start: i64,
     pub(super) end: i64,
     pub(super) producers: Producers,
     pub(super) epochs: Epochs,
     pub(super) rolling: Rolling,
-    /// Up to where it was compacted.
+    /// The offset up to which the log has been compacted.
     pub(super) cleaned: i64,
-    /// Appends are refused, since somebody wants to see what comes of that.
+    /// Whether appends fail with a simulated full disk.
     pub(super) disk_full: bool,
 }
 
@@ -70,67 +70,62 @@ impl Log {
         }
     }
 
-    /// The first offset that can be read.
+    /// Returns the log start offset.
     pub(crate) fn start_offset(&self) -> i64 {
         self.start
     }
 
-    /// The offset that the next record gets; also the high watermark, since replication is logical.
+    /// Returns the log end offset. It is also the high watermark, because replication is only simulated.
     pub(crate) fn end_offset(&self) -> i64 {
         self.end
     }
 
-    /// Up to where `read_committed` may read: the first offset of the oldest open transaction, or the end.
+    /// Returns the limit for `read_committed` reads: the first offset of the oldest open transaction, or else the log
+    /// end offset.
     pub(crate) fn last_stable_offset(&self) -> i64 {
         self.producers.first_open_offset().unwrap_or(self.end)
     }
 
-    /// Who has produced here.
     pub(crate) fn producers(&self) -> &Producers {
         &self.producers
     }
 
-    /// As [`producers`](Self::producers), to forget silent ones.
     pub(crate) fn producers_mut(&mut self) -> &mut Producers {
         &mut self.producers
     }
 
-    /// Whether it never had a record.
+    /// Whether the log has never had a record.
     pub(crate) fn is_bare(&self) -> bool {
         self.segments.is_empty()
     }
 
-    /// How many bytes it takes.
+    /// Returns the size of the log in bytes.
     pub(crate) fn size(&self) -> u64 {
         self.segments.iter().map(|segment| segment.size).sum()
     }
 
-    /// When its segments are full, from the topic's configs.
     pub(crate) fn set_rolling(&mut self, rolling: Rolling) {
         self.rolling = rolling;
     }
 
-    /// A leader takes over with a new epoch: what is appended from now on belongs to it.
+    /// Starts a new leader epoch at the log end offset.
     pub(crate) fn lead(&mut self, epoch: i32) {
         self.epochs.begin(epoch, self.end);
     }
 
-    /// The largest leader epoch known up to the one asked for, and the offset at which the next one began; `None` for an
-    /// epoch that is yet to come.
+    /// Returns the largest leader epoch that is at most `requested`, and its end offset. Returns `None` for a future
+    /// epoch.
     pub(crate) fn epoch_end(&self, asked: i32) -> Option<(i32, i64)> {
         self.epochs.end(asked, self.end)
     }
 
-    /// The leader epoch of the record at an offset.
+    /// Returns the leader epoch of the record at an offset.
     pub(crate) fn epoch_at(&self, offset: i64) -> Option<i32> {
         self.epochs.at(offset)
     }
 
-    /// Appends whole, checked batches, giving them offsets and the leader epoch. Returns the first offset.
-    ///
-    /// # Errors
-    ///
-    /// When the disk refuses; then nothing was appended.
+    /// Assigns offsets and the leader epoch to validated batches, appends them, and returns the first offset. After an
+    /// I/O error, nothing has been appended.
     pub(crate) fn append(&mut self, batches: &[u8], leader_epoch: i32) -> io::Result<i64> {
         let first = self.end;
         let mut bytes = batches.to_vec();
@@ -173,7 +168,8 @@ impl Log {
         Ok(())
     }
 
-    /// Takes note of batches that the last segment's bytes have now.
+    /// Updates the index, the producer state and the log end offset for batches that were written to the active
+    /// segment.
     fn take_in(&mut self, headers: &[Header], bytes: &Bytes) {
         let (now, mut at) = (self.common.now(), 0);
         let Some(active) = self.segments.last_mut() else { return };
@@ -187,7 +183,7 @@ impl Log {
         }
     }
 
-    /// Whether a new segment is due before so many bytes are appended.
+    /// Whether a new segment must be rolled before `bytes` more bytes are appended.
     fn is_full(&self, bytes: u64, max_timestamp: Timestamp) -> bool {
         let Some(active) = self.segments.last() else { return true };
         active.size > 0
@@ -196,7 +192,7 @@ impl Log {
                 || self.end - active.base > i64::from(i32::MAX))
     }
 
-    /// As Kafka counts it: from the first batch's timestamp to that of the batch at hand.
+    /// Returns the segment's age as Kafka computes it: from the timestamp of its first batch to that of the new batch.
     fn waited(&self, active: &Segment, timestamp: Timestamp) -> i64 {
         match active.first_timestamp {
             Some(first) if first >= 0 && timestamp >= 0 => timestamp.saturating_sub(first),
@@ -204,7 +200,7 @@ impl Log {
         }
     }
 
-    /// Begins a new segment at the end.
+    /// Starts a new segment at the log end offset.
     pub(super) fn roll(&mut self) -> io::Result<()> {
         let body = self.new_body(self.end)?;
         self.segments.push(Segment::new(self.end, body, self.common.now()));
@@ -222,12 +218,8 @@ impl Log {
         }
     }
 
-    /// Whole batches from the one that holds `from`, below `bound`, up to `max_bytes`; the first one is given even when
-    /// it alone is larger.
-    ///
-    /// # Errors
-    ///
-    /// When the disk cannot be read.
+    /// Reads whole batches, from the batch that contains offset `from` up to the exclusive offset `bound`. The result
+    /// is limited to `max_bytes`, except that the first batch is always returned.
     pub(crate) fn read(&self, from: i64, bound: i64, max_bytes: usize) -> io::Result<Bytes> {
         if from >= bound.min(self.end) {
             return Ok(Bytes::new());
@@ -250,12 +242,8 @@ impl Log {
         Ok(Bytes::new())
     }
 
-    /// The whole batches of one stretch of the log, from the one that holds `from` and below `bound`, with their
-    /// headers. Empty where there are no more, or what is there is no batch.
-    ///
-    /// # Errors
-    ///
-    /// When the disk cannot be read.
+    /// Reads about one megabyte of batches as [`read`](Self::read) does, and parses their headers. The result is empty
+    /// at the end of the log, or if the bytes are not a valid batch.
     pub(crate) fn batches(&self, from: i64, bound: i64) -> io::Result<Vec<(Header, Bytes)>> {
         let mut bytes = self.read(from, bound, STRETCH)?;
         let mut batches = Vec::new();
@@ -266,11 +254,8 @@ impl Log {
         Ok(batches)
     }
 
-    /// Everything before `offset` is gone for readers; whole segments before it are removed. Kept over restarts.
-    ///
-    /// # Errors
-    ///
-    /// When the disk refuses; then the log begins where it did.
+    /// Durably advances the log start offset, and deletes the segments before it. If the new offset cannot be written,
+    /// the log is unchanged.
     pub(crate) fn delete_before(&mut self, offset: i64) -> io::Result<()> {
         let offset = offset.min(self.end);
         if offset <= self.start {
@@ -285,7 +270,8 @@ impl Log {
         self.drop_before(offset)
     }
 
-    /// Removes segments that end at `offset` or before. Where that is all of them, an empty one keeps the end.
+    /// Deletes the segments that end at or before `offset`. If none would remain, an empty segment preserves the log
+    /// end offset.
     pub(super) fn drop_before(&mut self, offset: i64) -> io::Result<()> {
         let last = self.segments.last().is_some_and(|last| last.end <= offset && last.size > 0);
         let next_bases = self.segments.iter().skip(1).map(|segment| segment.base);
@@ -307,7 +293,7 @@ impl Log {
         Ok(())
     }
 
-    /// Removes the log with its files.
+    /// Deletes the log and its files.
     pub(super) fn remove(mut self) -> io::Result<()> {
         self.common.tail().forget(self.id);
         for segment in &self.segments {
@@ -317,7 +303,7 @@ impl Log {
     }
 }
 
-/// The headers of one append, which is nearly always one batch.
+/// The batch headers of one append. Avoids an allocation in the usual case of a single batch.
 #[derive(Debug, Default)]
 struct Headers {
     first: Option<Header>,

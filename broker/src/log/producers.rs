@@ -1,8 +1,8 @@
-//! Who has produced to a partition: what makes idempotence, fencing and the last stable offset possible.
+//! The producer state of a partition, for idempotence, fencing and the last stable offset.
 //!
-//! For each producer id the epoch, the last five batches and the open transaction are kept, and for the partition an
-//! index of the aborted transactions. It is derived from the log alone: a log feeds it every batch, when it is appended
-//! and again at recovery, and comes to the same state. It knows neither the coordinator nor the bytes of a batch.
+//! Like Kafka's `ProducerStateManager`, it tracks the epoch, the last five batches and the open transaction of each
+//! producer id. It also indexes the aborted transactions. The state is derived only from the log, which passes it every
+//! batch header on append and again during recovery. It does not depend on the transaction coordinator.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -11,26 +11,26 @@ use kafka_protocol::error::ResponseError;
 use crate::machine::Timestamp;
 use crate::records::Header;
 
-/// How many batches of a producer are remembered; clients keep at most so many in flight.
+/// The number of recent batches to retain for each producer, which is the most that a client has in flight.
 const REMEMBERED: usize = 5;
 
-/// What a marker says: how a transaction ended.
+/// The content of a transaction marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Marker {
     pub(crate) commit: bool,
     pub(crate) coordinator_epoch: i32,
 }
 
-/// What becomes of a client's batch.
+/// The result of checking the sequence numbers of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Check {
-    /// It is the next one.
+    /// The batch is next in sequence.
     Append,
-    /// It is there already, from this offset on and with this timestamp.
+    /// The batch is a retry, and is already in the log with this offset and timestamp.
     Duplicate { first_offset: i64, timestamp: Timestamp },
 }
 
-/// A transaction that was aborted: `read_committed` leaves out what its producer wrote between the offsets.
+/// An aborted transaction. `read_committed` consumers skip the producer's records in this offset range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Aborted {
     pub(crate) producer_id: i64,
@@ -39,7 +39,7 @@ pub(crate) struct Aborted {
     pub(crate) last_offset: i64,
 }
 
-/// One batch of a producer.
+/// The metadata of a recent batch, for detecting duplicates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Batch {
     first_sequence: i32,
@@ -48,16 +48,16 @@ struct Batch {
     timestamp: Timestamp,
 }
 
-/// One producer, as this partition knows it.
+/// The state of one producer in this partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Producer {
     pub(crate) epoch: i16,
-    /// −1 until a marker came.
+    /// −1 until the first marker is written.
     pub(crate) coordinator_epoch: i32,
     pub(crate) last_timestamp: Timestamp,
-    /// Where its open transaction begins.
+    /// The first offset of the producer's open transaction.
     pub(crate) open: Option<i64>,
-    /// Of the current epoch, the oldest first.
+    /// The recent batches of the current epoch, oldest first.
     batches: VecDeque<Batch>,
 }
 
@@ -66,12 +66,12 @@ impl Producer {
         Self { epoch, coordinator_epoch: -1, last_timestamp: -1, open: None, batches: VecDeque::new() }
     }
 
-    /// The sequence of its last record, −1 where there is none in this epoch.
+    /// Returns the sequence number of the last record, or −1 if there is none in this epoch.
     pub(crate) fn last_sequence(&self) -> i32 {
         self.batches.back().map_or(-1, |batch| batch.last_sequence)
     }
 
-    /// Where its last batch of this epoch begins.
+    /// Returns the base offset of the last batch in this epoch.
     pub(crate) fn last_batch_offset(&self) -> Option<i64> {
         self.batches.back().map(|batch| batch.first_offset)
     }
@@ -92,26 +92,26 @@ impl Producer {
     }
 }
 
-/// Every producer of a partition.
+/// The state of all producers of a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Producers {
     known: HashMap<i64, Producer>,
-    /// First offset to producer.
+    /// Maps the first offset of each open transaction to its producer id.
     open: BTreeMap<i64, i64>,
-    /// By the offset of the marker.
+    /// Sorted by the offset of the abort marker.
     aborted: Vec<Aborted>,
-    /// The log's start offset, as last told.
+    /// The log start offset.
     start: i64,
 }
 
 impl Producers {
-    /// Whether a client's batch may be appended. A producer that is not known may begin with any sequence: what it wrote
-    /// before may have been removed.
+    /// Checks whether a client's batch may be appended. An unknown producer may start with any sequence number, because
+    /// its earlier batches may have been deleted.
     ///
     /// # Errors
     ///
-    /// `INVALID_PRODUCER_EPOCH` for a fenced producer, `OUT_OF_ORDER_SEQUENCE_NUMBER` for a gap, `INVALID_TXN_STATE` for
-    /// a batch outside of the producer's open transaction.
+    /// `INVALID_PRODUCER_EPOCH` for a fenced producer, `OUT_OF_ORDER_SEQUENCE_NUMBER` for a gap, and
+    /// `INVALID_TXN_STATE` for a non-transactional batch while the producer has an open transaction.
     pub(crate) fn check(&self, header: &Header, _now: Timestamp) -> Result<Check, ResponseError> {
         if header.producer_id < 0 {
             return Ok(Check::Append);
@@ -131,7 +131,8 @@ impl Producers {
         Ok(Check::Append)
     }
 
-    /// Whether a batch of a coordinator may be appended: it has no sequence, but an epoch.
+    /// Checks whether a coordinator may append a batch for a producer. Such a batch has an epoch but no sequence
+    /// number.
     ///
     /// # Errors
     ///
@@ -141,12 +142,13 @@ impl Producers {
         if fenced { Err(ResponseError::InvalidProducerEpoch) } else { Ok(()) }
     }
 
-    /// Whether a marker may be appended. From transaction version 2 on its epoch is above that of the transaction's
-    /// batches, save for a marker that is repeated.
+    /// Checks whether a transaction marker may be appended. Since transaction version 2 (KIP-890), a marker must have a
+    /// higher epoch than the transaction's batches, unless the marker is a retry.
     ///
     /// # Errors
     ///
-    /// `INVALID_PRODUCER_EPOCH` for a late marker, `TRANSACTION_COORDINATOR_FENCED` for one of an old coordinator.
+    /// `INVALID_PRODUCER_EPOCH` for a late marker, and `TRANSACTION_COORDINATOR_FENCED` for a marker from an earlier
+    /// coordinator.
     pub(crate) fn check_marker(
         &self,
         producer_id: i64,
@@ -165,8 +167,8 @@ impl Producers {
         Ok(())
     }
 
-    /// Takes in a batch that is in the log at `first_offset`. A control batch that was compacted to nothing has no marker
-    /// and says nothing.
+    /// Updates the state for a batch that was appended at `first_offset`. A control batch whose marker was removed by
+    /// compaction is ignored.
     pub(crate) fn observe(&mut self, header: &Header, marker: Option<Marker>, first_offset: i64, _now: Timestamp) {
         if header.producer_id < 0 || (header.is_control() && marker.is_none()) {
             return;
@@ -197,36 +199,36 @@ impl Producers {
         }
     }
 
-    /// Where the oldest open transaction begins, and with it what is not decided yet. Never below the log's start.
+    /// Returns the first unstable offset: the start of the oldest open transaction, but at least the log start offset.
     pub(crate) fn first_open_offset(&self) -> Option<i64> {
         self.open.keys().next().map(|offset| (*offset).max(self.start))
     }
 
-    /// The aborted transactions that touch the offsets from `from` to before `to`, by the offset of their markers.
+    /// Returns the aborted transactions that overlap the offsets `from..to`, sorted by the offset of their markers.
     pub(crate) fn aborted(&self, from: i64, to: i64) -> Vec<Aborted> {
         let first = self.aborted.partition_point(|aborted| aborted.last_offset < from);
         self.aborted[first..].iter().filter(|aborted| aborted.first_offset < to).copied().collect()
     }
 
-    /// The log begins at `start_offset` now. Producers stay known: their sequences go on.
+    /// Drops the aborted transactions before a new log start offset. Producers are retained, so that their sequences
+    /// continue.
     pub(crate) fn trim(&mut self, start_offset: i64) {
         self.start = self.start.max(start_offset);
         let gone = self.aborted.partition_point(|aborted| aborted.last_offset < start_offset);
         self.aborted.drain(..gone);
     }
 
-    /// Forgets producers that were silent for `after` milliseconds (`producer.id.expiration.ms`) and have no open
-    /// transaction.
+    /// Removes the producers that have been inactive for `after` milliseconds (`producer.id.expiration.ms`) and have no
+    /// open transaction.
     pub(crate) fn expire(&mut self, now: Timestamp, after: i64) {
         self.known.retain(|_, producer| producer.open.is_some() || now - producer.last_timestamp < after);
     }
 
-    /// What is known of one producer.
     pub(crate) fn get(&self, producer_id: i64) -> Option<&Producer> {
         self.known.get(&producer_id)
     }
 
-    /// Every producer that is known, in no order.
+    /// Iterates over all producers in arbitrary order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (i64, &Producer)> {
         self.known.iter().map(|(id, producer)| (*id, producer))
     }

@@ -1,4 +1,4 @@
-//! Opens logs that a folder has, and checks them after a stop that was not clean.
+//! Loads the logs of a data directory, and recovers them after an unclean shutdown.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,33 +15,29 @@ use super::segment::{Segment, marker};
 use crate::metadata::{Metadata, TopicPartition};
 use crate::records::Header;
 
-/// How the last run ended.
+/// How the previous run of the cluster ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
     Clean,
-    /// Killed, or the machine went down: the last segments are checked byte by byte.
+    /// The process was killed or the host crashed, so the checksums in the last segment of each log are verified.
     Unclean,
 }
 
-/// What was cut off a log because it was no whole batch.
+/// Describes a log that recovery truncated at an incomplete or corrupt batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Truncated {
     /// The topic's name.
     pub topic: String,
     /// The partition.
     pub partition: i32,
-    /// The offset at which the log, or the damaged segment of it, ends now.
+    /// The new end offset of the log, or of its damaged segment.
     pub offset: i64,
-    /// How many bytes were cut off.
+    /// The number of bytes that were removed.
     pub bytes: u64,
 }
 
 impl Logs {
-    /// Opens the logs of every partition in a folder that this process holds.
-    ///
-    /// # Errors
-    ///
-    /// When the folder cannot be read or changed.
+    /// Loads the log of every partition from a data directory that this process has locked.
     pub(crate) fn open(folder: &Path, metadata: &Metadata, stop: Stop, now: i64) -> io::Result<(Self, Vec<Truncated>)> {
         let path = folder.join("logs");
         fs::create_dir_all(&path)?;
@@ -70,7 +66,7 @@ impl Logs {
     }
 }
 
-/// The folders of logs, once those are removed whose removal was begun.
+/// Lists the log directories, and finishes interrupted deletions.
 fn folders(path: &Path) -> io::Result<BTreeSet<String>> {
     let mut names = BTreeSet::new();
     for entry in fs::read_dir(path)? {
@@ -112,16 +108,16 @@ fn open(home: &Home, common: &Arc<Common>, stop: Stop, truncated: &mut Vec<Trunc
     Ok(log)
 }
 
-/// How closely batches are looked at.
+/// How thoroughly recovery validates batches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Check {
     Headers,
-    /// Their checksums too.
+    /// Verifies the checksums as well as the headers.
     Whole,
 }
 
 impl Log {
-    /// Takes in a segment that was found, up to its first batch that is none. Returns how many bytes were cut off.
+    /// Loads a segment, and truncates it at its first invalid batch. Returns the number of bytes that were removed.
     fn take_segment(&mut self, found: Segment, check: Check) -> io::Result<u64> {
         let mut next = self.end.max(found.base);
         let mut segment = Segment::new(found.base, Body::Memory(Chunks::default()), found.created);

@@ -1,7 +1,7 @@
-//! Reads an internal log back: what the cluster itself, or a registry on it, keeps in a topic.
+//! Replays an internal topic in which a coordinator or a schema registry stores its state.
 //!
-//! State that is missing after a restart is worse than an error when nobody is told. So there is one reader for all of
-//! these logs: what it cannot read it passes over with a warning, and gives the rest.
+//! State must never go missing silently after a restart. All internal topics therefore use this one reader, which logs
+//! a warning for each part that it cannot read, and returns the rest.
 
 use std::error::Error;
 
@@ -9,17 +9,17 @@ use super::Log;
 use crate::records::Header;
 use crate::records::read::{self, ReadError, Record};
 
-/// An internal log, in the words of a warning.
+/// Identifies a partition of an internal topic in warnings.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Source {
     pub(crate) topic: &'static str,
     pub(crate) partition: i32,
-    /// What its records keep, as in "groups and committed offsets".
+    /// Describes what the records store, such as "groups and committed offsets".
     pub(crate) keeps: &'static str,
 }
 
 impl Source {
-    /// Tells that these offsets, the last one included, cannot be read, and what is lost with them.
+    /// Warns that the offsets `first..=last` are unreadable, and that their state is lost.
     pub(crate) fn lost(&self, first: i64, last: i64, error: &(dyn Error + 'static)) {
         tracing::warn!(
             topic = self.topic,
@@ -33,19 +33,19 @@ impl Source {
     }
 }
 
-/// Why nothing is read where there should be batches.
+/// The log returned no batch for offsets that were written.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("a written batch is missing from the log")]
 struct NoBatch;
 
-/// Why a record says nothing.
+/// A record of an internal topic cannot be decoded.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("the record is malformed or has an unknown version")]
 pub(crate) struct Unknown;
 
 impl Log {
-    /// The records of the next stretch, batch by batch, from `at` and below `bound`. `at` moves behind what was read or
-    /// passed over, so that whoever calls again until it reaches `bound` sees everything that can be read.
+    /// Reads the next batches from offset `at` up to the exclusive `bound`, and advances `at` past everything that was
+    /// read or skipped. Call it until `at` reaches `bound` to see every readable record.
     pub(crate) fn replay(&self, source: &Source, at: &mut i64, bound: i64) -> Vec<(Header, Vec<Record>)> {
         let from = *at;
         let (batches, error) = match self.batches(from, self.end) {
@@ -54,7 +54,7 @@ impl Log {
         };
         *at = bound;
         if batches.is_empty() {
-            // Compaction leaves gaps; a segment that says it goes on here does not.
+            // Compaction can leave gaps, but a non-empty segment that ends after `from` must return a batch.
             if let Some(segment) = self.segments.iter().find(|segment| segment.size > 0 && segment.end > from) {
                 *at = segment.end.min(bound);
                 let error: &(dyn Error + 'static) = error.as_ref().map_or(&NoBatch, |error| error);

@@ -1,4 +1,4 @@
-//! Which segments a log need not keep, by age and by size, as Kafka decides it.
+//! Deletes old segments by age and by size, following Kafka's rules.
 
 use std::io;
 
@@ -7,11 +7,7 @@ use super::segment::Segment;
 use crate::machine::Timestamp;
 
 impl Log {
-    /// Removes whole segments from the front that are too old, or too many; −1 stands for no bound.
-    ///
-    /// # Errors
-    ///
-    /// When the disk refuses.
+    /// Deletes the oldest segments that exceed `retention.ms` or `retention.bytes`. A limit of −1 is disabled.
     pub(crate) fn retain(&mut self, ms: i64, bytes: i64, now: Timestamp) -> io::Result<()> {
         let gone = self.too_large(bytes).max(self.too_old(ms, now));
         if gone == 0 {
@@ -41,7 +37,7 @@ impl Log {
         }
         let old = |segment: &&Segment| now.saturating_sub(segment.newest()) > ms;
         let gone = self.segments.iter().take_while(old).count();
-        // An empty segment at the end keeps the end.
+        // An empty active segment must remain, because it preserves the log end offset.
         let bare = gone == self.segments.len() && self.segments.last().is_some_and(|last| last.size == 0);
         if bare { gone - 1 } else { gone }
     }

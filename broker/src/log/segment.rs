@@ -1,4 +1,4 @@
-//! One segment of a log: its bytes, and a sparse index of them that is kept in memory and made anew from headers.
+//! One segment of a log: its bytes, and a sparse in-memory index that is rebuilt from the batch headers at startup.
 
 use std::io;
 
@@ -10,12 +10,12 @@ use crate::machine::Timestamp;
 use crate::records::header::HEADER_LENGTH;
 use crate::records::{Header, read};
 
-/// How many bytes lie between two entries of an index at least: Kafka's default of `log.index.interval.bytes`.
+/// The minimum number of bytes between two index entries, which is Kafka's default `log.index.interval.bytes`.
 const INDEX_INTERVAL: u64 = 4096;
-/// How much is read at once when a segment is walked.
+/// The number of bytes that a scan of a segment reads at a time.
 const WINDOW: usize = 128 * 1024;
 
-/// Where a batch begins, and the largest timestamp of everything before it in the segment.
+/// An index entry: the offset and position of a batch, and the largest timestamp before it in the segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Entry {
     offset: i64,
@@ -23,26 +23,26 @@ struct Entry {
     max_before: Timestamp,
 }
 
-/// A batch where it lies.
+/// A batch header with the batch's byte position in the segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Located {
     pub(crate) header: Header,
     pub(crate) position: u64,
 }
 
-/// One segment.
+/// One segment of a log, starting at offset `base`.
 #[derive(Debug)]
 pub(crate) struct Segment {
     pub(crate) base: i64,
-    /// The offset behind the last batch; `base` while there is none.
+    /// The offset after the last batch, or `base` if the segment is empty.
     pub(crate) end: i64,
     pub(crate) size: u64,
     pub(crate) body: Body,
     index: Vec<Entry>,
-    /// The largest timestamp, and where the first batch that has it lies; −1 without.
+    /// The largest timestamp, or −1. `max_position` is the position of the first batch with that timestamp.
     pub(crate) max_timestamp: Timestamp,
     max_position: u64,
-    /// Of its first batch: what `segment.ms` is counted from.
+    /// The timestamp of the first batch, from which `segment.ms` is measured.
     pub(crate) first_timestamp: Option<Timestamp>,
     pub(crate) created: Timestamp,
     pub(crate) last_append: Timestamp,
@@ -64,12 +64,12 @@ impl Segment {
         }
     }
 
-    /// The time of its newest record, or of its last write where records have none.
+    /// Returns the largest record timestamp, or the time of the last append if the records have no timestamps.
     pub(crate) fn newest(&self) -> Timestamp {
         if self.max_timestamp >= 0 { self.max_timestamp } else { self.last_append }
     }
 
-    /// Takes note of a batch behind the last one.
+    /// Updates the index, size and timestamps for a batch that was appended.
     pub(crate) fn note(&mut self, header: &Header) {
         let position = self.size;
         if self.index.last().is_none_or(|entry| position - entry.position >= INDEX_INTERVAL) {
@@ -83,7 +83,7 @@ impl Segment {
         self.end = header.next_offset();
     }
 
-    /// Whole batches from the one that holds `from`, as [`Log::read`](super::Log::read) gives them.
+    /// Reads whole batches from this segment, like [`Log::read`](super::Log::read).
     pub(crate) fn read(&self, from: i64, bound: i64, max_bytes: usize) -> io::Result<Bytes> {
         let entry = self.index.partition_point(|entry| entry.offset <= from).saturating_sub(1);
         let mut at = self.index.get(entry).map_or(0, |entry| entry.position);
@@ -94,7 +94,7 @@ impl Segment {
             if !cut.is_empty() {
                 return Ok(cut);
             }
-            // Nothing whole: the batch is larger than what was read, or lies further on.
+            // The buffer has no complete batch to return: the batch is larger than the buffer, or starts after it.
             match first_from(at, &bytes, from) {
                 Some(found) if found.header.base_offset < bound => {
                     return self.bytes(found.position, found.header.size);
@@ -111,19 +111,19 @@ impl Segment {
         self.body.read(at, length.min(left))
     }
 
-    /// The bytes of a located batch.
+    /// Reads the bytes of a batch.
     pub(crate) fn batch(&self, located: &Located) -> io::Result<Bytes> {
         self.bytes(located.position, located.header.size)
     }
 
-    /// The first batch, from the one that holds `from` on, whose largest timestamp is `timestamp` or later.
+    /// Finds the first batch that ends after offset `from` and whose largest timestamp is at least `timestamp`.
     pub(crate) fn first_at(&self, timestamp: Timestamp, from: i64) -> io::Result<Option<Located>> {
         if self.max_timestamp < timestamp {
             return Ok(None);
         }
         let by_time = self.index.partition_point(|entry| entry.max_before < timestamp);
         let by_offset = self.index.partition_point(|entry| entry.offset <= from);
-        // Before the later of the two everything is too early or too old.
+        // Every batch before the later of the two entries has too low an offset or too old a timestamp.
         let entry = by_time.max(by_offset).saturating_sub(1);
         let at = self.index.get(entry).map_or(0, |entry| entry.position);
         let mut walk = Walk::new(self, at);
@@ -135,18 +135,18 @@ impl Segment {
         Ok(None)
     }
 
-    /// The first batch that has the largest timestamp.
+    /// Finds the first batch that has the segment's largest timestamp.
     pub(crate) fn latest(&self) -> io::Result<Option<Located>> {
         if self.max_timestamp < 0 { Ok(None) } else { Walk::new(self, self.max_position).next() }
     }
 
-    /// Every batch, in order.
+    /// Iterates over all batches in offset order.
     pub(crate) fn walk(&self) -> Walk<'_> {
         Walk::new(self, 0)
     }
 }
 
-/// Goes from batch to batch of a segment by their headers.
+/// Iterates over the batch headers of a segment, with buffered reads.
 #[derive(Debug)]
 pub(crate) struct Walk<'a> {
     segment: &'a Segment,
@@ -160,7 +160,7 @@ impl<'a> Walk<'a> {
         Self { segment, at, window: Bytes::new(), window_at: 0 }
     }
 
-    /// The next batch; `None` at the end, or where no batch is.
+    /// Returns the next batch, or `None` at the end of the segment or at an invalid batch.
     pub(crate) fn next(&mut self) -> io::Result<Option<Located>> {
         let position = self.at;
         let bytes = self.bytes(position, HEADER_LENGTH)?;
@@ -169,12 +169,12 @@ impl<'a> Walk<'a> {
         if self.at > self.segment.size { Ok(None) } else { Ok(Some(Located { header, position })) }
     }
 
-    /// The bytes of a batch that this walk has come to; consecutive ones share what is read.
+    /// Reads the bytes of a batch that [`next`](Self::next) returned. Consecutive batches share one buffer.
     pub(crate) fn batch(&mut self, located: &Located) -> io::Result<Bytes> {
         self.bytes(located.position, located.header.size)
     }
 
-    /// Where the walk stands.
+    /// Returns the byte position of the next batch.
     pub(crate) fn position(&self) -> u64 {
         self.at
     }
@@ -190,7 +190,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// The batch with `from` or what follows it, if its header is in `bytes`, which lie at `at`.
+/// Finds the first batch that ends after offset `from` and has its header in `bytes`, which were read at position `at`.
 fn first_from(at: u64, bytes: &[u8], from: i64) -> Option<Located> {
     let mut position = 0;
     while let Some(header) = bytes.get(position..).and_then(|bytes| Header::parse(bytes).ok()) {
@@ -202,7 +202,7 @@ fn first_from(at: u64, bytes: &[u8], from: i64) -> Option<Located> {
     None
 }
 
-/// Where the first batch that does not begin in `bytes` lies.
+/// Returns the position of the first batch whose header is not in `bytes`, which were read at position `at`.
 fn after(at: u64, bytes: &[u8]) -> io::Result<u64> {
     let mut position = 0;
     while let Some(header) = bytes.get(position..).and_then(|bytes| Header::parse(bytes).ok()) {
@@ -212,7 +212,7 @@ fn after(at: u64, bytes: &[u8]) -> io::Result<u64> {
     moved.ok_or_else(|| io::Error::other("a written batch is missing from its segment"))
 }
 
-/// What a control batch says, if it ends a transaction.
+/// Parses the transaction marker of a control batch.
 pub(crate) fn marker(header: &Header, batch: &Bytes) -> Option<Marker> {
     if !header.is_control() {
         return None;

@@ -1,11 +1,11 @@
-//! Cuts whole batches out of bytes.
+//! Extracts whole record batches from buffers.
 
 use bytes::{Bytes, BytesMut};
 
 use crate::records::Header;
 
-/// The batches of `parts` from the one that holds `from` on, below `bound`, up to `max_bytes`, but at least one. Where one
-/// part has them all, nothing is copied.
+/// Returns the batches in `parts` from the one that contains offset `from` up to the exclusive offset `bound`. The
+/// result is limited to `max_bytes`, but includes the first batch. Nothing is copied if one part has all the batches.
 pub(crate) fn whole_batches<'a>(
     parts: impl Iterator<Item = &'a Bytes>,
     from: i64,
@@ -23,7 +23,7 @@ pub(crate) fn whole_batches<'a>(
     out.finish()
 }
 
-/// Which bytes of one part are wanted, and whether nothing behind it can be.
+/// Returns the byte range to take from one part, and whether a limit was reached.
 fn range(part: &[u8], from: i64, bound: i64, max_bytes: usize, first: bool) -> (std::ops::Range<usize>, bool) {
     let (mut start, mut at) = (0, 0);
     while let Ok(header) = Header::parse(&part[at..]) {
@@ -41,7 +41,7 @@ fn range(part: &[u8], from: i64, bound: i64, max_bytes: usize, first: bool) -> (
     (start..at, false)
 }
 
-/// Joins pieces, copying only from the second on.
+/// Concatenates buffers, without copying if there is only one.
 #[derive(Debug, Default)]
 struct Joined {
     one: Bytes,

@@ -1,4 +1,4 @@
-//! The newest batches of all logs together, so that consumers at the end of a log cost no read of a file.
+//! Caches the most recent batches of all logs, so that consumers at the log end need no file reads.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -6,12 +6,12 @@ use bytes::Bytes;
 
 use super::slices;
 
-/// How many bytes of batches are kept in memory, with what keeping them costs: 32 MiB.
+/// The capacity of the cache, including the overhead of its entries.
 const LIMIT: usize = 32 * 1024 * 1024;
-/// What one entry costs beside its bytes.
+/// The approximate memory that an entry needs in addition to its batches.
 const OVERHEAD: usize = 128;
 
-/// One append, as it was written.
+/// The batches of one append.
 #[derive(Clone, Debug)]
 struct Entry {
     first_offset: i64,
@@ -19,7 +19,7 @@ struct Entry {
     bytes: Bytes,
 }
 
-/// Recent appends by log, and the order in which they leave.
+/// The recent appends of each log, and their global eviction order.
 #[derive(Debug, Default)]
 pub(crate) struct Tail {
     logs: HashMap<u64, VecDeque<Entry>>,
@@ -28,7 +28,7 @@ pub(crate) struct Tail {
 }
 
 impl Tail {
-    /// Keeps what was just appended to a log from `first_offset` to before `next_offset`.
+    /// Caches an append of the offsets `first_offset..next_offset`, and evicts the oldest entries if the cache is full.
     pub(crate) fn push(&mut self, log: u64, first_offset: i64, next_offset: i64, bytes: Bytes) {
         self.size += bytes.len() + OVERHEAD;
         self.logs.entry(log).or_default().push_back(Entry { first_offset, next_offset, bytes });
@@ -39,7 +39,8 @@ impl Tail {
         }
     }
 
-    /// Only if it is still that entry: a log that was forgotten meanwhile begins anew.
+    /// Evicts a log's oldest entry if it starts at `first_offset`. The log may have been invalidated and refilled
+    /// since.
     fn drop_oldest(&mut self, log: u64, first_offset: i64) {
         let Some(entries) = self.logs.get_mut(&log) else { return };
         if entries.front().is_none_or(|entry| entry.first_offset != first_offset) {
@@ -53,7 +54,7 @@ impl Tail {
         }
     }
 
-    /// As [`Log::read`](super::Log::read), where the log's newest appends reach back to `from`.
+    /// Reads like [`Log::read`](super::Log::read), or returns `None` if offset `from` is not cached.
     pub(crate) fn read(&self, log: u64, from: i64, bound: i64, max_bytes: usize) -> Option<Bytes> {
         let entries = self.logs.get(&log)?;
         if entries.front()?.first_offset > from {
@@ -64,7 +65,7 @@ impl Tail {
         Some(slices::whole_batches(parts, from, bound, max_bytes))
     }
 
-    /// Drops everything of a log.
+    /// Removes all entries of a log.
     pub(crate) fn forget(&mut self, log: u64) {
         for entry in self.logs.remove(&log).unwrap_or_default() {
             self.size -= entry.bytes.len() + OVERHEAD;

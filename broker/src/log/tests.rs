@@ -1,4 +1,4 @@
-//! Logs on disk and in memory behave alike, and survive damage.
+//! Tests that logs behave the same on disk and in memory, and that they recover from corruption.
 
 mod cleaning;
 mod damage;
@@ -35,7 +35,7 @@ fn in_memory() -> Logs {
     logs
 }
 
-/// A batch whose records have these timestamps, and their index as value.
+/// Builds a batch with one record for each timestamp. Each value has `padding` bytes.
 fn batch(timestamps: &[i64], padding: usize) -> Vec<u8> {
     let mut builder = BatchBuilder::default();
     for timestamp in timestamps {

@@ -1,15 +1,11 @@
-//! Changes to metadata: written to the journal, applied, and made known to the areas that act on them.
+//! Commits metadata changes: writes them to the journal, applies them, and notifies the affected components.
 
 use super::Machine;
 use crate::metadata::TopicPartition;
 use crate::metadata::change::Change;
 
 impl Machine {
-    /// Makes changes durable and true, in order.
-    ///
-    /// # Errors
-    ///
-    /// When the journal cannot be written; then nothing has changed.
+    /// Writes changes to the journal and applies them in order. If the journal cannot be written, nothing changes.
     pub(crate) fn commit(&mut self, changes: Vec<Change>) -> std::io::Result<()> {
         self.journal.append(&changes)?;
         let (mut moved, mut created) = (Vec::new(), false);
@@ -20,7 +16,7 @@ impl Machine {
             self.follow(&change)?;
             crate::log::clean::follow(self, &change);
         }
-        // The changes are true already; a journal that stays long is no reason to refuse them.
+        // The changes are already committed, so a failure to compact the journal must not fail them.
         if self.journal.has_grown()
             && let Err(error) = self.journal.rewrite(&self.metadata.snapshot())
         {
@@ -35,7 +31,7 @@ impl Machine {
         Ok(())
     }
 
-    /// What a change means for everything that is not metadata.
+    /// Updates the logs and the other components after a metadata change.
     fn follow(&mut self, change: &Change) -> std::io::Result<()> {
         match change {
             Change::TopicCreated { id, name, partitions } => {

@@ -1,4 +1,4 @@
-//! Who asks: the connection, and the view of it that a handler gets.
+//! The state of a client connection, and the context that a handler gets for each request.
 
 use std::net::IpAddr;
 
@@ -6,23 +6,23 @@ use super::{Machine, Ticket, Timestamp};
 use crate::security::acl::{Operation, ResourceType};
 use crate::security::{Principal, sasl};
 
-/// Names one connection. Unique for the life of the process.
+/// Identifies a connection. Unique for the life of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct ConnectionId(pub(crate) u64);
 
-/// What is known about a connection; owned by whoever serves its socket.
+/// The state of a connection, owned by the task that serves its socket.
 #[derive(Debug)]
 pub(crate) struct Connection {
     pub(crate) id: ConnectionId,
-    /// The broker whose port was connected to.
+    /// The broker that accepted the connection.
     pub(crate) broker: i32,
     pub(crate) listener: String,
     pub(crate) peer: IpAddr,
     pub(crate) principal: Principal,
     pub(crate) sasl: sasl::Exchange,
-    /// Nanoseconds that its requests have taken and no quota has counted yet.
+    /// The request handling time that has not yet been charged to the request quota, in nanoseconds.
     pub(crate) spent: u64,
-    /// For how many milliseconds it is not to be listened to after a request without a reply.
+    /// How long to mute the connection after a throttled request that has no response, in milliseconds.
     pub(crate) muted: i64,
 }
 
@@ -33,13 +33,14 @@ impl Connection {
     }
 }
 
-/// One request's circumstances.
+/// The context of one request, like Kafka's `RequestContext`.
 #[derive(Clone, Debug)]
 pub(crate) struct Context {
     pub(crate) now: Timestamp,
     pub(crate) ticket: Ticket,
     pub(crate) connection: ConnectionId,
-    /// The broker that was asked: what it does not lead or coordinate, it refuses.
+    /// The broker that received the request. It rejects partitions that it does not lead and keys that it does not
+    /// coordinate.
     pub(crate) broker: i32,
     pub(crate) listener: String,
     pub(crate) peer: IpAddr,
@@ -49,7 +50,7 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    /// Whether the principal may do this to that.
+    /// Whether the ACLs allow the principal to perform the operation on the named resource.
     pub(crate) fn may(&self, machine: &Machine, operation: Operation, kind: ResourceType, name: &str) -> bool {
         crate::security::acl::allows(machine, self, operation, kind, name)
     }

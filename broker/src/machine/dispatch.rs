@@ -1,4 +1,4 @@
-//! Every API that is served, and the area that answers it.
+//! Routes each request to the handler of its API, like Kafka's `KafkaApis`.
 
 use kafka_protocol::messages::RequestKind;
 
@@ -6,7 +6,7 @@ use super::{Connection, Context, Machine, Outcome, Ticket, Timestamp};
 use crate::quota::enforce;
 use crate::{admin, control, data, group, quota, security, share, transaction};
 
-/// A request as it came off the wire.
+/// A decoded request.
 #[derive(Debug)]
 pub(crate) struct Request {
     pub(crate) ticket: Ticket,
@@ -16,7 +16,7 @@ pub(crate) struct Request {
 }
 
 impl Machine {
-    /// Handles one request at this time on the wall.
+    /// Handles one request at the wall-clock time `wall`.
     pub(crate) fn handle(&mut self, wall: Timestamp, connection: &mut Connection, mut request: Request) -> Outcome {
         self.arrive(wall);
         let cx = Context {
@@ -51,7 +51,7 @@ impl Machine {
         }
     }
 
-    /// Hands a request to its area.
+    /// Calls the handler of a request that does not change the connection's state.
     pub(crate) fn answer(&mut self, cx: &Context, body: RequestKind) -> Outcome {
         match body {
             RequestKind::Metadata(body) => admin::metadata::metadata(self, cx, &body),

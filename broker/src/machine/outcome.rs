@@ -1,25 +1,25 @@
-//! What a request comes to, and what the machine wants done outside.
+//! The result of handling a request, and the effects that the state machine asks the server to perform.
 
 use std::time::Duration;
 
 use kafka_protocol::messages::ResponseKind;
 
-/// Names one request that waits for its reply. Unique for the life of the process.
+/// Identifies a request, so that it can be answered after it was parked. Unique for the life of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Ticket(pub(crate) u64);
 
-/// What handling a request comes to.
+/// The result of handling a request.
 #[derive(Debug)]
 pub(crate) enum Outcome {
-    /// Answer now.
+    /// Send this response now.
     Reply(Box<ResponseKind>),
-    /// The area answers later, through [`Machine::reply`](super::Machine::reply) with the request's ticket.
+    /// The handler responds later, by calling [`Machine::reply`](super::Machine::reply) with the request's id.
     Parked,
-    /// No answer is wanted: Produce with `acks=0`.
+    /// Send no response, as for `Produce` with `acks=0`.
     Silent,
-    /// Close the connection without an answer.
+    /// Close the connection without a response.
     Close,
-    /// Answer after a while, then close the connection: authentication failed.
+    /// Send the response after a delay, then close the connection. Used when authentication fails.
     Last { response: Box<ResponseKind>, after: Duration },
 }
 
@@ -29,13 +29,13 @@ impl<R: Into<ResponseKind>> From<R> for Outcome {
     }
 }
 
-/// What the machine wants done by whoever drives it.
+/// A side effect that the server performs for the state machine.
 #[derive(Debug)]
 pub(crate) enum Effect {
-    /// Send the answer of a parked request.
+    /// Send the response to a parked request.
     Reply(Ticket, Box<ResponseKind>),
-    /// A broker stops: close its listeners and its connections.
+    /// Close a broker's listeners and connections.
     StopBroker(i32),
-    /// A broker starts: open its listeners on the ports it had.
+    /// Reopen a broker's listeners on the same ports.
     StartBroker(i32),
 }

@@ -1,4 +1,4 @@
-//! What a cluster was started with.
+//! The static settings of a cluster.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,18 +7,18 @@ use std::path::PathBuf;
 use super::Timestamp;
 use crate::security::secret::{Redacted, Secret};
 
-/// What a cluster was started with; nothing here changes while it runs.
+/// The settings that a cluster was started with. They never change while it runs.
 #[derive(Clone, Default)]
 pub(crate) struct Settings {
-    /// Where data lives; in memory without it.
+    /// The data directory, or `None` for an in-memory cluster.
     pub(crate) folder: Option<PathBuf>,
-    /// Static broker configs, by Kafka's names: what `server.properties` would say.
+    /// The static broker configs, as in `server.properties`.
     pub(crate) configs: BTreeMap<String, String>,
-    /// The names of the listeners where clients must say who they are with SASL.
+    /// The names of the listeners that require SASL authentication.
     pub(crate) sasl_listeners: Vec<String>,
-    /// Users that are known to PLAIN on every listener.
+    /// The users that SASL/PLAIN accepts on every listener.
     pub(crate) users: BTreeMap<String, Secret>,
-    /// How long a new replica takes to copy a partition, so that reassignments can be seen.
+    /// The simulated time that a new replica needs to catch up, so that clients can observe a reassignment in progress.
     pub(crate) copy_time: Timestamp,
 }
 

@@ -1,4 +1,4 @@
-//! The one way in which metadata changes; also the lines of the journal.
+//! The changes that can be made to the metadata. The journal stores them as JSON.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -8,7 +8,7 @@ use crate::quota::Entity;
 use crate::security::acl::AclBinding;
 use crate::security::scram::ScramCredential;
 
-/// One change of metadata.
+/// One change to the metadata, like a record of the KRaft metadata log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Change {
@@ -36,7 +36,7 @@ pub(crate) enum Change {
         partition: i32,
         to: PartitionState,
     },
-    /// `None` takes the value away, so that the default shows again.
+    /// A `value` of `None` removes the override.
     ConfigChanged {
         resource: ConfigResource,
         key: String,
@@ -58,23 +58,23 @@ pub(crate) enum Change {
         name: String,
         level: i16,
     },
-    /// How often features were changed; only a rewritten journal says so.
+    /// Restores the features epoch. Appears only in snapshots.
     FeaturesCounted {
         epoch: i64,
     },
-    /// How often a partition was changed; only a rewritten journal says so.
+    /// Restores a partition epoch. Appears only in snapshots.
     PartitionCounted {
         id: Uuid,
         partition: i32,
         epoch: i32,
     },
-    /// Producer ids below `next` were handed out.
+    /// The producer ids below `next` have been allocated.
     ProducerIdsTaken {
         next: i64,
     },
 }
 
-/// Where a partition stands after a change; its partition epoch counts the changes.
+/// The new state of a partition. Applying it increments the partition epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PartitionState {
     pub(crate) replicas: Vec<i32>,

@@ -1,8 +1,10 @@
-//! The file of metadata changes: appended before a change is true, read at start, rewritten when it has grown.
+//! The write-ahead log of metadata changes. It is replayed at startup, and replaced by a snapshot when it grows too
+//! large.
 //!
-//! A line is a unit: the length of its JSON, the JSON's CRC-32C (both as eight hexadecimal digits), the JSON of the changes.
-//! A unit that was torn by a crash has a wrong length or checksum; from there on the file is cut, and the cut bytes are
-//! kept beside it. Nothing waits for the disk: what the process wrote survives the process, not a power cut.
+//! Each line is an atomic entry: the length and the CRC-32C of a JSON array of changes, as eight hexadecimal digits
+//! each, and then the array. An entry that a crash has torn has the wrong length or checksum. The file is truncated at
+//! that entry, and the removed bytes are saved next to it. Appends are not synced, so they survive a crash of the
+//! process but not a power failure.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -11,14 +13,14 @@ use std::path::{Path, PathBuf};
 
 use crate::metadata::change::Change;
 
-/// Below this size the journal is never rewritten.
+/// The size below which the journal is never rewritten.
 const SMALL: u64 = 256 * 1024;
-/// How often larger than after its last rewrite it may be.
+/// The factor by which the journal may grow between rewrites.
 const GROWTH: u64 = 4;
-/// Two numbers of eight digits with a blank behind each.
+/// The length of an entry's prefix: two eight-digit numbers, each followed by a space.
 const FRONT: usize = 18;
 
-/// Where changes are kept; in memory they are not.
+/// The metadata journal. For an in-memory cluster, it discards all changes.
 #[derive(Debug, Default)]
 pub(crate) struct Journal {
     open: Option<Open>,
@@ -30,24 +32,20 @@ struct Open {
     file: File,
     path: PathBuf,
     size: u64,
-    /// Its size when it was last rewritten.
+    /// The file's size after the last rewrite.
     settled: u64,
 }
 
-/// What a journal's file said.
+/// The content of a journal file.
 #[derive(Debug)]
 pub(crate) struct Found {
     pub(crate) changes: Vec<Change>,
-    /// How many bytes at the end were no whole unit.
+    /// The number of bytes that were truncated, starting at the first invalid entry.
     pub(crate) cut: u64,
 }
 
 impl Journal {
-    /// Opens the file, making it if it is not there.
-    ///
-    /// # Errors
-    ///
-    /// When the file cannot be read or cut.
+    /// Opens or creates the journal, reads it, and truncates it at the first invalid entry.
     pub(crate) fn open(path: &Path) -> io::Result<(Self, Found)> {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
         let bytes = fs::read(path)?;
@@ -61,11 +59,7 @@ impl Journal {
         Ok((Self { open: Some(open), closed: false }, Found { changes, cut }))
     }
 
-    /// Writes changes as one unit: after a crash either all of them are found or none.
-    ///
-    /// # Errors
-    ///
-    /// When the file cannot be written.
+    /// Appends changes as one entry, so that after a crash either all or none of them are present.
     pub(crate) fn append(&mut self, changes: &[Change]) -> io::Result<()> {
         if self.closed {
             return Err(io::Error::other("the cluster has stopped"));
@@ -80,21 +74,17 @@ impl Journal {
         Ok(())
     }
 
-    /// Refuses whatever would still be appended.
+    /// Makes all further appends fail.
     pub(crate) fn close(&mut self) {
         self.closed = true;
     }
 
-    /// Whether it is time to [`rewrite`](Self::rewrite) it.
+    /// Whether the journal is large enough for a [`rewrite`](Self::rewrite).
     pub(crate) fn has_grown(&self) -> bool {
         self.open.as_ref().is_some_and(|open| open.size > SMALL.max(open.settled.saturating_mul(GROWTH)))
     }
 
-    /// Puts a file in the place of this one that holds these changes alone, at one stroke.
-    ///
-    /// # Errors
-    ///
-    /// When the new file cannot be written; then the old one stays.
+    /// Atomically replaces the journal with one that has only these changes. After an error, the old journal remains.
     pub(crate) fn rewrite(&mut self, changes: &[Change]) -> io::Result<()> {
         let Some(open) = &mut self.open else { return Ok(()) };
         let new = open.path.with_extension("new");
@@ -116,7 +106,7 @@ fn line(changes: &[Change]) -> io::Result<Vec<u8>> {
     Ok(line)
 }
 
-/// The changes of every whole unit from the front, and how many bytes those take.
+/// Returns the changes of the leading valid entries, and the length of those entries in bytes.
 fn parse(bytes: &[u8]) -> (Vec<Change>, usize) {
     let (mut changes, mut at) = (Vec::new(), 0);
     while let Some((unit, length)) = unit(&bytes[at..]) {

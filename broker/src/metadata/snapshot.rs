@@ -1,10 +1,10 @@
-//! All of the metadata as the fewest changes that make it.
+//! Builds a snapshot of the metadata, which replaces the history in the journal.
 
 use super::change::{Change, PartitionState};
 use super::{Metadata, Partition, Topic};
 
 impl Metadata {
-    /// Changes that make this metadata out of nothing.
+    /// Returns a minimal list of changes that recreates this metadata from scratch.
     pub(crate) fn snapshot(&self) -> Vec<Change> {
         let mut out = vec![Change::ClusterCreated { cluster_id: self.cluster_id.clone() }];
         for (name, level) in &self.features {

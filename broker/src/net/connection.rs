@@ -1,7 +1,7 @@
-//! One connection: frames in, answers out, one request at a time, in order, as Kafka does.
+//! Serves one client connection. As in Kafka, requests are handled one at a time, in order.
 //!
-//! What a client can make us hold is bounded: input grows with the bytes that have come and never with what a length
-//! says, and while an answer is stuck in a socket nothing more is read from it.
+//! The memory for each client is bounded. The input buffer grows with the bytes received, never with a declared length,
+//! and no more requests are read while a response is blocked in the socket.
 
 use std::future::Future;
 use std::io;
@@ -22,12 +22,12 @@ use crate::machine::{Connection, Ticket};
 use crate::quota::throttle_time;
 use crate::wire::frame::{self, FrameError};
 
-/// How much is read at once, and how much of the next requests while one waits for its answer.
+/// The size of one read, which is also the limit for reading ahead while a request is parked.
 const READ_SIZE: usize = 64 * 1024;
-/// A buffer that has grown over this is given back when it is empty.
+/// An empty buffer with more capacity than this is released.
 const KEPT_BUFFER: usize = 4 * READ_SIZE;
 
-/// What bounds a connection, from the broker's configs.
+/// The limits of a connection, from the broker configs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
     /// `socket.request.max.bytes`.
@@ -36,7 +36,7 @@ pub(crate) struct Limits {
     pub(crate) idle: Option<Duration>,
 }
 
-/// Why a connection ended.
+/// The reason why a connection was closed abnormally.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Ended {
     #[error("socket error")]
@@ -51,7 +51,7 @@ pub(crate) enum Ended {
     Panicked(String),
 }
 
-/// Serves a connection until either side ends it.
+/// Serves a connection until either side closes it.
 pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     shared: Arc<Shared>,
     connection: Connection,
@@ -71,7 +71,7 @@ struct Server<S> {
     output: BytesMut,
 }
 
-/// What becomes of a connection after a request.
+/// What to do with a connection after a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Then {
     GoOn,
@@ -85,7 +85,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
                 let limit = self.frame_limit();
                 let Some(frame) = frame::take(&mut self.input, limit)? else { break };
                 let then = self.answer(frame).await?;
-                // More requests may be there already; their answers go out together, up to a bound.
+                // Responses to pipelined requests are flushed together, up to a limit.
                 if then == Then::Close || self.output.len() > READ_SIZE {
                     self.flush().await?;
                 }
@@ -100,7 +100,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
         }
     }
 
-    /// Reads what is there. Room doubles with what has come, so that a length alone reserves nothing.
+    /// Reads more input. The buffer at most doubles for each read, so a declared length alone cannot reserve memory.
     async fn fill(&mut self) -> Result<usize, Ended> {
         let missing = match frame::length(&self.input, self.frame_limit())? {
             Some(length) => (4 + length).saturating_sub(self.input.len()).min(self.input.len().max(READ_SIZE)),
@@ -126,7 +126,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
         Ok(())
     }
 
-    /// A client that has not said who it is may say less at once.
+    /// Returns the maximum request size, which is lower until the client has authenticated.
     fn frame_limit(&self) -> usize {
         self.connection.sasl.frame_limit().map_or(self.limits.frame, |limit| limit.min(self.limits.frame))
     }
@@ -178,7 +178,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
         Ok(Then::GoOn)
     }
 
-    /// Does not listen to a client that is over its quota; it has its reply, and knows for how long.
+    /// Mutes the connection of a throttled client, after sending the response that has the throttle time (KIP-219).
     async fn pause(&mut self, time: Option<Duration>) -> Result<(), Ended> {
         if let Some(time) = time.filter(|time| !time.is_zero()) {
             self.flush().await?;
@@ -187,7 +187,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
         Ok(())
     }
 
-    /// Handles a SASL token that came without a header, after SaslHandshake v0.
+    /// Handles a SASL token without a request header, as clients send it after `SaslHandshake` v0.
     async fn answer_token(&mut self, token: &[u8]) -> Result<Then, Ended> {
         self.shared.thawed(self.connection.broker).await;
         match self.shared.raw_token(&mut self.connection, token) {
@@ -203,8 +203,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
         }
     }
 
-    /// Waits for a parked request's answer, and meanwhile for the client to leave: `None` when it has, or when the
-    /// request was dropped. What the client sends ahead is read, up to a bound.
+    /// Waits for the response to a parked request. Returns `None` if the client disconnects or the request is dropped.
+    /// To detect a disconnect, pipelined requests are read ahead up to a limit.
     async fn wait(
         &mut self,
         mut receiver: oneshot::Receiver<Box<ResponseKind>>,
@@ -222,12 +222,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
     }
 }
 
-/// A panic of the codec ends its connection as any other mistake in a frame does.
+/// Turns a panic in the codec into an error, which closes the connection as any malformed frame does.
 fn caught<T>(work: impl FnOnce() -> T) -> Result<T, Ended> {
     catch_unwind(AssertUnwindSafe(work)).map_err(|panic| Ended::Panicked(panicked(&*panic).to_owned()))
 }
 
-/// Does something with a socket, unless it takes longer than a connection may be idle.
+/// Runs a socket operation, and fails if it exceeds the connection's idle timeout.
 async fn within<T>(limit: Option<Duration>, work: impl Future<Output = io::Result<T>>) -> Result<T, Ended> {
     match limit {
         Some(limit) => Ok(tokio::time::timeout(limit, work).await.map_err(|_| Ended::Idle)??),

@@ -1,5 +1,4 @@
-//! The doors of brokers: each listens on a port and lets connections in; while its broker is stopped it refuses, and
-//! keeps the port.
+//! Accepts connections on each broker's listeners. A stopped broker refuses connections, but its ports stay reserved.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -17,22 +16,22 @@ use super::tls;
 use crate::machine::ConnectionId;
 use crate::quota;
 
-/// How many connections may wait to be accepted.
+/// The maximum number of pending connections.
 const BACKLOG: u32 = 1024;
-/// How long whoever stops or starts a broker waits for its doors.
+/// The timeout for a broker's listeners to open or close, and for a TLS handshake.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// What is behind a door: a listener, and its TLS where it has any.
+/// The name and TLS configuration with which a listener accepts connections.
 pub(crate) struct Door {
     pub(crate) listener: String,
     pub(crate) tls: Option<TlsAcceptor>,
 }
 
-/// Which brokers' doors are to be open, and how far that has come.
+/// Tracks whether each broker's listeners should be open, and whether they are.
 #[derive(Debug)]
 pub(crate) struct Doors {
     wanted: BTreeMap<i32, watch::Sender<bool>>,
-    /// Each broker's doors, and how many of them are open.
+    /// For each broker, the total number of listeners and the number that are open.
     reached: Mutex<BTreeMap<i32, (usize, usize)>>,
     moved: Condvar,
 }
@@ -43,14 +42,14 @@ impl Doors {
         Self { wanted, reached: Mutex::default(), moved: Condvar::new() }
     }
 
-    /// Says whether a broker's doors are to be open.
+    /// Requests that a broker's listeners open or close.
     pub(crate) fn want(&self, broker: i32, open: bool) {
         if let Some(wanted) = self.wanted.get(&broker) {
             wanted.send_replace(open);
         }
     }
 
-    /// Waits until every door is as it is wanted.
+    /// Blocks until every listener is in its requested state, or the timeout expires.
     pub(crate) fn settle(&self) {
         let reached = self.reached.lock().unwrap_or_else(PoisonError::into_inner);
         let differs = |reached: &mut BTreeMap<i32, (usize, usize)>| {
@@ -75,7 +74,7 @@ impl Doors {
     }
 }
 
-/// Keeps one listener of one broker until the task is ended.
+/// Runs one listener of one broker until the task is aborted. The listener closes and reopens with its broker.
 pub(crate) async fn keep(shared: Arc<Shared>, broker: i32, door: Arc<Door>, socket: TcpListener) {
     let Some(wanted) = shared.doors.wanted.get(&broker) else { return };
     let (mut wanted, Ok(address)) = (wanted.subscribe(), socket.local_addr()) else { return };
@@ -104,7 +103,7 @@ pub(crate) async fn keep(shared: Arc<Shared>, broker: i32, door: Arc<Door>, sock
     }
 }
 
-/// Keeps a port without listening on it: whoever connects is refused, and nobody else is given it.
+/// Binds a port without listening, so that connections are refused and the OS does not reassign the port.
 fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {
     let socket = TcpSocket::new_v4()?;
     socket.set_reuseaddr(true)?;
@@ -125,7 +124,7 @@ async fn admit(
                 connections.spawn(serve(Arc::clone(shared), broker, Arc::clone(door), stream, peer));
             }
             Err(error) => {
-                // Out of file descriptors, most likely: existing connections go on, and some of them end.
+                // The process is probably out of file descriptors. Wait for some existing connections to close.
                 tracing::warn!(%error, "cannot accept a connection");
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
@@ -165,7 +164,7 @@ async fn serve(shared: Arc<Shared>, broker: i32, door: Arc<Door>, stream: TcpStr
     }
 }
 
-/// Tells the machine that a connection is gone, also when its task was cut short.
+/// Notifies the state machine that a connection has closed, even if its task was aborted.
 struct Leaves<'a> {
     shared: &'a Shared,
     id: ConnectionId,

@@ -1,4 +1,4 @@
-//! Where sockets meet faults: requests ask whether they may go on, and changes of faults are seen through.
+//! Applies faults in the network layer: admits or blocks requests, and propagates changes of the active faults.
 
 use std::sync::atomic::Ordering;
 
@@ -10,20 +10,21 @@ use crate::machine::dispatch::Request;
 use crate::machine::{Connection, Machine};
 use crate::status::Status;
 
-/// Whether a request is handled.
+/// Whether and how a request is handled.
 #[derive(Debug)]
 pub(crate) enum Admission {
     Handle,
-    /// It is, and the connection is cut instead of an answer.
+    /// Handle the request, then close the connection without a response.
     HandleMutely,
-    /// It is not; this is the answer.
+    /// Send this response without handling the request.
     Answer(Box<ResponseKind>),
-    /// It is not, and the connection is cut.
+    /// Close the connection without handling the request.
     Close,
 }
 
 impl Shared {
-    /// Changes faults, or does what a fault does; returns when listeners have followed.
+    /// Runs `work`, which changes faults or performs an action, and waits until the listeners have opened or closed
+    /// accordingly.
     pub(crate) fn fault<T>(&self, work: impl FnOnce(&mut Machine) -> T) -> T {
         let result = self.with(|machine| {
             let result = work(machine);
@@ -35,7 +36,7 @@ impl Shared {
         result
     }
 
-    /// Lets a request in: at once, later, or not at all.
+    /// Applies the active faults to a request, and waits while they delay or block it.
     pub(crate) async fn admit(&self, connection: &Connection, api: ApiKey, request: &Request) -> Admission {
         if !self.faulty.load(Ordering::Acquire) {
             return Admission::Handle;
@@ -59,7 +60,7 @@ impl Shared {
         }
     }
 
-    /// Waits while a broker answers nothing.
+    /// Waits while a broker is frozen.
     pub(crate) async fn thawed(&self, broker: i32) {
         if !self.faulty.load(Ordering::Acquire) {
             return;
@@ -72,18 +73,18 @@ impl Shared {
         }
     }
 
-    /// How the cluster is.
+    /// Returns the current status of the cluster.
     pub(crate) fn status(&self) -> Status {
         let status = self.with(|machine| crate::status::of(machine));
         Status { uptime_ms: u64::try_from(self.since.elapsed().as_millis()).unwrap_or(u64::MAX), ..status }
     }
 
-    /// Asks for the end of the cluster.
+    /// Requests a shutdown of the cluster.
     pub(crate) fn ask_to_stop(&self) {
         self.stop.notify_one();
     }
 
-    /// Waits until somebody asks for the end of the cluster.
+    /// Waits until a shutdown is requested.
     pub(crate) async fn asked_to_stop(&self) {
         self.stop.notified().await;
     }

@@ -1,4 +1,4 @@
-//! The machine behind a lock, the requests that wait for it, and its alarm clock.
+//! Shares the state machine between connections: its lock, the channels of parked requests, and its timer.
 
 use std::any::Any;
 use std::collections::HashMap;
@@ -16,19 +16,19 @@ use crate::machine::dispatch::Request;
 use crate::machine::{Connection, ConnectionId, Effect, Machine, Outcome, Ticket, Timestamp};
 use crate::security::sasl;
 
-/// How long a tick that panicked is left alone, in milliseconds.
+/// The delay before a tick that panicked is retried, in milliseconds.
 const AFTER_PANIC: Timestamp = 1000;
 
-/// What every connection shares.
+/// The state that all connections share.
 #[derive(Debug)]
 pub(crate) struct Shared {
     inner: Mutex<Inner>,
     alarm: Notify,
     tickets: AtomicU64,
     pub(super) doors: Doors,
-    /// Whether any fault is in force: without one, requests need not ask.
+    /// Whether any fault is active. If none is, requests skip the fault check.
     pub(super) faulty: AtomicBool,
-    /// Counts changes of faults.
+    /// Counts changes of the active faults, to wake blocked requests.
     pub(super) changes: watch::Sender<u64>,
     pub(super) stop: Notify,
     pub(super) since: Instant,
@@ -40,14 +40,14 @@ struct Inner {
     waiting: HashMap<Ticket, oneshot::Sender<Box<ResponseKind>>>,
 }
 
-/// What a connection does next.
+/// How a connection responds to a request.
 #[derive(Debug)]
 pub(crate) enum Answer {
     Now(Box<ResponseKind>),
     Later(oneshot::Receiver<Box<ResponseKind>>),
     Silent,
     Close,
-    /// Answer after a while, then close.
+    /// Send the response after a delay, then close the connection.
     Last(Box<ResponseKind>, Duration),
 }
 
@@ -67,18 +67,18 @@ impl Shared {
         }
     }
 
-    /// A number that no other ticket or connection has.
+    /// Returns a unique id for a request or a connection.
     pub(crate) fn next_id(&self) -> u64 {
         self.tickets.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// What bounds a connection.
+    /// Returns the limits for a new connection.
     pub(crate) fn limits(&self) -> Limits {
         self.with(|machine| crate::data::limits(machine))
     }
 
-    /// Handles one request. A panic in it closes the connection it came from, and nothing else: the machine goes on with
-    /// what the handler had done until then.
+    /// Handles one request. A panic in the handler closes only this connection, and the state machine keeps any changes
+    /// that the handler had already made.
     pub(crate) fn handle(&self, connection: &mut Connection, request: Request) -> Answer {
         let ticket = request.ticket;
         let mut inner = self.lock();
@@ -110,12 +110,13 @@ impl Shared {
         answer
     }
 
-    /// Handles a SASL token that came without a header: the answer, or how long to wait before the connection closes.
+    /// Handles a SASL token without a request header. Returns the response token, or else the delay before the
+    /// connection is closed.
     pub(crate) fn raw_token(&self, connection: &mut Connection, token: &[u8]) -> Result<Vec<u8>, Duration> {
         self.with(|machine| sasl::raw_token(machine, connection, now(), token).ok_or(machine.security.failure_delay))
     }
 
-    /// Does something to the machine outside of any request.
+    /// Runs `work` on the state machine outside of a request.
     pub(crate) fn with<T>(&self, work: impl FnOnce(&mut Machine) -> T) -> T {
         let mut inner = self.lock();
         let before = inner.machine.deadline();
@@ -125,13 +126,13 @@ impl Shared {
         result
     }
 
-    /// Forgets a connection and what it waited for.
+    /// Drops the state and the parked requests of a closed connection.
     pub(crate) fn disconnected(&self, connection: ConnectionId) {
         self.with(|machine| machine.disconnected(connection));
         self.lock().waiting.retain(|_, sender| !sender.is_closed());
     }
 
-    /// Ticks the machine whenever it wants to be ticked; never returns.
+    /// Ticks the state machine at each of its deadlines. Never returns.
     pub(crate) async fn keep_time(self: Arc<Self>) {
         loop {
             let ticked = catch_unwind(AssertUnwindSafe(|| self.with(|machine| machine.tick(now()))));
@@ -154,7 +155,7 @@ impl Shared {
             match effect {
                 Effect::Reply(ticket, response) => {
                     if let Some(sender) = inner.waiting.remove(&ticket) {
-                        // The connection may be gone; then nobody waits for the answer.
+                        // The send fails if the connection has closed, in which case the response is not needed.
                         drop(sender.send(response));
                     }
                 }
@@ -168,19 +169,19 @@ impl Shared {
         }
     }
 
-    /// A panic inside one request must not take the cluster with it: the connection it came from is closed.
+    /// Ignores poisoning, because a panic in one request must not stop the whole cluster.
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// What a panic said.
+/// Returns the message of a panic.
 pub(super) fn panicked(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no panic message")
 }
 
-/// The clock on the wall.
+/// Returns the wall-clock time.
 pub(crate) fn now() -> Timestamp {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)

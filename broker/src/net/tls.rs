@@ -1,4 +1,5 @@
-//! TLS of a listener: its certificate, whether clients need one, and who a client with one is.
+//! The TLS configuration of a listener: its certificate, client authentication, and the principal of a client
+//! certificate.
 
 mod name;
 #[cfg(test)]
@@ -20,7 +21,7 @@ use tokio_rustls::TlsAcceptor;
 
 pub(crate) use name::principal;
 
-/// The certificate of a listener, and what it asks of clients.
+/// The certificate of a listener, and its policy for client certificates.
 #[derive(Clone)]
 pub struct Tls {
     certificates: String,
@@ -29,54 +30,56 @@ pub struct Tls {
     authority: Option<Arc<CertifiedIssuer<'static, KeyPair>>>,
 }
 
-/// Whether clients show a certificate; Kafka's `ssl.client.auth`. The text holds, in PEM, the authorities that may have
-/// issued it. On a listener without SASL a client is who its certificate says.
+/// Whether clients must present a certificate, like Kafka's `ssl.client.auth`.
+///
+/// The string holds the trusted CA certificates in PEM format. On a listener without SASL, the certificate's subject is
+/// the client's principal.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub enum ClientCertificates {
-    /// They do not. The default.
+    /// Clients are not asked for a certificate. This is the default.
     #[default]
     None,
-    /// They may; one that is not from these authorities is refused.
+    /// A certificate is optional, but one from an untrusted CA is rejected.
     Requested(String),
-    /// They must.
+    /// A certificate from a trusted CA is required.
     Required(String),
 }
 
-/// Why TLS cannot be had.
+/// An error in setting up TLS.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TlsError {
-    /// A certificate could not be made.
+    /// A certificate cannot be generated.
     #[error("cannot generate a certificate")]
     Make(#[source] rcgen::Error),
-    /// The text holds no certificate, or no key.
+    /// The PEM text has no valid certificate or key.
     #[error("cannot read the {what} from PEM")]
     Pem {
-        /// What was looked for.
+        /// The expected item: `certificate` or `key`.
         what: &'static str,
-        /// What is wrong with the text.
+        /// The parse error.
         #[source]
         source: rustls::pki_types::pem::Error,
     },
-    /// Certificate and key do not go together, or cannot be used.
+    /// The certificate and the key do not match, or are not supported.
     #[error("cannot use the certificate and its key")]
     Use(#[source] rustls::Error),
-    /// The authorities for clients' certificates cannot be used.
+    /// The CA certificates for client authentication cannot be used.
     #[error("cannot use the CA certificates for client authentication")]
     Clients(#[source] rustls::server::VerifierBuilderError),
-    /// Only an authority made for development issues certificates here.
+    /// Client certificates can be issued only by the CA of [`Tls::development`](crate::Tls::development).
     #[error("there is no development CA to issue a certificate")]
     NoAuthority,
 }
 
 impl Tls {
-    /// A certificate for `localhost` and the loopback addresses, from an authority made on the spot and known to nobody.
-    /// Clients trust it by its [`authority`](Self::authority).
+    /// Generates a new CA and a certificate for `localhost` and the loopback addresses. Clients must trust the CA
+    /// certificate, which [`authority`](Self::authority) returns.
     ///
     /// # Errors
     ///
-    /// When the system has no randomness.
+    /// Fails if the system cannot provide random numbers.
     pub fn development() -> Result<Self, TlsError> {
         let mut params = CertificateParams::default();
         params.distinguished_name = common_name("topology development authority");
@@ -91,28 +94,29 @@ impl Tls {
         Ok(Self { certificates, key, clients: ClientCertificates::None, authority: Some(authority) })
     }
 
-    /// A certificate, the chain up to its authority, and its key, each in PEM.
+    /// Uses an existing certificate chain and its private key, both in PEM format.
     pub fn from_pem(certificates: &str, key: &str) -> Self {
         let (certificates, key) = (certificates.to_owned(), key.to_owned());
         Self { certificates, key, clients: ClientCertificates::None, authority: None }
     }
 
-    /// Whether clients show a certificate. Default: they do not.
+    /// Sets whether clients must present a certificate. Default: [`ClientCertificates::None`].
     pub fn clients(mut self, clients: ClientCertificates) -> Self {
         self.clients = clients;
         self
     }
 
-    /// The development authority's certificate in PEM: what a client trusts.
+    /// Returns the certificate of the development CA in PEM format, for a client's trust store.
     pub fn authority(&self) -> Option<String> {
         self.authority.as_ref().map(|authority| authority.pem())
     }
 
-    /// A client's certificate from the development authority, and its key, in PEM. The client is `User:CN=<name>`.
+    /// Issues a client certificate from the development CA, and returns it with its key in PEM format. The client's
+    /// principal is `User:CN=<name>`.
     ///
     /// # Errors
     ///
-    /// When there is no development authority.
+    /// Fails if this value was not created by [`development`](Self::development).
     pub fn client_certificate(&self, name: &str) -> Result<(String, String), TlsError> {
         let authority = self.authority.as_ref().ok_or(TlsError::NoAuthority)?;
         let mut params = CertificateParams::default();
@@ -120,7 +124,7 @@ impl Tls {
         issue(params, ExtendedKeyUsagePurpose::ClientAuth, authority)
     }
 
-    /// What takes connections with this TLS.
+    /// Builds a TLS acceptor with this configuration.
     pub(crate) fn acceptor(&self) -> Result<TlsAcceptor, TlsError> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let builder = rustls::ServerConfig::builder_with_provider(provider)
@@ -165,7 +169,7 @@ fn common_name(name: &str) -> DistinguishedName {
     distinguished
 }
 
-/// A certificate and its key.
+/// Issues a certificate, and returns it with its key in PEM format.
 fn issue(
     mut params: CertificateParams,
     purpose: ExtendedKeyUsagePurpose,

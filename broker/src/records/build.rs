@@ -1,4 +1,4 @@
-//! Makes batches: what coordinators write to internal topics, control batches, and rewritten batches.
+//! Builds record batches: those that coordinators write to internal topics, control batches, and rewritten batches.
 
 use std::io;
 
@@ -15,7 +15,7 @@ pub(crate) struct NewRecord<'a> {
     pub(crate) headers: Vec<(&'a str, Option<&'a [u8]>)>,
 }
 
-/// Builds one uncompressed batch with offsets from 0; a log gives it its place.
+/// Builds one uncompressed batch with offsets from 0. The log assigns the real base offset.
 #[derive(Clone, Debug)]
 pub(crate) struct BatchBuilder {
     attributes: i16,
@@ -34,12 +34,12 @@ impl Default for BatchBuilder {
 }
 
 impl BatchBuilder {
-    /// A transactional batch of this producer; its sequence is −1, as coordinators write.
+    /// Starts a transactional batch for a producer. Its base sequence is −1, as in all batches that coordinators write.
     pub(crate) fn transactional(producer_id: i64, producer_epoch: i16) -> Self {
         Self { attributes: 0b1_0000, producer: (producer_id, producer_epoch, -1), ..Self::default() }
     }
 
-    /// A control batch that ends a transaction of this producer.
+    /// Starts a control batch that ends a producer's transaction.
     pub(crate) fn control(producer_id: i64, producer_epoch: i16) -> Self {
         Self { attributes: 0b11_0000, producer: (producer_id, producer_epoch, -1), ..Self::default() }
     }
@@ -67,7 +67,7 @@ impl BatchBuilder {
         self.count += 1;
     }
 
-    /// The batch's bytes, with base offset 0 and leader epoch −1.
+    /// Returns the encoded batch, with base offset 0 and leader epoch −1.
     pub(crate) fn finish(self) -> Vec<u8> {
         let (producer_id, producer_epoch, base_sequence) = self.producer;
         let header = Header {
@@ -88,11 +88,7 @@ impl BatchBuilder {
     }
 }
 
-/// Packs plain records and puts a header that says so in front.
-///
-/// # Errors
-///
-/// When an encoder refuses.
+/// Compresses encoded records, and builds a batch whose header names the codec.
 pub(crate) fn pack(header: &Header, codec: Compression, records: &[u8]) -> io::Result<Vec<u8>> {
     let header = Header { attributes: header.attributes & !0b111 | codec.id(), ..*header };
     if codec == Compression::None {
@@ -103,7 +99,7 @@ pub(crate) fn pack(header: &Header, codec: Compression, records: &[u8]) -> io::R
     Ok(assemble(&header, &packed))
 }
 
-/// A batch of a header and what follows it; `size` and `checksum` are those of what comes out.
+/// Builds a batch from a header and a records section. The header's `size` and `checksum` are recomputed.
 pub(crate) fn assemble(header: &Header, records: &[u8]) -> Vec<u8> {
     let length = i32::try_from(HEADER_LENGTH - LENGTH_OVERHEAD + records.len()).unwrap_or(i32::MAX);
     let mut batch = Vec::with_capacity(HEADER_LENGTH + records.len());
@@ -125,7 +121,7 @@ pub(crate) fn assemble(header: &Header, records: &[u8]) -> Vec<u8> {
     batch
 }
 
-/// Writes one record behind others.
+/// Appends the encoding of one record to `out`.
 pub(crate) fn write(out: &mut Vec<u8>, record: &RecordView<'_>) {
     let length = 1
         + varint_length(record.timestamp_delta)
@@ -159,7 +155,7 @@ fn nullable_length(bytes: Option<&[u8]>) -> usize {
     bytes.map_or(1, |bytes| varint_length(i64::try_from(bytes.len()).unwrap_or(i64::MAX)) + bytes.len())
 }
 
-/// Appends a zigzag varint, as records use for every number.
+/// Appends a zigzag varint, the encoding of all numbers in a record.
 pub(crate) fn varint(out: &mut Vec<u8>, value: i64) {
     let mut rest = zigzag(value);
     while rest >= 0x80 {

@@ -1,23 +1,23 @@
-//! The four codecs of Kafka, whole records sections at a time.
+//! Compresses and decompresses the records section of a batch with Kafka's four codecs.
 //!
-//! Snappy comes in the framing of Java's `SnappyOutputStream` and bare; lz4 and zstd are their own frames. What comes out
-//! is bounded by the caller, so that a few kilobytes that unpack to gigabytes cost no more than the bound.
+//! Snappy is accepted both raw and in the framing of Java's `SnappyOutputStream`; lz4 and zstd use their standard
+//! frames. The caller limits the decompressed size, which protects against decompression bombs.
 
 use std::io::{self, Read, Write};
 
 use super::header::Compression;
 
-/// What a batch may unpack to: as much as Kafka's default of `socket.request.max.bytes` (100 MiB) lets a client send
-/// without compression. Whoever could not have sent it plainly cannot send it packed either.
+/// The maximum decompressed size of a batch. It equals Kafka's default `socket.request.max.bytes`, so compression does
+/// not allow a larger batch than a client could send uncompressed.
 pub(crate) const UNPACKED_LIMIT: usize = 100 * 1024 * 1024;
 
-/// What Java's framing of snappy opens with: `\x82SNAPPY\0`, then its version and the oldest compatible one, both 1.
+/// The magic bytes of Java's snappy framing. The version and the oldest compatible version follow, and both are 1.
 const XERIAL_MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
 const XERIAL_HEADER: usize = 16;
-/// The size of the pieces that Kafka's producers hand to snappy.
+/// The snappy block size of Kafka's producers.
 const XERIAL_BLOCK: usize = 32 * 1024;
 
-/// Why bytes could not be unpacked.
+/// An error in decompressing records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum UnpackError {
     #[error("the compressed data is corrupt")]
@@ -26,11 +26,11 @@ pub(crate) enum UnpackError {
     TooLarge,
 }
 
-/// Unpacks `packed` to the end of `out`, which grows by at most `limit` bytes.
+/// Decompresses `compressed`, and appends at most `limit` bytes to `out`.
 ///
 /// # Errors
 ///
-/// When the bytes are not what the codec makes, or unpack to more than `limit`.
+/// Fails if the input is corrupt, or decompresses to more than `limit` bytes.
 pub(crate) fn unpack(codec: Compression, packed: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), UnpackError> {
     match codec {
         Compression::None => take(packed, out, limit),
@@ -76,8 +76,8 @@ fn unpack_snappy(packed: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), U
 
 fn unpack_snappy_block(block: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), UnpackError> {
     let length = snap::raw::decompress_len(block).map_err(|_| UnpackError::Damaged)?;
-    // A byte of snappy makes at most 64 bytes (a three-byte copy), so a length that promises more is a lie, and is not
-    // given memory.
+    // One byte of snappy expands to at most 64 bytes (a three-byte copy). A larger declared length is corrupt, so no
+    // memory is allocated for it.
     if length > limit {
         return Err(UnpackError::TooLarge);
     }
@@ -95,11 +95,11 @@ fn unpack_snappy_block(block: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<
     }
 }
 
-/// Packs `plain` to the end of `out`, as Kafka's own clients frame it.
+/// Compresses `plain` with the framing of Kafka's own clients, and appends the result to `out`.
 ///
 /// # Errors
 ///
-/// When an encoder refuses, which memory alone could make it do.
+/// Fails only if the encoder runs out of memory.
 pub(crate) fn pack(codec: Compression, plain: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
     match codec {
         Compression::None => out.extend_from_slice(plain),

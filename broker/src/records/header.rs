@@ -1,13 +1,13 @@
-//! The 61 bytes in front of every record batch (Kafka's documentation, "Record Batch").
+//! The 61-byte header of a record batch (see "Record Batch" in Kafka's documentation).
 
 use std::ops::Range;
 
 /// The length of a batch's header.
 pub(crate) const HEADER_LENGTH: usize = 61;
-/// What `batch_length` does not count: the base offset and itself.
+/// The bytes that `batchLength` excludes: the base offset and the length itself. Kafka calls this `LOG_OVERHEAD`.
 pub(crate) const LENGTH_OVERHEAD: usize = 12;
 
-/// Why bytes are not a batch.
+/// An error in parsing or verifying a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum BatchError {
     #[error("{0} bytes are too few for a batch header")]
@@ -22,7 +22,7 @@ pub(crate) enum BatchError {
     Checksum { said: u32, is: u32 },
 }
 
-/// A batch's compression.
+/// The compression codec of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Compression {
     None,
@@ -33,7 +33,7 @@ pub(crate) enum Compression {
 }
 
 impl Compression {
-    /// The codec's number in a batch's attributes.
+    /// Returns the codec's id in the batch attributes.
     pub(crate) fn id(self) -> i16 {
         match self {
             Self::None => 0,
@@ -45,14 +45,14 @@ impl Compression {
     }
 }
 
-/// Whose clock gave a batch its timestamps.
+/// Whether the producer or the broker assigned the timestamps of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimestampType {
     CreateTime,
     LogAppendTime,
 }
 
-/// A batch's header, read.
+/// The parsed header of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Header {
     pub(crate) base_offset: i64,
@@ -64,7 +64,7 @@ pub(crate) struct Header {
     pub(crate) last_offset_delta: i32,
     pub(crate) base_timestamp: i64,
     pub(crate) max_timestamp: i64,
-    /// −1 without idempotence.
+    /// −1 unless the producer is idempotent.
     pub(crate) producer_id: i64,
     pub(crate) producer_epoch: i16,
     pub(crate) base_sequence: i32,
@@ -72,11 +72,11 @@ pub(crate) struct Header {
 }
 
 impl Header {
-    /// Reads the header of the batch at the front of `bytes`. Only the header's bytes need be there.
+    /// Parses the header at the start of `bytes`, which need not contain the rest of the batch.
     ///
     /// # Errors
     ///
-    /// When there are too few bytes, or they are not a batch of magic 2.
+    /// Fails if the header is incomplete, or has an invalid length or a magic other than 2.
     pub(crate) fn parse(bytes: &[u8]) -> Result<Self, BatchError> {
         let Some(bytes) = bytes.first_chunk::<HEADER_LENGTH>() else {
             return Err(BatchError::TooShort(bytes.len()));
@@ -106,11 +106,7 @@ impl Header {
         })
     }
 
-    /// Reads and checks the whole batch at the front of `bytes`: its length and its checksum.
-    ///
-    /// # Errors
-    ///
-    /// When it is cut off, no batch of magic 2, or its checksum is wrong.
+    /// Parses the header at the start of `bytes`, and verifies the length and the checksum of the whole batch.
     pub(crate) fn check(bytes: &[u8]) -> Result<Self, BatchError> {
         let header = Self::parse(bytes)?;
         let Some(batch) = bytes.get(..header.size) else {
@@ -129,7 +125,7 @@ impl Header {
         self.last_offset() + 1
     }
 
-    /// `None` for a codec that Kafka does not know.
+    /// Returns the compression codec, or `None` if its id is unknown.
     pub(crate) fn compression(&self) -> Option<Compression> {
         match self.attributes & 0b111 {
             0 => Some(Compression::None),
@@ -159,19 +155,19 @@ impl Header {
     }
 }
 
-/// A sequence so many records later.
+/// Increments a sequence number, wrapping from 2³¹−1 to 0.
 pub(crate) fn advance_sequence(sequence: i32, by: i32) -> i32 {
     let wrapped = (i64::from(sequence) + i64::from(by)) % (i64::from(i32::MAX) + 1);
     i32::try_from(wrapped).unwrap_or(i32::MAX)
 }
 
-/// Gives the batch at the front of `bytes` its place in a log. Neither field is under the checksum.
+/// Sets the base offset and the leader epoch of the batch at the start of `bytes`. The checksum covers neither field.
 pub(crate) fn place(bytes: &mut [u8], base_offset: i64, leader_epoch: i32) {
     bytes[0..8].copy_from_slice(&base_offset.to_be_bytes());
     bytes[12..16].copy_from_slice(&leader_epoch.to_be_bytes());
 }
 
-/// Writes the checksum of a whole batch after something under it has changed.
+/// Recomputes the checksum of a modified batch.
 pub(crate) fn seal(batch: &mut [u8]) {
     let checksum = crc32c::crc32c(&batch[21..]);
     batch[17..21].copy_from_slice(&checksum.to_be_bytes());

@@ -16,7 +16,7 @@ pub(crate) struct Record {
     pub(crate) headers: Vec<(Bytes, Option<Bytes>)>,
 }
 
-/// Why the records of a batch cannot be read.
+/// An error in reading the records of a batch.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ReadError {
     #[error("cannot read the batch header")]
@@ -29,11 +29,7 @@ pub(crate) enum ReadError {
     Compressed(#[source] compression::UnpackError),
 }
 
-/// Every record of one whole, checked batch, decompressed.
-///
-/// # Errors
-///
-/// When a record is malformed or the batch cannot be decompressed.
+/// Decompresses and decodes all records of a complete, verified batch.
 pub(crate) fn records(batch: &Bytes) -> Result<Vec<Record>, ReadError> {
     let header = Header::parse(batch).map_err(ReadError::Batch)?;
     let section = section(batch, &header)?;
@@ -42,11 +38,7 @@ pub(crate) fn records(batch: &Bytes) -> Result<Vec<Record>, ReadError> {
     Ok(out)
 }
 
-/// The records section of a batch, unpacked; uncompressed ones are not copied.
-///
-/// # Errors
-///
-/// When the batch is cut off or cannot be decompressed.
+/// Returns the decompressed records section of a batch. An uncompressed section is not copied.
 pub(crate) fn section(batch: &Bytes, header: &Header) -> Result<Bytes, ReadError> {
     if batch.len() < header.size {
         let error = BatchError::CutOff { said: header.size, there: batch.len() };
@@ -64,11 +56,7 @@ pub(crate) fn section(batch: &Bytes, header: &Header) -> Result<Bytes, ReadError
     }
 }
 
-/// Shows every record of an unpacked section, in order.
-///
-/// # Errors
-///
-/// When a record is malformed; those before it were shown.
+/// Calls `visit` for each record of a decompressed section, in order, and stops at the first malformed record.
 pub(crate) fn each<'a>(
     section: &'a [u8],
     header: &Header,

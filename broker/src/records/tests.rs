@@ -1,4 +1,4 @@
-//! Reading, building and checking batches.
+//! Tests reading, building and validating record batches.
 
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
@@ -29,7 +29,7 @@ fn rules() -> Rules<'static> {
     }
 }
 
-/// A time, a key, a value.
+/// The timestamp, key and value of a record.
 type Plain<'a> = (i64, Option<&'a [u8]>, Option<&'a [u8]>);
 
 fn plain(records: &[Plain<'_>]) -> Bytes {

@@ -1,8 +1,8 @@
-//! What Kafka checks before it appends what a client sent, and what it changes in it.
+//! Validates a produced batch, and converts it to the form that the log stores.
 //!
-//! The order of checks, the codes and the texts follow Kafka 4.3 (`ProduceRequest`, `UnifiedLog`, `LogValidator`). An
-//! uncompressed batch that needs no change is walked where it lies and handed on without a copy. Sequences of idempotent
-//! producers are not looked at here: they depend on what the log holds.
+//! The order of the checks, the error codes and the messages follow Kafka 4.3 (`ProduceRequest`, `UnifiedLog`,
+//! `LogValidator`). An uncompressed batch that needs no change is validated in place, without a copy. Producer sequence
+//! numbers are not checked here, because they depend on the log.
 
 use std::cell::RefCell;
 
@@ -15,15 +15,15 @@ use super::header::{BatchError, Compression, HEADER_LENGTH, Header, TimestampTyp
 use super::walk::{self, RecordView};
 use crate::contract::Contract;
 
-/// What a partition asks of a batch. The times are in milliseconds.
+/// The rules that a batch must satisfy in one partition. Times are in milliseconds.
 #[derive(Clone, Debug)]
 pub(crate) struct Rules<'a> {
     pub(crate) topic: &'a str,
     pub(crate) partition: i32,
-    /// Of the Produce request.
+    /// The version of the `Produce` request.
     pub(crate) version: i16,
     pub(crate) now: i64,
-    /// The codec that the topic wants; `None` keeps the producer's.
+    /// The topic's compression codec, or `None` to retain the producer's codec.
     pub(crate) compression: Option<Compression>,
     pub(crate) timestamp_type: TimestampType,
     pub(crate) before_max_ms: i64,
@@ -32,7 +32,7 @@ pub(crate) struct Rules<'a> {
     pub(crate) compacted: bool,
     pub(crate) max_message_bytes: usize,
     pub(crate) segment_bytes: usize,
-    /// What keys and values must carry, where the topic demands anything.
+    /// An additional check for each record, if the topic has schema validation.
     pub(crate) contract: Option<Contract<'a>>,
 }
 
@@ -40,24 +40,24 @@ pub(crate) struct Rules<'a> {
 #[derive(Clone, Debug)]
 pub(crate) struct Validated {
     pub(crate) batch: Bytes,
-    /// Of `batch`; its base offset is 0 until the log gives it one.
+    /// The header of `batch`. Its base offset is 0 until the log assigns one.
     pub(crate) header: Header,
-    /// What the answer says: −1 unless the topic's timestamps are those of the broker.
+    /// The `log_append_time_ms` of the response, which is −1 unless the topic uses `LogAppendTime`.
     pub(crate) log_append_time: i64,
 }
 
-/// Why a batch is not appended.
+/// The reason why a batch is rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Refusal {
     pub(crate) error: ResponseError,
-    /// Kafka says something where single records are at fault, or the format is one to come.
+    /// Kafka sends a message only for errors in individual records and for an unknown future magic.
     pub(crate) message: Option<String>,
     pub(crate) records: Vec<RecordFault>,
-    /// Found by the reader of requests, before any log was looked at.
+    /// Whether Kafka detects this error while it parses the request, before it accesses the log.
     pub(crate) at_the_door: bool,
 }
 
-/// One record at fault.
+/// An error in one record of a batch (KIP-467).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RecordFault {
     pub(crate) index: i32,
@@ -70,11 +70,12 @@ impl From<ResponseError> for Refusal {
     }
 }
 
-/// Checks what one partition was sent, and makes it what the topic stores.
+/// Validates the records that were produced to one partition, and converts them to the topic's codec and timestamp
+/// type.
 ///
 /// # Errors
 ///
-/// When Kafka would not append it.
+/// Returns the error with which Kafka would reject the records.
 pub(crate) fn validate(payload: &Bytes, rules: &Rules<'_>) -> Result<Validated, Refusal> {
     let header = only_batch(payload, rules)?;
     let batch = payload.slice(..header.size);
@@ -99,10 +100,10 @@ pub(crate) fn validate(payload: &Bytes, rules: &Rules<'_>) -> Result<Validated, 
     Ok(Validated { batch, header, log_append_time: if stamped { rules.now } else { -1 } })
 }
 
-/// The smallest length of a batch that Kafka tells from garbage.
+/// The minimum batch length that Kafka does not treat as corrupt.
 const LEAST_LENGTH: i32 = 14;
 
-/// Looks for a batch as Kafka's reader of requests does: what is cut off is none.
+/// Returns the size and magic of the next batch. Like Kafka's request parser, it treats an incomplete batch as absent.
 fn peek(bytes: &[u8]) -> Result<Option<(usize, i8)>, Refusal> {
     let Some(front) = bytes.first_chunk::<12>() else { return Ok(None) };
     let length = i32::from_be_bytes([front[8], front[9], front[10], front[11]]);
@@ -133,7 +134,8 @@ fn only_batch(payload: &[u8], rules: &Rules<'_>) -> Result<Header, Refusal> {
     }
 }
 
-/// What Kafka's reader of requests sees to: one whole batch, of a format and a codec that the request may carry.
+/// Performs the checks of Kafka's `ProduceRequest.validateRecords`: there must be exactly one complete batch, with a
+/// format and a codec that the request version supports.
 fn at_the_door(payload: &[u8], rules: &Rules<'_>) -> Result<Header, Refusal> {
     let Some((size, magic)) = peek(payload)? else { return Err(ResponseError::InvalidRecord.into()) };
     if magic != 2 {
@@ -156,11 +158,11 @@ fn check_batch(header: &Header) -> Result<(), Refusal> {
     if countable && !header.is_control() && sequenced { Ok(()) } else { Err(ResponseError::InvalidRecord.into()) }
 }
 
-/// What walking the records has shown.
+/// The result of scanning the records of a batch.
 #[derive(Clone, Copy, Debug)]
 struct Walked {
     max_timestamp: i64,
-    /// Whether offset deltas count from 0 by 1.
+    /// Whether the offset deltas are 0, 1, 2 and so on.
     contiguous: bool,
 }
 
@@ -187,7 +189,7 @@ fn inspect(section: &[u8], header: &Header, rules: &Rules<'_>) -> Result<Walked,
     faults.into_result().map(|()| walked)
 }
 
-/// Whether a record's time is refused. A record without a time, −1, has none that could be out of range.
+/// Whether a record's timestamp is invalid. A timestamp of −1 means none, and is never out of range.
 fn fails(timestamp: i64, header: &Header, rules: &Rules<'_>) -> bool {
     if rules.timestamp_type == TimestampType::CreateTime && timestamp != -1 {
         let age = rules.now.wrapping_sub(timestamp);
@@ -197,7 +199,7 @@ fn fails(timestamp: i64, header: &Header, rules: &Rules<'_>) -> bool {
     }
 }
 
-/// The records at fault, and whether any of them is for its time.
+/// The record errors of a batch, and whether any of them is an invalid timestamp.
 #[derive(Debug, Default)]
 struct Faults {
     records: Vec<RecordFault>,
@@ -261,7 +263,7 @@ impl Faults {
     }
 }
 
-/// The batch as it is stored: only its attributes and its largest timestamp may have to change.
+/// Updates the timestamp type and the largest timestamp of a batch, if necessary, without rewriting its records.
 fn settled(batch: Bytes, header: &Header, walked: &Walked, rules: &Rules<'_>) -> Bytes {
     let max_timestamp = match rules.timestamp_type {
         TimestampType::CreateTime => walked.max_timestamp,
@@ -277,13 +279,13 @@ fn settled(batch: Bytes, header: &Header, walked: &Walked, rules: &Rules<'_>) ->
     Bytes::from(bytes)
 }
 
-/// Codec, transactional and control bits stay; whose clock it is, the topic says.
+/// Retains the codec, transactional and control bits, and takes the timestamp type from the topic.
 fn attributes(header: &Header, rules: &Rules<'_>) -> i16 {
     let stamped = rules.timestamp_type == TimestampType::LogAppendTime;
     (header.attributes & 0b11_0111) | if stamped { 0b1000 } else { 0 }
 }
 
-/// The batch made anew: another codec, or offsets that did not count by one.
+/// Rebuilds a batch to change its codec or to make its offsets contiguous.
 fn rebuilt(batch: &Bytes, header: &Header, target: Compression, rules: &Rules<'_>) -> Result<Bytes, Refusal> {
     let codec = header.compression().ok_or(ResponseError::UnknownServerError)?;
     let section = unpacked(codec, &batch[HEADER_LENGTH..], |section| rewritten(section, header, rules))??;
@@ -312,21 +314,21 @@ fn rewritten(section: &[u8], header: &Header, rules: &Rules<'_>) -> Result<(Head
     Ok((Header { attributes, base_timestamp, max_timestamp, ..*header }, records))
 }
 
-/// How much memory for unpacking a thread keeps between batches.
+/// The capacity of the decompression buffer that each thread retains between batches.
 const SCRATCH_KEPT: usize = 4 * 1024 * 1024;
 
 thread_local! {
     static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Shows unpacked records, which are not kept.
+/// Decompresses records into a temporary buffer, and passes them to `visit`.
 fn unpacked<T>(codec: Compression, packed: &[u8], show: impl FnOnce(&[u8]) -> T) -> Result<T, Refusal> {
     SCRATCH.with_borrow_mut(|scratch| {
         scratch.clear();
         let shown = match compression::unpack(codec, packed, scratch, UNPACKED_LIMIT) {
             Ok(()) => Ok(show(scratch)),
             Err(UnpackError::TooLarge) => Err(ResponseError::MessageTooLarge.into()),
-            // Kafka has no code for a stream that its decompressor refuses.
+            // Kafka has no specific error code for corrupt compressed data.
             Err(UnpackError::Damaged) => Err(ResponseError::UnknownServerError.into()),
         };
         scratch.clear();

@@ -1,8 +1,8 @@
-//! Walks the records of a batch where they lie: no copies, no allocation.
+//! Decodes the records of a batch in place, without copying or allocating.
 
 use super::header::Header;
 
-/// One record, borrowed from its batch's (unpacked) records section.
+/// One record, borrowed from the decompressed records section of its batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RecordView<'a> {
     pub(crate) offset_delta: i32,
@@ -10,7 +10,7 @@ pub(crate) struct RecordView<'a> {
     pub(crate) key: Option<&'a [u8]>,
     pub(crate) value: Option<&'a [u8]>,
     pub(crate) header_count: i32,
-    /// The headers as they are written, without their count.
+    /// The encoded headers, without their count.
     pub(crate) headers: &'a [u8],
 }
 
@@ -19,7 +19,7 @@ impl RecordView<'_> {
         header.base_offset.wrapping_add(i64::from(self.offset_delta))
     }
 
-    /// The record's own time, or the batch's where the broker's clock gave it.
+    /// Returns the record's own timestamp, or the batch's timestamp with `LogAppendTime`.
     pub(crate) fn timestamp(&self, header: &Header) -> i64 {
         match header.timestamp_type() {
             super::header::TimestampType::CreateTime => header.base_timestamp.wrapping_add(self.timestamp_delta),
@@ -28,16 +28,16 @@ impl RecordView<'_> {
     }
 }
 
-/// The bytes where a record should be are none.
+/// The bytes are not a valid record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a record is truncated or malformed")]
 pub(crate) struct Malformed;
 
-/// Takes the record at the front of `rest`.
+/// Decodes the record at the start of `rest`, and advances `rest`.
 ///
 /// # Errors
 ///
-/// When it is cut off, or its fields do not fill its length exactly.
+/// Fails if the record is truncated, or if its fields do not match its declared length.
 pub(crate) fn next<'a>(rest: &mut &'a [u8]) -> Result<RecordView<'a>, Malformed> {
     let length = length(varint(rest)?)?;
     let mut body = take(rest, length)?;
@@ -61,14 +61,14 @@ pub(crate) fn next<'a>(rest: &mut &'a [u8]) -> Result<RecordView<'a>, Malformed>
     }
 }
 
-/// One header of a record: its name, and its value if it has one.
+/// The key and the nullable value of a record header.
 pub(crate) type HeaderView<'a> = (&'a [u8], Option<&'a [u8]>);
 
-/// Takes the header at the front of a record's headers.
+/// Decodes the record header at the start of `rest`, and advances `rest`.
 ///
 /// # Errors
 ///
-/// When it is cut off or has no name.
+/// Fails if the header is truncated or its key is null.
 pub(crate) fn header<'a>(rest: &mut &'a [u8]) -> Result<HeaderView<'a>, Malformed> {
     let length = length(varint(rest)?)?;
     Ok((take(rest, length)?, nullable(rest)?))

@@ -1,4 +1,4 @@
-//! The cluster's end of the control socket.
+//! The server side of the control socket.
 
 use std::io;
 use std::os::unix::fs::PermissionsExt;
@@ -14,14 +14,10 @@ use crate::error::{Error, FaultError};
 use crate::fault::inject;
 use crate::net::shared::Shared;
 
-/// How long a request may be.
+/// The maximum length of a request, in bytes.
 const LINE_LIMIT: u64 = 1024 * 1024;
 
-/// Opens the socket; the future serves it until it is dropped.
-///
-/// # Errors
-///
-/// When it cannot be opened. A socket that nobody listens on is taken over.
+/// Binds the control socket, replacing any existing file at `path`. The returned future serves it until it is dropped.
 pub(crate) fn open(shared: Arc<Shared>, path: &Path) -> Result<impl Future<Output = ()> + Send + use<>, Error> {
     let failed = |source| Error::ControlSocket { path: path.to_owned(), source };
     match std::fs::remove_file(path) {
@@ -41,7 +37,7 @@ pub(crate) fn open(shared: Arc<Shared>, path: &Path) -> Result<impl Future<Outpu
     })
 }
 
-/// Removes the socket's name when it is no longer served.
+/// Deletes the socket file when the server stops.
 struct Left(PathBuf);
 
 impl Drop for Left {
@@ -50,7 +46,7 @@ impl Drop for Left {
     }
 }
 
-/// Uses a socket's path; one that is too long for a socket is reached through its folder.
+/// Calls `open` with the socket's path, or with a shorter alias if the path exceeds the limit for Unix sockets.
 pub(crate) fn short<T>(path: &Path, open: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
     let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else { return open(path) };
     if path.as_os_str().len() <= host::MAX_SOCKET_PATH {
@@ -73,13 +69,13 @@ async fn converse(shared: Arc<Shared>, stream: UnixStream) {
         }
         if ends {
             shared.ask_to_stop();
-            // The connection closes when everything else has ended.
+            // Keep the connection open until the shutdown is complete.
             return std::future::pending().await;
         }
     }
 }
 
-/// The reply, and whether the cluster is to end.
+/// Returns the reply to one request, and whether the cluster must stop.
 async fn answer(shared: &Arc<Shared>, line: &str) -> (Reply, bool) {
     let not_understood = |reason: String| (Reply::NotUnderstood { reason, version: VERSION }, false);
     match serde_json::from_str::<Line>(line) {
@@ -89,7 +85,7 @@ async fn answer(shared: &Arc<Shared>, line: &str) -> (Reply, bool) {
         Ok(Line { request: Request::Stop, .. }) => (Reply::Done, true),
         Ok(Line { request, .. }) => {
             let shared = Arc::clone(shared);
-            // Stopping a broker waits for its listeners.
+            // Stopping a broker blocks until its listeners have closed.
             let done = tokio::task::spawn_blocking(move || perform(&shared, request)).await;
             done.map_or_else(|error| not_understood(error.to_string()), |reply| (reply, false))
         }

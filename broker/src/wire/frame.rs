@@ -1,4 +1,4 @@
-//! Frames: four bytes of length, a header, a body.
+//! Reads and writes the frames of the Kafka protocol: a four-byte length, a header and a body.
 
 use bytes::{Buf, Bytes, BytesMut};
 use kafka_protocol::messages::{ApiKey, RequestHeader, RequestKind, ResponseHeader, ResponseKind};
@@ -8,7 +8,7 @@ use super::newer;
 use super::served::is_served;
 use super::shape::{self, ShapeError};
 
-/// Why a frame is not a request; its connection is closed, as Kafka does.
+/// An error in reading a request. As in Kafka, it closes the connection.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FrameError {
     #[error("a request of {said} bytes exceeds the limit of {limit} (socket.request.max.bytes)")]
@@ -30,15 +30,16 @@ pub(crate) struct Request {
     pub(crate) version: i16,
     pub(crate) correlation: i32,
     pub(crate) client_id: String,
-    /// `None` for an ApiVersions of a version that is not served: it has an answer of its own.
+    /// `None` for an unsupported version of `ApiVersions`, which gets an error response instead of a closed connection.
     pub(crate) body: Option<RequestKind>,
 }
 
-/// Takes one whole frame off the front of `buffer`, without its length; `None` while it is not all there.
+/// Removes the first frame from `buffer`, and returns it without its length prefix. Returns `None` if the frame is
+/// incomplete.
 ///
 /// # Errors
 ///
-/// When the length is negative or over `limit`.
+/// Fails if the length is negative or exceeds `limit`.
 pub(crate) fn take(buffer: &mut BytesMut, limit: usize) -> Result<Option<Bytes>, FrameError> {
     let Some(length) = length(buffer, limit)? else { return Ok(None) };
     if buffer.len() < 4 + length {
@@ -48,11 +49,11 @@ pub(crate) fn take(buffer: &mut BytesMut, limit: usize) -> Result<Option<Bytes>,
     Ok(Some(buffer.split_to(length).freeze()))
 }
 
-/// How many bytes the frame at the front of `buffer` has after its length, once that is known.
+/// Returns the declared length of the first frame in `buffer`, or `None` if the length prefix is incomplete.
 ///
 /// # Errors
 ///
-/// When the length is negative or over `limit`.
+/// Fails if the length is negative or exceeds `limit`.
 pub(crate) fn length(buffer: &[u8], limit: usize) -> Result<Option<usize>, FrameError> {
     let Some(length) = buffer.first_chunk::<4>() else { return Ok(None) };
     let said = i32::from_be_bytes(*length);
@@ -60,11 +61,11 @@ pub(crate) fn length(buffer: &[u8], limit: usize) -> Result<Option<usize>, Frame
     length.map(Some).ok_or(FrameError::TooLong { said: i64::from(said), limit })
 }
 
-/// Reads a frame's header and body.
+/// Decodes the header and the body of a request.
 ///
 /// # Errors
 ///
-/// When the API or its version is not served, or the bytes are not such a request.
+/// Fails if the API or its version is not supported, or the request is malformed.
 pub(crate) fn read(mut frame: Bytes) -> Result<Request, FrameError> {
     let Some(&[k0, k1, v0, v1]) = frame.first_chunk::<4>() else {
         return Err(FrameError::Malformed("it is shorter than a request header".to_owned()));
@@ -93,11 +94,11 @@ pub(crate) fn read(mut frame: Bytes) -> Result<Request, FrameError> {
     Ok(Request { api, version, correlation: header.correlation_id, client_id, body })
 }
 
-/// Appends a whole response frame to `out`.
+/// Appends a complete response frame to `out`.
 ///
 /// # Errors
 ///
-/// When the response does not fit its version: a mistake of ours.
+/// Fails if the response cannot be encoded in this version, which is a bug in its handler.
 pub(crate) fn write(
     out: &mut BytesMut,
     api: ApiKey,

@@ -1,7 +1,8 @@
-//! Versions that Kafka 4.3 has and the codec does not know.
+//! Supports the API versions that Kafka 4.3 has but the `kafka-protocol` codec does not.
 //!
-//! Such a version has the bytes of one that the codec knows, with a few fields more. Through the codec, each of these
-//! travels as a tagged field of its struct, under a number of our own: there handlers read it, and write it.
+//! Each such version has the layout of a version that the codec supports, plus a few new fields. The shim passes each
+//! new field through the codec as a tagged field of its struct, with a private tag. Handlers read and write those
+//! tagged fields.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -12,23 +13,24 @@ use uuid::Uuid;
 
 use super::shape::{Shape, ShapeError, Walk, parse};
 
-/// Where the numbers of these fields begin. Kafka's own tags are small.
+/// The first private tag. Kafka's own tags are small numbers.
 const FIRST: i32 = 10_000;
-/// The id of a topic, which has no name then.
+/// The topic id, which replaces the topic name.
 const TOPIC_ID: i32 = FIRST;
-/// 1 where a share consumer wants no more records than it says (KIP-1206).
+/// 1 if a share consumer wants a strict limit on the number of records (KIP-1206).
 pub(crate) const ACQUIRE_MODE: i32 = FIRST + 1;
-/// 1 where acknowledgements may hold records for longer (KIP-1222).
+/// 1 if the acknowledgements may renew acquisition locks (KIP-1222).
 pub(crate) const IS_RENEWAL: i32 = FIRST + 2;
-/// How long records are held, in milliseconds.
+/// The acquisition lock timeout, in milliseconds.
 pub(crate) const LOCK_TIMEOUT: i32 = FIRST + 3;
-/// How many records a share group has not dealt with yet (KIP-1226).
+/// The lag of a share partition: the number of records that are not yet processed (KIP-1226).
 pub(crate) const LAG: i32 = FIRST + 4;
 
-/// API, version, the request, the response: as which version each is coded, and its shape where that differs.
+/// Each shim has an API key and a version. For both the request and the response, it has the version that the codec
+/// uses instead, and the wire layout if that differs.
 ///
-/// The signs are those of `shapes.txt`. `+` and a digit stand before a newer field, which has the number `FIRST` plus
-/// that digit; `-` is an empty text that only the codec's version has.
+/// Layouts use the notation of `shapes.txt`, with two additions. `+` and a digit precede a new field, whose tag is
+/// `FIRST_TAG` plus that digit. `-` is an empty string that only the codec's version has.
 const NEWER: [(i16, i16, Coded, Coded); 9] = [
     (2, 11, (10, ""), (10, "")),
     (8, 10, (9, "(c4cCk(+0u-k(484Ct)t)t)"), (10, "")),
@@ -43,7 +45,7 @@ const NEWER: [(i16, i16, Coded, Coded); 9] = [
 
 type Coded = (i16, &'static str);
 
-/// The shapes of [`NEWER`], read once.
+/// The parsed layouts of [`SHIMS`].
 static SHAPES: LazyLock<Vec<[Option<Shape>; 2]>> = LazyLock::new(|| {
     let shape = |(_, text): Coded| (!text.is_empty()).then(|| parse(&mut text.as_bytes()));
     NEWER.iter().map(|(_, _, request, response)| [shape(*request), shape(*response)]).collect()
@@ -53,21 +55,17 @@ fn index(key: i16, version: i16) -> Option<usize> {
     NEWER.iter().position(|(api, newer, _, _)| (*api, *newer) == (key, version))
 }
 
-/// The version that the codec reads a request as.
+/// Returns the version with which the codec decodes a request.
 pub(super) fn request_version(key: i16, version: i16) -> i16 {
     index(key, version).map_or(version, |index| NEWER[index].2.0)
 }
 
-/// The version that the codec writes a response as.
+/// Returns the version with which the codec encodes a response.
 pub(super) fn response_version(key: i16, version: i16) -> i16 {
     index(key, version).map_or(version, |index| NEWER[index].3.0)
 }
 
-/// The bytes of a request as the codec reads them.
-///
-/// # Errors
-///
-/// When they do not have the request's shape.
+/// Converts a request body to the layout that the codec decodes.
 pub(super) fn request(key: i16, version: i16, body: Bytes) -> Result<Bytes, ShapeError> {
     let Some(shape) = index(key, version).and_then(|index| SHAPES[index][0].as_ref()) else { return Ok(body) };
     let mut copy = Copy { walk: Walk::new(&body), out: Vec::with_capacity(body.len() + 64) };
@@ -75,7 +73,7 @@ pub(super) fn request(key: i16, version: i16, body: Bytes) -> Result<Bytes, Shap
     Ok(copy.out.into())
 }
 
-/// Puts newer fields of a request where the codec has a place for them.
+/// Moves topic ids from their private tags to the fields that the codec's structs already have for them.
 pub(super) fn place(request: &mut RequestKind) {
     let id = |tagged: &mut BTreeMap<i32, Bytes>| tagged.remove(&TOPIC_ID).and_then(|id| Uuid::from_slice(&id).ok());
     match request {
@@ -93,11 +91,11 @@ pub(super) fn place(request: &mut RequestKind) {
     }
 }
 
-/// The bytes of a response as clients read them; `None` where they are what the codec has written.
+/// Converts an encoded response to the layout that the client expects. Returns `None` if no conversion is needed.
 ///
 /// # Errors
 ///
-/// When the codec has written another shape: a mistake of ours.
+/// Fails if the codec's output does not match the layout in [`SHIMS`], which is a bug.
 pub(super) fn response(key: i16, version: i16, body: &[u8]) -> Result<Option<Vec<u8>>, ShapeError> {
     let Some(shape) = index(key, version).and_then(|index| SHAPES[index][1].as_ref()) else { return Ok(None) };
     let mut copy = Copy { walk: Walk::new(body), out: Vec::with_capacity(body.len() + 64) };
@@ -105,7 +103,7 @@ pub(super) fn response(key: i16, version: i16, body: &[u8]) -> Result<Option<Vec
     Ok(Some(copy.out))
 }
 
-/// Copies a message and moves the newer fields of its structs.
+/// Copies a message, and moves its new fields to or from tagged fields.
 struct Copy<'a> {
     walk: Walk<'a>,
     out: Vec<u8>,

@@ -1,9 +1,9 @@
-//! What is refused, and why: an error code with the sentence that Kafka gives with it.
+//! Error codes with their messages, like Kafka's `ApiError` and `Errors`.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
-/// An error code and its sentence.
+/// An error code and its message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Refusal {
     pub(crate) error: ResponseError,
@@ -11,7 +11,7 @@ pub(crate) struct Refusal {
 }
 
 impl Refusal {
-    /// An error with words of its own.
+    /// Creates an error with a custom message.
     pub(crate) fn new(error: ResponseError, message: impl Into<String>) -> Self {
         Self { error, message: message.into() }
     }
@@ -20,7 +20,7 @@ impl Refusal {
         self.error.code()
     }
 
-    /// The sentence as replies carry it.
+    /// Returns the message as the `error_message` field of a response.
     #[expect(clippy::unnecessary_wraps, reason = "every reply has it as an option")]
     pub(crate) fn text(&self) -> Option<StrBytes> {
         Some(StrBytes::from_string(self.message.clone()))
@@ -28,7 +28,7 @@ impl Refusal {
 }
 
 impl From<ResponseError> for Refusal {
-    /// An error with the sentence that Kafka has for it.
+    /// Creates an error with Kafka's default message.
     fn from(error: ResponseError) -> Self {
         Self { error, message: sentence(error).to_owned() }
     }
@@ -40,13 +40,13 @@ impl From<std::io::Error> for Refusal {
     }
 }
 
-/// Kafka's sentence for an error, as its enum of errors has it.
+/// Returns the default message of an error, as in Kafka's `Errors` enum.
 pub(crate) fn sentence(error: ResponseError) -> &'static str {
     let known = SENTENCES.binary_search_by_key(&error.code(), |(code, _)| *code);
     known.map_or("", |index| SENTENCES[index].1)
 }
 
-/// By error code.
+/// Sorted by error code.
 const SENTENCES: &[(i16, &str)] = &[
     (-1, "The server experienced an unexpected error when processing the request."),
     (1, "The requested offset is not within the range of offsets maintained by the server."),

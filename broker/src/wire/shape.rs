@@ -1,17 +1,17 @@
-//! The shapes of requests, and the walk over a frame that comes before it is decoded.
+//! Checks the layout of a request before it is decoded.
 //!
-//! A decoder that trusts the length of an array reserves what a hostile frame of fifty bytes asks for. The walk follows
-//! Kafka's own schemas, refuses every length that the frame cannot hold, and counts what would be allocated.
-//! It does not look at values: a wrong enum or a string that is not UTF-8 is for the decoder to refuse.
+//! The codec trusts array lengths, so a malicious frame of fifty bytes could make it allocate without limit. This check
+//! follows the layouts ("shapes") of Kafka's message schemas, rejects every length that exceeds the frame, and limits
+//! the number of elements. It ignores values: the codec rejects invalid enums and invalid UTF-8.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// How many array elements and tagged fields one request may hold. A decoded element takes some hundred bytes, so this
-/// bounds what a frame can make us allocate; a request about every partition of a large cluster is far below.
+/// The maximum number of array elements and tagged fields in one request. A decoded element takes a few hundred bytes,
+/// so this limits the memory for one frame. A request for every partition of a large cluster is far below the limit.
 const MOST_ELEMENTS: usize = 400_000;
 
-/// Why a frame cannot be what its header says.
+/// A mismatch between a frame and the layout of its API version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ShapeError {
     #[error("a field extends {beyond} bytes beyond the end of the request")]
@@ -28,7 +28,7 @@ pub(crate) enum ShapeError {
     Unknown { key: i16, version: i16 },
 }
 
-/// How a length is written.
+/// The encoding of a length prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Length {
     Short,
@@ -51,23 +51,23 @@ pub(super) enum Shape {
     Struct(Vec<Shape>),
     NullableStruct(Vec<Shape>),
     Tags(Vec<(u32, Shape)>),
-    /// A field that the codec does not know, see [`newer`](super::newer).
+    /// A field that the codec does not support. See [`version_shims`](super::version_shims).
     Newer {
         digit: u8,
         shape: Box<Shape>,
     },
-    /// A text that only an older version has.
+    /// A string that only the codec's older version has.
     Absent,
 }
 
 impl Shape {
-    /// The zeros of a field of fixed size.
+    /// Returns the default value of a fixed-size field, which is all zeros.
     pub(super) fn zeros(&self) -> Vec<u8> {
         if let Self::Fixed(size) = self { vec![0; *size] } else { Vec::new() }
     }
 }
 
-/// Versions that look alike: from, to, and how.
+/// The first and last version that share a shape, and that shape.
 type Versions = (i16, i16, Shape);
 
 /// Version ranges and their shapes, by API key.
@@ -83,11 +83,7 @@ static SHAPES: LazyLock<HashMap<i16, Vec<Versions>>> = LazyLock::new(|| {
     all
 });
 
-/// Walks a request's body and checks that it can be what its header says.
-///
-/// # Errors
-///
-/// When a length or a count cannot be; such a frame must not be decoded.
+/// Checks that a request body matches the layout of its API version. A body that fails must not be decoded.
 pub(crate) fn check(key: i16, version: i16, body: &[u8]) -> Result<(), ShapeError> {
     let fits = |(from, to, _): &&Versions| (*from..=*to).contains(&version);
     let known = SHAPES.get(&key).and_then(|shapes| shapes.iter().find(fits));
@@ -95,11 +91,7 @@ pub(crate) fn check(key: i16, version: i16, body: &[u8]) -> Result<(), ShapeErro
     Walk::new(body).walk(shape)
 }
 
-/// Checks a request header after its client id: tagged fields, none of which is known.
-///
-/// # Errors
-///
-/// As [`check`].
+/// Checks the layout of a request header, including its tagged fields.
 pub(crate) fn check_header(header: &[u8], version: i16) -> Result<(), ShapeError> {
     let mut walk = Walk::new(header);
     walk.walk(&Shape::Fixed(8))?;
@@ -107,7 +99,7 @@ pub(crate) fn check_header(header: &[u8], version: i16) -> Result<(), ShapeError
     if version >= 2 { walk.walk(&Shape::Tags(Vec::new())) } else { Ok(()) }
 }
 
-/// Where a walk over a frame stands.
+/// A cursor that skips over the fields of a frame.
 pub(super) struct Walk<'a> {
     rest: &'a [u8],
     elements: usize,
@@ -118,7 +110,7 @@ impl<'a> Walk<'a> {
         Self { rest: body, elements: 0 }
     }
 
-    /// The bytes that a step goes over.
+    /// Runs `step`, and returns the bytes that it consumed.
     pub(super) fn passed(
         &mut self,
         step: impl FnOnce(&mut Self) -> Result<(), ShapeError>,
@@ -167,7 +159,8 @@ impl<'a> Walk<'a> {
         Ok(())
     }
 
-    /// Each element takes at least a byte, so that a count above the rest of the frame is a lie.
+    /// Counts elements towards the limit. Each element takes at least one byte, so a count cannot exceed the remaining
+    /// bytes.
     fn count(&mut self, count: usize) -> Result<(), ShapeError> {
         self.elements = self.elements.saturating_add(count);
         if count > self.rest.len() {
@@ -217,7 +210,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// Reads one shape off the front of its text.
+/// Parses one shape in the notation of `shapes.txt`, and advances `text`.
 pub(super) fn parse(text: &mut &[u8]) -> Shape {
     let array = |length, nullable, text: &mut &[u8]| Shape::Array { length, nullable, element: Box::new(parse(text)) };
     match next(text) {
@@ -255,7 +248,7 @@ fn fields(text: &mut &[u8]) -> Vec<Shape> {
     fields
 }
 
-/// Tags are small: one digit each.
+/// Parses the known tagged fields of a struct. Each tag is a single digit.
 fn tags(text: &mut &[u8]) -> Vec<(u32, Shape)> {
     let mut tags = Vec::new();
     next(text);

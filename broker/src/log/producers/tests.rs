@@ -1,4 +1,4 @@
-//! Claims about producer state, each on a handful of headers.
+//! Tests the producer state with hand-built batch headers.
 
 use super::*;
 

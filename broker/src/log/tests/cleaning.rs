@@ -1,4 +1,4 @@
-//! Retention and compaction.
+//! Tests retention and compaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +33,7 @@ fn keyed(records: &[(&str, Option<&str>)], time: i64) -> Vec<u8> {
     builder.finish()
 }
 
-/// Everything a reader sees: offset, key, value.
+/// Returns the offset, key and value of every data record.
 fn all(log: &Log) -> Vec<(i64, String, Option<String>)> {
     let text = |bytes: Bytes| String::from_utf8(bytes.to_vec()).unwrap();
     let (mut from, mut out) = (log.start_offset(), Vec::new());

@@ -1,4 +1,4 @@
-//! Torn writes, flipped bytes and half-done removals.
+//! Tests recovery from torn writes and corrupt bytes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ fn segment(folder: &Path, base: i64) -> PathBuf {
     folder.join(format!("logs/orders-0/{base:020}.log"))
 }
 
-/// A folder with five batches of two records in one segment; also where each batch ends.
+/// Writes five batches of two records to one segment, and returns the byte positions of the batch boundaries.
 fn five(folder: &Path) -> Vec<usize> {
     let (mut logs, _) = opened(folder, Stop::Clean);
     let log = logs.get_mut(KEY).unwrap();

@@ -1,4 +1,4 @@
-//! Random appends, reads, truncations and restarts against a list of offsets.
+//! Compares random appends, reads, deletions and restarts with a simple model of a log.
 
 use proptest::prelude::*;
 
@@ -29,7 +29,7 @@ fn count(times: &[i64]) -> i64 {
     i64::try_from(times.len()).unwrap()
 }
 
-/// What a log should hold: each batch's first offset, its size in bytes, and its records' times.
+/// The expected content of a log: the base offset, size in bytes and record timestamps of each batch.
 #[derive(Debug, Default)]
 struct Model {
     start: i64,

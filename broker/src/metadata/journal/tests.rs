@@ -1,4 +1,4 @@
-//! What was written is found again, whole units only.
+//! Tests that the journal restores complete entries, and only complete entries.
 
 use std::fs;
 

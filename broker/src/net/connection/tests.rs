@@ -1,4 +1,4 @@
-//! Connections over a pipe in memory, with the clock stopped: what a client sees, and what a hostile one does not get.
+//! Tests connections with well-behaved and malicious clients, over an in-memory pipe and with a paused clock.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -27,7 +27,7 @@ fn connect(configs: &[(&str, &str)], pipe: usize) -> (DuplexStream, JoinHandle<R
     (client, tokio::spawn(serve(shared, known, server)))
 }
 
-/// ApiVersions 0 with a correlation id and no client id.
+/// Encodes an `ApiVersions` v0 request without a client id.
 fn api_versions(correlation: u8) -> Vec<u8> {
     vec![0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, correlation, 0xff, 0xff]
 }
@@ -74,7 +74,8 @@ async fn who_never_speaks_is_closed_when_idle_for_too_long() {
 #[tokio::test(start_paused = true)]
 async fn who_does_not_read_is_not_read_from() {
     let (mut client, server) = connect(&[("connections.max.idle.ms", "60000")], 1024);
-    // Each request of 14 bytes has an answer of some hundred: with nobody reading them the pipe fills both ways.
+    // Each 14-byte request has a response of several hundred bytes. The client reads none, so the pipe fills in both
+    // directions.
     let flood = async {
         loop {
             client.write_all(&api_versions(1)).await.unwrap();

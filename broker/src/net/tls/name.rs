@@ -1,4 +1,4 @@
-//! Who a certificate is about: its subject as Java writes it (RFC 2253), most specific part first.
+//! Formats the subject of a certificate as Java does: an RFC 2253 distinguished name, most specific part first.
 
 #[cfg(test)]
 mod tests;
@@ -9,15 +9,15 @@ use crate::security::Principal;
 
 const SEQUENCE: u8 = 0x30;
 const EXPLICIT_0: u8 = 0xa0;
-/// `UTF8String`, `PrintableString`, `T61String`, `IA5String`.
+/// The tags of `UTF8String`, `PrintableString`, `T61String` and `IA5String`.
 const TEXTS: [u8; 4] = [0x0c, 0x13, 0x14, 0x16];
 
-/// The principal that a client with this certificate is.
+/// Returns the principal of a client that presents this certificate.
 pub(crate) fn principal(certificate: &CertificateDer<'_>) -> Option<Principal> {
     subject(certificate).and_then(distinguished_name).map(|name| Principal::user(&name))
 }
 
-/// One value of DER: its tag, its content, all of it, and what follows.
+/// One DER value: its tag, its content, its complete encoding, and the bytes after it.
 struct Value<'a> {
     tag: u8,
     content: &'a [u8],
@@ -43,7 +43,7 @@ fn sequence(der: &[u8]) -> Option<&[u8]> {
     value(der).filter(|value| value.tag == SEQUENCE).map(|value| value.content)
 }
 
-/// The parts of a certificate before its subject: version, serial number, algorithm, issuer, validity.
+/// Returns the subject of a certificate, skipping the version, serial number, algorithm, issuer and validity.
 fn subject(certificate: &[u8]) -> Option<&[u8]> {
     let mut rest = sequence(sequence(certificate)?)?;
     if let Some(version) = value(rest).filter(|value| value.tag == EXPLICIT_0) {
@@ -100,7 +100,7 @@ fn keyword(kind: &[u8]) -> Option<&'static str> {
     }
 }
 
-/// An object identifier in digits.
+/// Formats an object identifier in dotted decimal notation.
 fn dotted(kind: &[u8]) -> String {
     let mut numbers: Vec<u64> = Vec::new();
     let mut number = 0;

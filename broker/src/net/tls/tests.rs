@@ -1,4 +1,4 @@
-//! Handshakes over a pipe.
+//! Tests TLS handshakes over an in-memory pipe.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use tokio_rustls::TlsConnector;
 
 use super::{ClientCertificates, Tls, TlsError, principal};
 
-/// Who the client is for the server once it has got a byte through; an error where it does not get so far.
+/// Performs a handshake and transfers one byte. Returns the client's principal, if it presented a certificate.
 async fn connect(server: &Tls, trusted: &str, client: Option<&(String, String)>) -> std::io::Result<Option<String>> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(trusted.as_bytes()).unwrap()).unwrap();

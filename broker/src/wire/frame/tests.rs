@@ -1,4 +1,4 @@
-//! Frames that are hostile, and frames that were valid before some of their bytes changed.
+//! Tests the frame reader with malicious and corrupted frames.
 
 mod storm;
 
@@ -22,7 +22,7 @@ fn header(api: ApiKey, version: i16) -> BytesMut {
     out
 }
 
-/// A body of zeros and small numbers, which most requests take for a few elements with short names.
+/// Generates a body of mostly zeros and small numbers, which most APIs decode as short arrays and strings.
 fn body(dice: &mut Dice) -> Vec<u8> {
     const LIKELY: [u8; 8] = [0, 0, 0, 1, 2, 3, 0x7f, 0xff];
     (0..dice.roll(200)).map(|_| LIKELY[dice.roll(LIKELY.len())]).collect()
@@ -54,7 +54,7 @@ fn cutting_a_valid_request_anywhere_is_no_panic() {
     for (key, min, max) in served() {
         let api = ApiKey::try_from(key).unwrap();
         for version in min.max(if key == 0 { 3 } else { 0 })..=max {
-            // Zeros are a valid request of most shapes: empty names, no elements.
+            // Zeros are a valid body for most APIs: they decode as empty strings and empty arrays.
             let mut frame = header(api, version);
             frame.resize(frame.len() + 64, 0);
             for length in 0..frame.len() {

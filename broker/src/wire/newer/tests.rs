@@ -1,4 +1,4 @@
-//! Claims about the versions that the codec does not know, byte by byte.
+//! Tests the exact bytes of the API versions that need a shim.
 
 use bytes::{Buf, BytesMut};
 use kafka_protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
@@ -7,7 +7,7 @@ use kafka_protocol::messages::{ApiKey, DescribeLogDirsResponse, ShareAcknowledge
 use super::*;
 use crate::wire::frame;
 
-/// A frame with a request header of version 2, without a client's name.
+/// Builds a frame with a request header of version 2 and a null client id.
 fn frame(key: i16, version: i16, body: &[&[u8]]) -> Bytes {
     let mut out = BytesMut::new();
     out.extend_from_slice(&key.to_be_bytes());
@@ -46,7 +46,8 @@ fn newer_fields_of_a_response_stand_where_clients_look() {
     response.unknown_tagged_fields.insert(LOCK_TIMEOUT, Bytes::from_static(&[0, 0, 0, 30]));
     let mut out = BytesMut::new();
     frame::write(&mut out, ApiKey::ShareAcknowledge, 2, 1, &response.into()).expect("it fits its version");
-    // Length, correlation and tags; then throttle, error, no message, the timeout, no topics, no nodes, no tags.
+    // After the length, correlation id and header tags: the throttle time, the error code, a null message, the lock
+    // timeout, no topics, no nodes and no tags.
     assert_eq!(out[9..], [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 30, 1, 1, 0]);
     assert_eq!(out.get_i32(), 19);
 

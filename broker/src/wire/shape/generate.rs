@@ -1,9 +1,9 @@
-//! Makes request bodies that have their shape, out of values that are likely to matter, the same in each run.
+//! Generates well-formed request bodies from plausible values and boundary values, deterministically for each seed.
 
 use super::{Length, SHAPES, Shape};
 use crate::data::tests::world::{NAME, TOPIC, batch};
 
-/// Numbers that look random and are the same in each run.
+/// A seeded xorshift random number generator.
 #[derive(Clone, Debug)]
 pub(crate) struct Dice(u64);
 
@@ -12,7 +12,7 @@ impl Dice {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15))
     }
 
-    /// A number below a bound.
+    /// Returns a number in `0..below`.
     pub(crate) fn roll(&mut self, below: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
@@ -25,7 +25,7 @@ impl Dice {
     }
 }
 
-/// A body for a version of an API.
+/// Generates a body for one version of an API.
 pub(crate) fn body(key: i16, version: i16, dice: &mut Dice) -> Vec<u8> {
     let fits = |(from, to, _): &&super::Versions| (*from..=*to).contains(&version);
     let (_, _, shape) = SHAPES[&key].iter().find(fits).unwrap();

@@ -1,4 +1,4 @@
-//! Subjects as Java's `X500Principal.getName()` writes them.
+//! Tests that subjects are formatted as by Java's `X500Principal.getName()`.
 
 use rcgen::{CertificateParams, DistinguishedName, DnType, DnValue, KeyPair};
 

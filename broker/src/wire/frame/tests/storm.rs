@@ -1,7 +1,8 @@
-//! A storm of requests of every served API: well-formed ones out of values that matter, some with bytes changed.
+//! Fuzzes the state machine with requests of every supported API. They are well-formed and use plausible values, but
+//! some have a corrupted byte.
 //!
-//! Nothing that can be sent makes the machine panic, and every answer can be written. A few rounds run with the other
-//! tests; `TOPOLOGY_STORM_SECONDS=3600 cargo test -p topology-broker storm` goes on for an hour with other seeds.
+//! No request may cause a panic, and every response must be encodable. By default the test runs one seed;
+//! `TOPOLOGY_STORM_SECONDS=3600 cargo test -p topology-broker storm` tries further seeds for an hour.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
@@ -16,7 +17,7 @@ use crate::machine::Outcome;
 use crate::wire::served::served;
 use crate::wire::shape::generate::{Dice, body};
 
-/// How many rounds one cluster lives through.
+/// The number of rounds for each seed. All rounds use the same cluster.
 const ROUNDS: i64 = 30;
 
 #[test]
@@ -47,13 +48,13 @@ fn storm(seed: u64) -> Vec<String> {
     failures
 }
 
-/// Sends one request; says what is wrong with what came of it.
+/// Sends one random request, and returns a description of the failure, if any.
 fn one(world: &mut World, dice: &mut Dice, key: i16, version: i16) -> Option<String> {
     let api = ApiKey::try_from(key).unwrap();
     let mut frame = header(api, version);
     frame.extend_from_slice(&body(key, version, dice));
     if dice.roll(4) == 0 {
-        // The first eight bytes say what it is.
+        // The first eight bytes have the API key, the version and the correlation id, and stay intact.
         let at = 8 + dice.roll(frame.len() - 8);
         frame[at] = u8::try_from(dice.roll(256)).unwrap();
     }
