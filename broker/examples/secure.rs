@@ -1,7 +1,7 @@
-//! Serves an embedded cluster with every kind of listener until it is killed, and writes what clients need into a folder:
-//! `cargo run -p topology-broker --example secure -- FOLDER [PORT] [CONFIG=VALUE]...`.
+//! Runs an embedded cluster with a listener for every security protocol until it is killed, and writes the clients'
+//! certificates to a directory: `cargo run -p topology-broker --example secure -- DIR [PORT] [CONFIG=VALUE]...`.
 //!
-//! Users are `alice` with password `alice-secret`, and `admin`, a super user, with `admin-secret`.
+//! The users are `alice` with the password `alice-secret`, and `admin` with `admin-secret`.
 
 use std::error::Error;
 use std::fs;

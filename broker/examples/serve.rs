@@ -1,6 +1,7 @@
-//! Serves an embedded cluster until it is killed: `cargo run -p topology-broker --example serve -- [PORT [BROKERS [FOLDER]]]`.
+//! Runs an embedded cluster until it is killed: `cargo run -p topology-broker --example serve -- [PORT [BROKERS
+//! [DIR]]]`.
 //!
-//! The first line says where the brokers are, the second where the control socket is.
+//! It prints the bootstrap servers on the first line, and the path of the control socket on the second.
 
 use std::io::Write;
 
@@ -22,7 +23,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         &builder,
         |started| {
             let socket = started.control.as_deref().unwrap_or(std::path::Path::new("-"));
-            // Whoever has closed our output does not want to know.
+            // Ignore a closed stdout.
             drop(writeln!(std::io::stdout(), "{}\n{}", started.bootstrap_servers(), socket.display()));
         },
         std::future::pending(),

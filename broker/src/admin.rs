@@ -1,4 +1,4 @@
-//! Administration: what exists, how it is configured, and changing both.
+//! The admin APIs: describe and change topics, configs, features, log directories and the cluster.
 
 pub(crate) mod assignment;
 pub(crate) mod cluster;
@@ -45,16 +45,16 @@ pub(crate) const SERVED: &[Api] = &[
     (81, 0, 0),
 ];
 
-/// What administration remembers beyond metadata; forgotten when the cluster stops.
+/// The state of the admin APIs that is not metadata, and so does not survive a restart.
 #[derive(Debug, Default)]
 pub(crate) struct Admin {
     levels: configs::loggers::Levels,
     instances: telemetry::Instances,
-    /// What clients said that they are, by connection (KIP-511).
+    /// The client software name and version of each connection (KIP-511).
     software: HashMap<ConnectionId, (String, String)>,
 }
 
-/// Forgets what a connection said of itself.
+/// Drops the client software information of a closed connection.
 pub(crate) fn disconnected(machine: &mut Machine, connection: ConnectionId) {
     machine.admin.software.remove(&connection);
 }

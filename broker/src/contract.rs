@@ -1,11 +1,11 @@
-//! Contracts on produce: a topic may demand that its records carry ids of schemas that the registry has for it.
+//! Broker-side schema validation: a topic can require that its records have the id of a schema that is registered for
+//! it.
 //!
-//! A foreign client in development is held to what the manifest declares. The registry keeps its schemas in a topic of
-//! this cluster, so the broker reads them there and asks nobody:
+//! This makes third-party clients in development comply with the manifest. The registry stores its schemas in a topic
+//! of this cluster, so the broker reads that topic and needs no HTTP requests.
 //!
-//! - [`strategy`]: which subjects a topic's schemas are registered under
-//! - [`schemas`]: the ids of every subject, followed in the registry's topic
-//! - [`check`]: the id that a record carries, and whether it may
+//! - [`schemas`]: the schema ids of every subject, read from the registry's topic
+//! - [`check`]: extracts a record's schema id and validates it
 //!
 //! The configs are those of Confluent Server: `confluent.{key,value}.schema.validation` and
 //! `confluent.{key,value}.subject.name.strategy`.

@@ -1,7 +1,7 @@
-//! The controller's part: which broker leads what, which replicas are in sync, and moving both.
+//! The controller: elects leaders, maintains the ISR, and reassigns partitions.
 //!
-//! Replication is logical: a replica of a broker that is up is in sync. What a client can see of it (leaders, epochs,
-//! in-sync replicas, reassignments under way) follows Kafka's controller.
+//! Replication is simulated, so every replica on a live broker is in sync. Everything that clients can observe
+//! (leaders, epochs, the ISR and ongoing reassignments) follows Kafka's controller.
 
 pub(crate) mod brokers;
 pub(crate) mod coordinator;
@@ -25,37 +25,37 @@ use crate::wire::served::Api;
 /// The APIs of this area, with the versions of Kafka 4.3.
 pub(crate) const SERVED: &[Api] = &[(10, 0, 6), (43, 0, 2), (45, 0, 1), (46, 0, 0)];
 
-/// What the controller keeps in mind besides metadata.
+/// The controller's timers, which are not part of the metadata.
 #[derive(Debug, Default)]
 pub(crate) struct Control {
-    /// When the replicas that each reassignment adds will have copied everything.
+    /// The time at which the new replicas of each reassignment have caught up.
     copied: BTreeMap<TopicPartition, Timestamp>,
-    /// When leaders go back to preferred replicas.
+    /// The time of the next automatic preferred leader election.
     balance: Option<Timestamp>,
-    /// When partitions without a leader are looked at again.
+    /// The time of the next election attempt for partitions without a leader.
     retry: Option<Timestamp>,
 }
 
 impl Control {
-    /// The clock was set back: what comes round begins its round again.
+    /// Restarts the periodic timers after the clock was set back.
     pub(crate) fn set_back(&mut self) {
         (self.balance, self.retry) = (None, None);
     }
 
-    /// Whether the replicas that are added to a partition have copied everything.
+    /// Whether the replicas that a reassignment adds to a partition have caught up.
     pub(crate) fn is_copied(&self, key: TopicPartition, now: Timestamp) -> bool {
         self.copied.get(&key).is_none_or(|at| *at <= now)
     }
 }
 
-/// At start every configured broker is up: each is in sync again, and partitions without a leader get one.
+/// Runs at startup, when every broker is alive: restores the ISRs, and elects leaders for offline partitions.
 pub(crate) fn recover(machine: &mut Machine) {
     if let Err(error) = brokers::reconcile(machine) {
         tracing::warn!(%error, "cannot update partition leaders after a change of the live brokers");
     }
 }
 
-/// Does what time brings: fences frozen brokers, finishes reassignments, moves leaders back.
+/// Fences frozen brokers, completes reassignments and elects preferred leaders when their timers expire.
 pub(crate) fn tick(machine: &mut Machine) {
     if let Err(error) = pass_time(machine) {
         tracing::warn!(%error, "the controller cannot write its metadata changes");
@@ -86,12 +86,12 @@ fn pass_time(machine: &mut Machine) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Whether an alarm went off; then it is no longer set.
+/// Whether a timer has expired. An expired timer is cleared.
 fn rings(alarm: &mut Option<Timestamp>, now: Timestamp) -> bool {
     alarm.take_if(|at| *at <= now).is_some()
 }
 
-/// Sets the alarms that are not set.
+/// Starts the periodic timers that are not running.
 fn set_alarms(machine: &mut Machine) {
     let now = machine.now();
     if machine.control.retry.is_none() {
@@ -103,8 +103,8 @@ fn set_alarms(machine: &mut Machine) {
     }
 }
 
-/// The partition of an internal topic that a change gives to another leader, or to the same one in a new epoch: its
-/// coordinator begins with what the log says.
+/// Returns the coordinator type and the partition if the change bumps the leader epoch of an internal topic's
+/// partition. That coordinator must then reload its state from the log.
 pub(crate) fn moved_coordinator(machine: &Machine, change: &Change) -> Option<(CoordinatorKind, i32)> {
     let Change::PartitionChanged { id, partition, to } = change else { return None };
     let kinds = [CoordinatorKind::Group, CoordinatorKind::Transaction, CoordinatorKind::Share];
@@ -114,7 +114,7 @@ pub(crate) fn moved_coordinator(machine: &Machine, change: &Change) -> Option<(C
     (known.leader_epoch != to.leader_epoch).then_some((kind, *partition))
 }
 
-/// Lets coordinators that have moved begin with what their logs say.
+/// Makes the coordinators of these partitions reload their state from the log.
 pub(crate) fn move_coordinators(machine: &mut Machine, moved: &[(CoordinatorKind, i32)]) {
     let of = |wanted| moved.iter().filter(move |(kind, _)| *kind == wanted).map(|(_, partition)| *partition);
     let groups: Vec<i32> = of(CoordinatorKind::Group).collect();

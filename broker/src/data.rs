@@ -1,4 +1,5 @@
-//! The data plane: Produce, Fetch with its sessions and long polls, ListOffsets, OffsetForLeaderEpoch, DeleteRecords.
+//! The data plane: `Produce`, `Fetch` with sessions and long polling, `ListOffsets`, `OffsetForLeaderEpoch` and
+//! `DeleteRecords`.
 
 pub(crate) mod delete;
 pub(crate) mod fetch;
@@ -23,18 +24,18 @@ use session::Sessions;
 /// The APIs of this area, with the versions of Kafka 4.3.
 pub(crate) const SERVED: &[Api] = &[(0, 0, 13), (1, 4, 18), (2, 1, 11), (21, 0, 2), (23, 2, 4)];
 
-/// Fetches that wait for records, and what clients are known to fetch.
+/// The state of the data plane: parked fetches, fetch sessions and cached topic configs.
 #[derive(Debug, Default)]
 pub(crate) struct Data {
     parked: HashMap<Ticket, fetch::Parked>,
     waiting: HashMap<TopicPartition, HashSet<Ticket>>,
-    /// By broker.
+    /// The fetch session cache of each broker.
     sessions: HashMap<i32, Sessions>,
-    /// Effective topic configs, while no config changes.
+    /// The effective configs of each topic. Any config change clears this cache.
     configs: HashMap<Uuid, TopicConfig>,
 }
 
-/// A topic's effective configs, looked up once until any config changes.
+/// Returns a topic's effective configs, from the cache if possible.
 pub(crate) fn topic_config(machine: &mut Machine, id: Uuid, name: &str) -> TopicConfig {
     if let Some(known) = machine.data.configs.get(&id) {
         return *known;
@@ -44,12 +45,12 @@ pub(crate) fn topic_config(machine: &mut Machine, id: Uuid, name: &str) -> Topic
     config
 }
 
-/// Some config is another now.
+/// Invalidates the cached topic configs.
 pub(crate) fn config_changed(machine: &mut Machine) {
     machine.data.configs.clear();
 }
 
-/// What bounds a connection.
+/// Reads the limits from the broker configs.
 pub(crate) fn limits(machine: &Machine) -> Limits {
     let frame = config::broker_i64(machine, "socket.request.max.bytes");
     let idle = config::broker_i64(machine, "connections.max.idle.ms");
@@ -59,7 +60,7 @@ pub(crate) fn limits(machine: &Machine) -> Limits {
     }
 }
 
-/// Records or a leader have come to a partition: who waits for it may be answered.
+/// Retries the fetches that wait for a partition, after records were appended to it.
 pub(crate) fn appended(machine: &mut Machine, key: TopicPartition) {
     crate::share::appended(machine, key);
     let Some(tickets) = machine.data.waiting.get(&key) else { return };
@@ -68,7 +69,7 @@ pub(crate) fn appended(machine: &mut Machine, key: TopicPartition) {
     }
 }
 
-/// Answers fetches that have waited long enough.
+/// Completes the fetches whose `max_wait_ms` has expired.
 pub(crate) fn tick(machine: &mut Machine) {
     let now = machine.now();
     let due: Vec<(Ticket, Timestamp)> =
@@ -82,7 +83,7 @@ pub(crate) fn tick(machine: &mut Machine) {
     }
 }
 
-/// A topic is gone: who waits for it is told.
+/// Completes the fetches that wait for a deleted topic.
 pub(crate) fn topic_deleted(machine: &mut Machine, id: Uuid) {
     machine.data.configs.remove(&id);
     let keys: Vec<TopicPartition> = machine.data.waiting.keys().filter(|key| key.topic == id).copied().collect();
@@ -91,7 +92,7 @@ pub(crate) fn topic_deleted(machine: &mut Machine, id: Uuid) {
     }
 }
 
-/// A partition has another leader: who waits at the old one is told.
+/// Completes the fetches that wait for a partition whose leader or replicas have changed.
 pub(crate) fn partition_changed(machine: &mut Machine, id: Uuid, partition: i32) {
     answer_all(machine, TopicPartition { topic: id, partition });
 }
@@ -102,7 +103,7 @@ fn answer_all(machine: &mut Machine, key: TopicPartition) {
     }
 }
 
-/// Forgets what a connection waits for.
+/// Drops the parked fetches of a closed connection.
 pub(crate) fn disconnected(machine: &mut Machine, connection: ConnectionId) {
     let gone: Vec<Ticket> =
         machine.data.parked.iter().filter(|(_, parked)| parked.cx.connection == connection).map(|(t, _)| *t).collect();

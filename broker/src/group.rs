@@ -1,8 +1,10 @@
-//! Groups: membership by the classic protocol and by KIP-848, and the offsets that groups commit.
+//! The group coordinator: membership with the classic protocol and with KIP-848, and committed offsets.
 //!
-//! [`classic`] and [`consumer`] are state machines of one group each, and [`migration`] leads a live group from one to the
-//! other; [`offsets`] is what groups have read; [`store`] and [`stored`] keep all of it in `__consumer_offsets`, from where
-//! [`recover`] brings it back. A group is answered for by the broker that leads its partition there ([`access`]).
+//! - [`classic`], [`consumer`]: the state machine of one group in each protocol
+//! - [`migration`]: converts a live group from one protocol to the other
+//! - [`offsets`]: committed offsets
+//! - [`store`], [`stored`]: write the state to `__consumer_offsets`; [`load`] reads it back
+//! - [`access`]: checks that a request is authorized and has reached the group's coordinator
 
 pub(crate) mod access;
 pub(crate) mod admin;
@@ -47,32 +49,32 @@ pub(crate) const SERVED: &[Api] = &[
     (69, 0, 1),
 ];
 
-/// How a group's members find together.
+/// The protocol of a group, with its membership state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Classic(Box<Classic>),
     Consumer(Box<Consumer>),
 }
 
-/// A group.
+/// A group and its committed offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Group {
     pub(crate) kind: Kind,
     pub(crate) offsets: Offsets,
 }
 
-/// Offsets that count once their transaction commits.
+/// Offsets that take effect when their transaction commits, by group and partition.
 pub(crate) type Pending = BTreeMap<(String, Place), Committed>;
 
-/// Every group of the cluster.
+/// The state of all group coordinators in the cluster.
 #[derive(Debug, Default)]
 pub(crate) struct Groups {
     pub(crate) all: BTreeMap<String, Group>,
-    /// By the partition of `__consumer_offsets` and the producer id.
+    /// The pending transactional offsets, by `__consumer_offsets` partition and producer id.
     pub(crate) pending: BTreeMap<(i32, i64), Pending>,
-    /// Nothing is due before this.
+    /// The earliest deadline of any group.
     due: Option<Timestamp>,
-    /// When offsets are next looked at for their age.
+    /// The time of the next check for expired offsets.
     expiry: Timestamp,
 }
 
@@ -88,13 +90,13 @@ impl Groups {
         }
     }
 
-    /// Makes an empty classic group where there is no group of this name.
+    /// Creates an empty classic group, unless a group with this id exists.
     pub(crate) fn open_classic(&mut self, id: &str, now: Timestamp) {
         let group = || Group { kind: Kind::Classic(Box::new(Classic::new(now))), offsets: Offsets::new() };
         self.all.entry(id.to_owned()).or_insert_with(group);
     }
 
-    /// Makes the group one of another kind, or of this kind anew; its offsets stay.
+    /// Replaces a group's membership state, and retains its offsets.
     pub(crate) fn replace(&mut self, id: &str, kind: Kind) {
         let offsets = self.all.remove(id).map(|known| known.offsets).unwrap_or_default();
         self.all.insert(id.to_owned(), Group { kind, offsets });
@@ -110,19 +112,19 @@ impl Groups {
         }
     }
 
-    /// Whether a transaction that is not over has committed offsets of this group.
+    /// Whether an open transaction has committed offsets for this group.
     pub(crate) fn awaits(&self, id: &str) -> bool {
         self.pending.values().any(|pending| pending.keys().any(|(group, _)| group == id))
     }
 
-    /// Whether a transaction that is not over has committed this place.
+    /// Whether an open transaction has committed an offset for this group and partition.
     pub(crate) fn is_pending(&self, id: &str, place: &Place) -> bool {
         let wanted = (id.to_owned(), place.clone());
         self.pending.values().any(|pending| pending.contains_key(&wanted))
     }
 }
 
-/// Brings every group back from `__consumer_offsets`.
+/// Loads all groups from `__consumer_offsets`.
 pub(crate) fn recover(machine: &mut Machine) {
     let Some(topic) = machine.metadata.topic(CoordinatorKind::Group.topic()) else { return };
     for partition in 0..i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX) {
@@ -132,13 +134,13 @@ pub(crate) fn recover(machine: &mut Machine) {
     load::start_sessions(machine, &all);
 }
 
-/// Asks for a tick at this time or before.
+/// Schedules a tick of the groups no later than `at`.
 pub(crate) fn due(machine: &mut Machine, at: Timestamp) {
     machine.groups.due = Some(machine.groups.due.map_or(at, |known| known.min(at)));
     machine.wake_at(at);
 }
 
-/// Lets every group act on what has come due.
+/// Processes the expired timers of all groups.
 pub(crate) fn tick(machine: &mut Machine) {
     let now = machine.now();
     look_for_old_offsets(machine);
@@ -161,8 +163,8 @@ pub(crate) fn tick(machine: &mut Machine) {
     }
 }
 
-/// Partitions of `__consumer_offsets` have another leader, or theirs lost its memory: the groups in them are forgotten
-/// and read back from the log, and who waits at the old coordinator is told `NOT_COORDINATOR`.
+/// Handles a new leader epoch in partitions of `__consumer_offsets`. Their groups are unloaded and reloaded from the
+/// log, and parked requests fail with `NOT_COORDINATOR`.
 pub(crate) fn coordinators_moved(machine: &mut Machine, partitions: &[i32]) {
     let here = |machine: &Machine, id: &str| {
         known_partition(machine, CoordinatorKind::Group, id).is_some_and(|key| partitions.contains(&key.partition))
@@ -196,13 +198,13 @@ fn look_for_old_offsets(machine: &mut Machine) {
     machine.wake_at(machine.groups.expiry);
 }
 
-/// A topic is gone.
+/// Deletes the committed offsets of a deleted topic.
 pub(crate) fn topic_deleted(machine: &mut Machine, _id: Uuid, name: &str) {
     offsets::delete::topic_deleted(machine, name);
 }
 
-/// A transaction with offsets of groups has ended in a partition of `__consumer_offsets`: what it left pending there
-/// becomes committed, or goes.
+/// Applies or discards a producer's pending offsets when its transaction marker is written to a partition of
+/// `__consumer_offsets`.
 pub(crate) fn transaction_ended(machine: &mut Machine, producer_id: i64, partition: i32, committed: bool) {
     let Some(pending) = machine.groups.pending.remove(&(partition, producer_id)) else { return };
     if !committed {

@@ -1,11 +1,12 @@
-//! Client quotas: described, altered, enforced.
+//! Describes, alters and enforces client quotas.
 //!
-//! - [`api`]: DescribeClientQuotas and AlterClientQuotas
-//! - [`rate`]: how much was used lately
-//! - [`limits`]: which quota applies to whom
-//! - [`enforce`]: what use comes to: a throttle time in the reply, and a connection that is not listened to for as long
+//! - [`handlers`]: `DescribeClientQuotas` and `AlterClientQuotas`
+//! - [`rate`]: measures recent usage
+//! - [`limits`]: finds the quota that applies to a client
+//! - [`enforce`]: throttles a client that exceeds its quota, with a throttle time in the response and a muted
+//!   connection
 //!
-//! While no quota is set, a request costs one look at an empty map.
+//! While no quota is set, the only cost for each request is a check of an empty map.
 
 mod api;
 pub(crate) mod enforce;
@@ -25,26 +26,26 @@ use crate::wire::served::Api;
 /// The APIs of this area, with the versions of Kafka 4.3.
 pub(crate) const SERVED: &[Api] = &[(48, 0, 1), (49, 0, 1)];
 
-/// Whom a quota is for: entity type (`user`, `client-id`, `ip`) to name, `None` for the default of that type. Ordered by
-/// type.
+/// The entity of a quota: pairs of an entity type (`user`, `client-id` or `ip`) and a name, sorted by type. A name of
+/// `None` is the default for that type.
 pub(crate) type Entity = Vec<(String, Option<String>)>;
 
-/// What clients have used lately.
+/// The recent usage of all clients.
 #[derive(Debug)]
 pub(crate) struct Quotas {
     windows: rate::Windows,
-    /// For controller mutations: `controller.quota.window.num` and its size.
+    /// The windows for controller mutations, from `controller.quota.window.*`.
     mutation_windows: rate::Windows,
     rates: HashMap<enforce::Meter, rate::Rate>,
     buckets: HashMap<enforce::Meter, rate::Bucket>,
-    /// Requests that wait for their reply, whose use is not known yet.
+    /// The parked requests, whose usage is recorded when they complete.
     parked: HashMap<Ticket, enforce::Pending>,
-    /// What the request under way must wait for the mutations that it asked for, in milliseconds.
+    /// The throttle time for the controller mutations of the current request, in milliseconds.
     mutation_throttle: i64,
 }
 
 impl Quotas {
-    /// Reads `quota.window.num`, `quota.window.size.seconds` and those of the controller.
+    /// Reads the window configs `quota.window.*` and `controller.quota.window.*`.
     pub(crate) fn new(configs: &BTreeMap<String, String>) -> Self {
         Self {
             windows: rate::Windows::new(configs, "quota"),
@@ -57,7 +58,7 @@ impl Quotas {
     }
 }
 
-/// Forgets what was used so long ago that no window knows it.
+/// Drops the rates whose samples have all expired.
 pub(crate) fn tick(machine: &mut Machine) {
     let now = machine.now();
     let quotas = &mut machine.quotas;

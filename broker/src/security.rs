@@ -1,4 +1,4 @@
-//! Who is who, and who may do what.
+//! Authentication with SASL, and authorization with ACLs.
 
 pub(crate) mod acl;
 pub(crate) mod authorizer;
@@ -19,13 +19,13 @@ use crate::wire::served::Api;
 /// The APIs of this area, with the versions of Kafka 4.3.
 pub(crate) const SERVED: &[Api] = &[(17, 0, 1), (29, 1, 3), (30, 1, 3), (31, 1, 3), (36, 0, 2), (50, 0, 0), (51, 0, 0)];
 
-/// What the static configs say about security.
+/// The security settings from the static configs.
 #[derive(Debug)]
 pub(crate) struct Security {
     pub(crate) authorizer: Authorizer,
-    /// How long a refusal waits: `connection.failed.authentication.delay.ms`.
+    /// The delay before a failed authentication is reported: `connection.failed.authentication.delay.ms`.
     pub(crate) failure_delay: Duration,
-    /// The listeners with SASL.
+    /// The SASL settings, by listener name.
     sasl: BTreeMap<String, SaslSettings>,
 }
 
@@ -41,13 +41,13 @@ impl Security {
         }
     }
 
-    /// How clients of a listener say who they are, where they must.
+    /// Returns the SASL settings of a listener, or `None` if it does not use SASL.
     pub(crate) fn sasl(&self, listener: &str) -> Option<&SaslSettings> {
         self.sasl.get(listener)
     }
 }
 
-/// An authenticated name: `User:alice`.
+/// An authenticated identity, such as `User:alice`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Principal {
     pub(crate) kind: String,
@@ -55,7 +55,7 @@ pub(crate) struct Principal {
 }
 
 impl Principal {
-    /// Who has not said who they are.
+    /// Returns the principal of an unauthenticated client.
     pub(crate) fn anonymous() -> Self {
         Self::user("ANONYMOUS")
     }
@@ -64,7 +64,7 @@ impl Principal {
         Self { kind: "User".to_owned(), name: name.to_owned() }
     }
 
-    /// Reads `User:alice`.
+    /// Parses a principal of the form `User:alice`.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let (kind, name) = text.split_once(':')?;
         Some(Self { kind: kind.to_owned(), name: name.to_owned() })

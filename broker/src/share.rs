@@ -1,8 +1,12 @@
-//! Share groups (KIP-932): several members take the records of one partition, each acknowledged on its own.
+//! Share groups (KIP-932): several members consume the same partition, and acknowledge each record individually.
 //!
-//! `group` says who gets which partitions, `queue` which records of a partition are free, held or dealt with; both are
-//! pure. `membership` and `fetch` are the requests, `session` what a member fetches from a broker, `store` keeps each
-//! share-partition in `__share_group_state`. Members are not kept: after a restart they join again.
+//! - `group`: assigns partitions to members, as pure logic
+//! - `queue`: the delivery state of the records of one share partition, as pure logic
+//! - `membership`, `fetch`, `acknowledge`, `offsets`: the request handlers
+//! - `session`: the partitions that a member fetches from a broker
+//! - `store`: persists each share partition in `__share_group_state`
+//!
+//! Membership is not persisted, so members rejoin after a restart.
 
 mod queue;
 mod group;
@@ -31,12 +35,12 @@ pub(crate) use offsets::{alter_offsets, delete_offsets, describe_offsets};
 /// The APIs of this area, with the versions of Kafka 4.3.
 pub(crate) const SERVED: &[Api] = &[(76, 1, 1), (77, 1, 1), (78, 1, 2), (79, 1, 2), (90, 0, 1), (91, 0, 0), (92, 0, 0)];
 
-/// A group and a partition.
+/// The group id and the partition that identify a share partition.
 type PartKey = (String, TopicPartition);
-/// A broker, a group and a member.
+/// The broker id, group id and member id that identify a share session.
 type SessionKey = (i32, String, String);
 
-/// A share-partition, and what of it is kept.
+/// A share partition, and its last persisted state.
 #[derive(Debug)]
 struct Part {
     queue: queue::Queue,
@@ -44,44 +48,44 @@ struct Part {
     snapshot_epoch: i32,
 }
 
-/// Every share group of the cluster.
+/// The state of all share groups in the cluster.
 #[derive(Debug, Default)]
 pub(crate) struct Shares {
     groups: BTreeMap<String, group::Group>,
     parts: HashMap<PartKey, Part>,
     sessions: HashMap<SessionKey, session::Session>,
     parked: HashMap<Ticket, fetch::Parked>,
-    /// No hold ends before this.
+    /// No acquisition lock expires before this time.
     due: Option<Timestamp>,
 }
 
 impl Shares {
-    /// Every group with its state.
+    /// Iterates over the id and the state name of every group.
     pub(crate) fn listed(&self) -> impl Iterator<Item = (&String, &'static str)> {
         self.groups.iter().map(|(id, group)| (id, group.state()))
     }
 }
 
-/// Brings share-partitions back from their log.
+/// Loads the share partitions from `__share_group_state`.
 pub(crate) fn recover(machine: &mut Machine) {
     store::load(machine);
 }
 
-/// Ends sessions and holds that are over, and answers who has waited long enough.
+/// Expires members and acquisition locks, and completes the fetches whose `max_wait_ms` has expired.
 pub(crate) fn tick(machine: &mut Machine) {
     membership::tick(machine);
     fetch::tick(machine);
 }
 
-/// Records have come to a partition: who waits for them may have them.
+/// Retries the share fetches that wait for a partition, after records were appended to it.
 pub(crate) fn appended(machine: &mut Machine, key: TopicPartition) {
     if !machine.shares.parked.is_empty() {
         fetch::wake(machine, key);
     }
 }
 
-/// Removes a group without members, with everything that is kept of it. `None` where there is no such group; false where
-/// it has members.
+/// Deletes an empty group and its share partitions. Returns `None` if the group does not exist, and `Some(false)` if it
+/// has members.
 pub(crate) fn delete_group(machine: &mut Machine, id: &str) -> Option<bool> {
     if !machine.shares.groups.get(id)?.members.is_empty() {
         return Some(false);
@@ -94,7 +98,7 @@ pub(crate) fn delete_group(machine: &mut Machine, id: &str) -> Option<bool> {
     Some(true)
 }
 
-/// A topic is gone, and with it what groups had of it.
+/// Deletes the share partitions of a deleted topic.
 pub(crate) fn topic_deleted(machine: &mut Machine, id: Uuid) {
     let keys: Vec<PartKey> = machine.shares.parts.keys().filter(|(_, place)| place.topic == id).cloned().collect();
     for key in keys {
@@ -102,7 +106,7 @@ pub(crate) fn topic_deleted(machine: &mut Machine, id: Uuid) {
     }
 }
 
-/// A connection is gone: what was held through it is free.
+/// Releases the records that were acquired through a closed connection.
 pub(crate) fn disconnected(machine: &mut Machine, connection: ConnectionId) {
     fetch::disconnected(machine, connection);
 }

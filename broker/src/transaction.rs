@@ -1,12 +1,13 @@
-//! The transaction coordinator (KIP-98, KIP-890): who may write under a transactional id, and how it ends.
+//! The transaction coordinator (KIP-98, KIP-890): fences producers, and commits or aborts their transactions.
 //!
-//! A transaction is atomic since its end is one record: first the prepared state goes to `__transaction_state`, then a
-//! marker to each partition, then the completed state. Whatever comes between, a crash or a partition without a leader,
-//! the prepared record decides, and its markers are written again; a marker more does no harm. Everything is written
-//! before the client is answered, so that its next transaction never meets this one.
+//! A transaction is atomic because a single record decides it. The coordinator writes the prepare record to
+//! `__transaction_state`, then a marker to each partition, and then the complete record. If a crash or an offline
+//! partition interrupts this, the markers are written again from the prepare record; duplicate markers are harmless.
+//! All three steps normally finish before the client gets its response, so its next transaction never overlaps.
 //!
-//! In reading order: `state` decides, `record` is the log's format, `coordinator` keeps and completes, then the requests.
-//! Batches are admitted here ([`admission`]) but appended by the data plane; committed offsets belong to groups.
+//! In reading order: `state` has the state transitions, `record` the log format, and `coordinator` persists and
+//! completes transactions; the other modules handle requests. [`admission`] verifies transactional batches, which the
+//! data plane appends. Transactional offsets belong to the group coordinator.
 
 mod state;
 mod record;
@@ -41,21 +42,21 @@ pub(crate) use partitions::{add_offsets_to_txn, add_partitions_to_txn};
 pub(crate) const SERVED: &[Api] =
     &[(22, 0, 5), (24, 0, 5), (25, 0, 4), (26, 0, 5), (27, 1, 2), (61, 0, 0), (65, 0, 0), (66, 0, 2)];
 
-/// Every transactional id of the cluster. Which broker answers for one follows from the leader of its partition.
+/// The state of all transaction coordinators in the cluster.
 #[derive(Debug, Default)]
 pub(crate) struct Transactions {
     ids: BTreeMap<String, Transaction>,
-    /// Prepared, but a partition has not got its marker yet.
+    /// The ids whose transactions are prepared, but still lack a marker in some partition.
     unfinished: BTreeSet<String>,
-    /// How many are open: without one there is no timeout to wait for.
+    /// The number of ongoing transactions. If there are none, no timeout check is scheduled.
     open: usize,
-    /// When timeouts were looked for last.
+    /// The time of the last check for timed-out transactions.
     checked: Timestamp,
-    /// When ids that are out of use were looked for last.
+    /// The time of the last check for expired transactional ids.
     cleaned: Timestamp,
-    /// When partitions were asked to forget silent producers last.
+    /// The time of the last check for expired producer state.
     producers_checked: Timestamp,
-    /// Taken from the cluster, and not handed out yet.
+    /// The unused rest of the current block of producer ids.
     producer_ids: Option<Range<i64>>,
 }
 
@@ -73,7 +74,7 @@ impl Transactions {
     }
 }
 
-/// Rebuilds every transaction from its log, and completes those that were decided.
+/// Loads all transactions from `__transaction_state`, and completes those that are prepared.
 pub(crate) fn recover(machine: &mut Machine) {
     let now = machine.now();
     (machine.transactions.checked, machine.transactions.cleaned) = (now, now);
@@ -82,8 +83,7 @@ pub(crate) fn recover(machine: &mut Machine) {
     tick(machine);
 }
 
-/// Writes markers that could not be written before, aborts what has timed out, forgets ids and producers that are out of
-/// use.
+/// Retries pending markers, aborts timed-out transactions, and expires idle transactional ids and producers.
 pub(crate) fn tick(machine: &mut Machine) {
     coordinator::finish_all(machine);
     end::abort_timed_out(machine);
@@ -91,8 +91,8 @@ pub(crate) fn tick(machine: &mut Machine) {
     forget_producers(machine);
 }
 
-/// Every `producer.id.expiration.check.interval.ms`, partitions forget producers that are silent for
-/// `producer.id.expiration.ms`.
+/// Every `producer.id.expiration.check.interval.ms`, removes the producers that have been inactive for
+/// `producer.id.expiration.ms` from all partitions.
 fn forget_producers(machine: &mut Machine) {
     let (now, interval) = (machine.now(), settings::producer_check_interval_ms(machine));
     if now >= machine.transactions.producers_checked + interval {
@@ -109,15 +109,15 @@ fn forget_producers(machine: &mut Machine) {
     machine.wake_at(at);
 }
 
-/// Partitions of `__transaction_state` have another leader, or theirs lost its memory: what is known is read back.
+/// Reloads all transactions after a partition of `__transaction_state` has got a new leader epoch.
 pub(crate) fn coordinators_moved(machine: &mut Machine) {
     let producer_ids = machine.transactions.producer_ids.take();
     machine.transactions = Transactions { producer_ids, ..Transactions::default() };
     recover(machine);
 }
 
-/// A topic is gone. What is left of it in open transactions is left out when they end; without the coordinator's own
-/// topic there is nothing to coordinate.
+/// Clears the coordinator's state if `__transaction_state` was deleted. Other deleted topics need no action, because
+/// they are skipped when markers are written.
 pub(crate) fn topic_deleted(machine: &mut Machine, _id: Uuid) {
     if machine.metadata.topic(CoordinatorKind::Transaction.topic()).is_none() {
         let producer_ids = machine.transactions.producer_ids.take();

@@ -1,4 +1,4 @@
-//! Partitions whose replicas the client chose.
+//! Validates manual replica assignments.
 
 use std::collections::BTreeMap;
 
@@ -10,11 +10,7 @@ use crate::metadata::change::{Change, PartitionState};
 use crate::wire::refusal::Refusal;
 use uuid::Uuid;
 
-/// Checks one partition's replicas; `factor` is how many the partitions before it have.
-///
-/// # Errors
-///
-/// What Kafka says to replicas that cannot be.
+/// Validates the replicas of one partition. `factor` is the replication factor of the topic's previous partitions.
 pub(crate) fn check(machine: &Machine, replicas: &[BrokerId], factor: Option<usize>) -> Result<Vec<i32>, Refusal> {
     let refuse = |words: String| Err(Refusal::new(ResponseError::InvalidReplicaAssignment, words));
     if replicas.is_empty() {
@@ -42,11 +38,7 @@ pub(crate) fn check(machine: &Machine, replicas: &[BrokerId], factor: Option<usi
     Ok(replicas.iter().map(|broker| broker.0).collect())
 }
 
-/// Checks that a partition can have a leader.
-///
-/// # Errors
-///
-/// When every one of its replicas is down.
+/// Checks that at least one replica is on a live broker, so that the partition can have a leader.
 pub(crate) fn check_alive(machine: &Machine, partition: i32, replicas: &[i32]) -> Result<(), Refusal> {
     if replicas.iter().any(|broker| machine.metadata.is_alive(*broker)) {
         return Ok(());
@@ -58,11 +50,7 @@ pub(crate) fn check_alive(machine: &Machine, partition: i32, replicas: &[i32]) -
     Err(Refusal::new(ResponseError::InvalidReplicaAssignment, words))
 }
 
-/// The replicas of every partition of a new topic, in order.
-///
-/// # Errors
-///
-/// When an index is missing.
+/// Orders the assignments of a new topic by partition index. Fails unless the indexes are consecutive and start at 0.
 pub(crate) fn in_order(mut by_index: BTreeMap<i32, Vec<i32>>) -> Result<Vec<Vec<i32>>, Refusal> {
     let count = i32::try_from(by_index.len()).unwrap_or(i32::MAX);
     let ordered: Option<Vec<_>> = (0..count).map(|index| by_index.remove(&index)).collect();
@@ -70,7 +58,7 @@ pub(crate) fn in_order(mut by_index: BTreeMap<i32, Vec<i32>>) -> Result<Vec<Vec<
     ordered.ok_or_else(|| Refusal::new(ResponseError::InvalidReplicaAssignment, words))
 }
 
-/// What follows the making of partitions when some of their brokers are down: those are not in sync and do not lead.
+/// Returns the changes that remove offline brokers from the ISR and the leadership of new partitions.
 pub(crate) fn without_the_dead(machine: &Machine, id: Uuid, first: i32, partitions: &[Vec<i32>]) -> Vec<Change> {
     let mut changes = Vec::new();
     for (partition, replicas) in (first..).zip(partitions) {

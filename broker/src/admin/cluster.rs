@@ -1,4 +1,4 @@
-//! DescribeCluster and DescribeQuorum.
+//! Handles `DescribeCluster` and `DescribeQuorum`.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
@@ -13,15 +13,15 @@ use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::security::authorizer::authorized_operations;
 use crate::wire::refusal::{Refusal, sentence};
 
-/// The endpoints of brokers, as DescribeCluster numbers them; 2 are those of controllers.
+/// The endpoint type of brokers in `DescribeCluster`. Controllers have type 2.
 const BROKERS: i8 = 1;
 
-/// The broker that says it is the controller: the first that is up, −1 where none is.
+/// Returns the broker that is reported as the controller: the first live broker, or −1 if there is none.
 pub(crate) fn controller(machine: &Machine) -> i32 {
     machine.metadata.brokers.values().find(|broker| broker.alive).map_or(-1, |broker| broker.id)
 }
 
-/// What the principal may do to the cluster; 0 for one that may not even see it.
+/// Returns the principal's authorized operations on the cluster, or 0 if it may not describe the cluster.
 pub(super) fn operations(machine: &Machine, cx: &Context) -> i32 {
     if cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
         authorized_operations(machine, cx, ResourceType::Cluster, CLUSTER)
@@ -30,7 +30,7 @@ pub(super) fn operations(machine: &Machine, cx: &Context) -> i32 {
     }
 }
 
-/// Tells the brokers.
+/// Handles `DescribeCluster`.
 pub(crate) fn describe_cluster(machine: &mut Machine, cx: &Context, request: &DescribeClusterRequest) -> Outcome {
     let refuse = |why: &Refusal| {
         let refused = DescribeClusterResponse::default().with_error_code(why.code()).with_error_message(why.text());
@@ -67,10 +67,10 @@ pub(crate) fn describe_cluster(machine: &mut Machine, cx: &Context, request: &De
     response.into()
 }
 
-/// The topic that a `KRaft` quorum keeps metadata in. There is none here, but tools ask for its quorum.
+/// The metadata topic of a `KRaft` quorum. This cluster has no such topic, but tools ask for its quorum.
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
-/// Tells of a quorum as three controllers beside the brokers would be, all of them caught up.
+/// Handles `DescribeQuorum`. Reports a simulated quorum of up to three voters that are all caught up.
 pub(crate) fn describe_quorum(machine: &mut Machine, cx: &Context, request: DescribeQuorumRequest) -> Outcome {
     if !cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
         let why = Refusal::from(ResponseError::ClusterAuthorizationFailed);
@@ -104,7 +104,7 @@ pub(crate) fn describe_quorum(machine: &mut Machine, cx: &Context, request: Desc
     DescribeQuorumResponse::default().with_topics(vec![topic]).with_nodes(nodes).into()
 }
 
-/// The voters: the first three brokers.
+/// Returns the brokers that are reported as voters, which are the first three.
 fn voting(machine: &Machine) -> impl Iterator<Item = &crate::metadata::Broker> {
     machine.metadata.brokers.values().take(3)
 }

@@ -1,9 +1,9 @@
-//! DescribeConfigs, AlterConfigs, IncrementalAlterConfigs and ListConfigResources.
+//! Handles `DescribeConfigs`, `AlterConfigs`, `IncrementalAlterConfigs` and `ListConfigResources`.
 //!
-//! - [`describe`]: what holds, and where it comes from
-//! - [`alter`]: changing what a resource sets itself
-//! - [`brokers`]: what a broker takes while it runs
-//! - [`loggers`]: log levels, which Kafka treats as configs of a broker
+//! - [`describe`]: reports effective values and their sources
+//! - [`alter`]: changes the overrides of a resource
+//! - [`brokers`]: validates dynamic broker configs
+//! - [`loggers`]: log levels, which Kafka exposes as broker configs
 
 pub(crate) mod describe;
 pub(crate) mod alter;
@@ -19,7 +19,7 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::ConfigResource;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 
-/// The kinds of resources that ListConfigResources knows, in the order of Kafka's answer.
+/// The resource types of `ListConfigResources`, in the order of Kafka's response.
 const KINDS: [i8; 5] = [
     ConfigResource::GROUP,
     ConfigResource::CLIENT_METRICS,
@@ -28,7 +28,7 @@ const KINDS: [i8; 5] = [
     ConfigResource::TOPIC,
 ];
 
-/// Names what has configs or could have.
+/// Handles `ListConfigResources`: lists the resources that have or can have configs.
 pub(crate) fn list_config_resources(
     machine: &mut Machine,
     cx: &Context,
@@ -68,7 +68,7 @@ fn names(machine: &Machine, kind: i8) -> Vec<String> {
     }
 }
 
-/// What a principal must be allowed to do to a resource, and the error where it is not.
+/// Returns the ACL resource that protects a config resource, and the error for a denied request.
 fn guard(kind: i8, name: &str) -> (ResourceType, &str, ResponseError) {
     match kind {
         ConfigResource::TOPIC => (ResourceType::Topic, name, ResponseError::TopicAuthorizationFailed),

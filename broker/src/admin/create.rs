@@ -1,4 +1,4 @@
-//! CreateTopics.
+//! Handles `CreateTopics`, and creates topics automatically.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -22,10 +22,10 @@ use crate::quota;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::wire::refusal::Refusal;
 
-/// The most partitions that one request may make.
+/// The maximum number of partitions that one request may create.
 const MOST_PARTITIONS: i64 = 10_000;
 
-/// A topic that can be made.
+/// A validated topic that is ready to be created.
 struct Planned {
     id: Uuid,
     name: String,
@@ -33,7 +33,7 @@ struct Planned {
     configs: Set,
 }
 
-/// What new topics must fit in with.
+/// The brokers and existing topic names against which new topics are planned.
 struct Around {
     placement: Placement,
     collisions: Collisions,
@@ -45,7 +45,7 @@ impl Around {
     }
 }
 
-/// Creates topics, each by itself: one that is refused does not stop the others. All of them are one write.
+/// Handles `CreateTopics`. Each topic is validated independently, and all valid topics are committed together.
 pub(crate) fn create_topics(machine: &mut Machine, cx: &Context, request: CreateTopicsRequest) -> Outcome {
     if total(machine, &request.topics) > MOST_PARTITIONS {
         let words = "Excessively large number of partitions per request.";
@@ -80,11 +80,7 @@ pub(crate) fn create_topics(machine: &mut Machine, cx: &Context, request: Create
     answer(results)
 }
 
-/// Makes a topic with the cluster's defaults because a client asked about it.
-///
-/// # Errors
-///
-/// When it cannot be made.
+/// Creates a topic with the default settings for `auto.create.topics.enable`.
 pub(super) fn automatic(machine: &mut Machine, name: &TopicName) -> Result<(), Refusal> {
     let asked = CreatableTopic::default().with_name(name.clone()).with_num_partitions(-1).with_replication_factor(-1);
     let planned = plan(machine, &Around::of(machine), &asked)?;
@@ -115,7 +111,7 @@ fn total(machine: &Machine, topics: &[CreatableTopic]) -> i64 {
     topics.iter().map(count).fold(0, i64::saturating_add)
 }
 
-/// The topics that may be tried, and the answers to the others.
+/// Separates the topics to validate from the error results of duplicate, reserved and unauthorized topics.
 fn admitted(
     machine: &Machine,
     cx: &Context,

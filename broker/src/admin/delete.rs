@@ -1,4 +1,4 @@
-//! DeleteTopics, by name and by id.
+//! Handles `DeleteTopics`, by name and by id.
 
 use std::collections::{HashMap, HashSet};
 
@@ -16,7 +16,7 @@ use crate::quota;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::wire::refusal::Refusal;
 
-/// Deletes topics, each by itself, in one write.
+/// Handles `DeleteTopics`. Each topic is validated independently, and all deletions are committed together.
 pub(crate) fn delete_topics(machine: &mut Machine, cx: &Context, request: DeleteTopicsRequest) -> Outcome {
     let named = request.topic_names.into_iter().map(|name| DeleteTopicState::default().with_name(Some(name)));
     let asked: Vec<DeleteTopicState> = request.topics.into_iter().chain(named).collect();
@@ -55,7 +55,7 @@ pub(crate) fn delete_topics(machine: &mut Machine, cx: &Context, request: Delete
     DeleteTopicsResponse::default().with_responses(responses).into()
 }
 
-/// The topics that are named once, and the one answer to each that is named more often.
+/// Returns the topics that the request lists once, and one error result for each topic that it lists repeatedly.
 fn once_each(asked: Vec<DeleteTopicState>) -> (Vec<DeleteTopicState>, Vec<DeletableTopicResult>) {
     let key = |topic: &DeleteTopicState| (topic.name.clone(), topic.topic_id);
     let mut times: HashMap<_, usize> = HashMap::new();
@@ -75,7 +75,8 @@ fn once_each(asked: Vec<DeleteTopicState>) -> (Vec<DeleteTopicState>, Vec<Deleta
     (tried, twice)
 }
 
-/// Why a topic stays, and its name where it was asked for by id and the client may know it.
+/// The error for one topic. It includes the topic's name if the request used an id and the client may describe the
+/// topic.
 struct Refused {
     why: Refusal,
     name: Option<TopicName>,
@@ -87,7 +88,7 @@ impl<R: Into<Refusal>> From<R> for Refused {
     }
 }
 
-/// What is to go, and why the rest stays. A topic that is asked for by name and by id stays, and is answered once.
+/// Resolves each topic to a deletion or an error. A topic that is requested by both name and id gets a single error.
 fn find(
     machine: &Machine,
     cx: &Context,

@@ -1,4 +1,4 @@
-//! UpdateFeatures: the finalized levels of features (KIP-584).
+//! Handles `UpdateFeatures`, which changes the finalized feature levels (KIP-584).
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
@@ -13,12 +13,12 @@ use crate::metadata::change::Change;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::wire::refusal::Refusal;
 
-/// How a level may move; the numbers are Kafka's upgrade types.
+/// Kafka's upgrade types.
 const UPGRADE: i8 = 1;
 const SAFE_DOWNGRADE: i8 = 2;
 const UNSAFE_DOWNGRADE: i8 = 3;
 
-/// Moves levels: all that are asked for, or none.
+/// Handles `UpdateFeatures`. Either all updates are applied or none.
 pub(crate) fn update_features(machine: &mut Machine, cx: &Context, request: UpdateFeaturesRequest) -> Outcome {
     let refuse = |why: &Refusal| {
         UpdateFeaturesResponse::default().with_error_code(why.code()).with_error_message(why.text()).into()
@@ -34,7 +34,7 @@ pub(crate) fn update_features(machine: &mut Machine, cx: &Context, request: Upda
                 "The update failed for all features since the following feature had an error: Invalid update version \
                  {level} for feature {name}. {why}"
             );
-            // A level of metadata says what it is about itself.
+            // Kafka omits the usual prefix from the message about an unsupported `metadata.version` downgrade.
             let words = match why.strip_prefix("Unsupported metadata.version") {
                 Some(_) => words.replace(&format!("Invalid update version {level} for feature {name}. "), ""),
                 None => words,

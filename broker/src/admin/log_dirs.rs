@@ -1,4 +1,4 @@
-//! DescribeLogDirs and AlterReplicaLogDirs: each broker says that it has one folder.
+//! Handles `DescribeLogDirs` and `AlterReplicaLogDirs`. Each broker reports a single log directory.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::{Topic, TopicPartition};
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 
-/// Tells the sizes of the replicas that the broker which was asked has.
+/// Handles `DescribeLogDirs`: reports the size of each replica on the receiving broker.
 pub(crate) fn describe_log_dirs(machine: &mut Machine, cx: &Context, request: DescribeLogDirsRequest) -> Outcome {
     if !cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
         let error = ResponseError::ClusterAuthorizationFailed;
@@ -57,7 +57,7 @@ fn sizes(machine: &Machine, cx: &Context, topic: &Topic, asked: Option<&[i32]>) 
     (!partitions.is_empty()).then(|| DescribeLogDirsTopic::default().with_name(name).with_partitions(partitions))
 }
 
-/// Takes the one folder that there is for an answer, and no other.
+/// Handles `AlterReplicaLogDirs`. The only valid target is the broker's single directory, so nothing moves.
 pub(crate) fn alter_replica_log_dirs(
     machine: &mut Machine,
     cx: &Context,

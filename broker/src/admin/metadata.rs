@@ -1,4 +1,4 @@
-//! Metadata: which topics there are and where their partitions live.
+//! Handles `Metadata`, which describes the brokers, topics and partition leaders.
 
 use std::collections::HashSet;
 
@@ -17,7 +17,7 @@ use crate::metadata::{Partition, Topic, is_internal};
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::security::authorizer::authorized_operations;
 
-/// Answers Metadata: all topics, none, by name or by id.
+/// Handles `Metadata` for all topics, no topics, or topics selected by name or id.
 pub(crate) fn metadata(machine: &mut Machine, cx: &Context, request: &MetadataRequest) -> Outcome {
     if let Some(error) = refused(cx, request) {
         return all_refused(request, error);
@@ -34,7 +34,7 @@ pub(crate) fn metadata(machine: &mut Machine, cx: &Context, request: &MetadataRe
     response.into()
 }
 
-/// Ids are known from version 10 on and work from 12 on.
+/// Validates the request. Topic ids are part of the schema since version 10, but are supported only since version 12.
 fn refused(cx: &Context, request: &MetadataRequest) -> Option<ResponseError> {
     let topics = request.topics.as_deref().unwrap_or_default();
     if topics.iter().any(|topic| topic.name.is_none() && topic.topic_id.is_nil()) {
@@ -129,7 +129,7 @@ fn by_ids(machine: &Machine, cx: &Context, ids: &[Uuid], operations: bool) -> Ve
     ids.iter().filter(|id| seen.insert(**id)).map(answer).collect()
 }
 
-/// What is said of a topic that is not there; it may be made, and then the client's next try finds it.
+/// Returns the error for an unknown topic. If the topic is auto-created, the client finds it when it retries.
 fn absent(machine: &mut Machine, cx: &Context, name: &TopicName, create: bool) -> ResponseError {
     if topic_name::check(name).is_err() {
         return ResponseError::InvalidTopicException;
@@ -164,7 +164,7 @@ fn known(machine: &Machine, cx: &Context, topic: &Topic, operations: bool) -> Me
 
 fn placed(machine: &Machine, cx: &Context, index: i32, partition: &Partition) -> MetadataResponsePartition {
     let offline: Vec<BrokerId> = offline(machine, partition).map(BrokerId).collect();
-    // Version 0 does not tell which replicas are offline: it leaves them out.
+    // Version 0 has no field for offline replicas, so they are omitted instead.
     let told = |brokers: &[i32]| -> Vec<BrokerId> {
         let shown = |broker: &i32| cx.version > 0 || machine.metadata.is_alive(*broker);
         brokers.iter().copied().filter(shown).map(BrokerId).collect()
@@ -186,7 +186,7 @@ fn placed(machine: &Machine, cx: &Context, index: i32, partition: &Partition) ->
         .with_offline_replicas(offline)
 }
 
-/// The replicas whose brokers are down.
+/// Returns the replicas whose brokers are offline.
 pub(super) fn offline<'a>(machine: &'a Machine, partition: &'a Partition) -> impl Iterator<Item = i32> + 'a {
     partition.replicas.iter().copied().filter(|broker| !machine.metadata.is_alive(*broker))
 }

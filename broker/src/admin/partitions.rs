@@ -1,4 +1,4 @@
-//! CreatePartitions.
+//! Handles `CreatePartitions`.
 
 use std::collections::HashMap;
 
@@ -17,10 +17,10 @@ use crate::quota;
 use crate::security::acl::{Operation, ResourceType};
 use crate::wire::refusal::Refusal;
 
-/// The most partitions that one request may make; Kafka has no better answer to more than an unknown error.
+/// The maximum number of partitions that one request may add. Kafka returns `UNKNOWN_SERVER_ERROR` for more.
 const MOST_PARTITIONS: i64 = 10_000;
 
-/// Adds partitions to topics, each topic by itself, in one write.
+/// Handles `CreatePartitions`. Each topic is validated independently, and all changes are committed together.
 pub(crate) fn create_partitions(machine: &mut Machine, cx: &Context, request: CreatePartitionsRequest) -> Outcome {
     let mut times: HashMap<TopicName, usize> = HashMap::new();
     for topic in &request.topics {
@@ -119,7 +119,7 @@ fn plan(machine: &Machine, placement: &Placement, asked: &CreatePartitionsTopic)
     Ok(changes)
 }
 
-/// Where the turn goes on: as if all partitions had been made at once.
+/// Returns the round-robin position that places new partitions as if they had been created with the topic.
 fn start(topic: &Topic) -> usize {
     usize::from(topic.id.as_bytes()[15]) + topic.partitions.len()
 }

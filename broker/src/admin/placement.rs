@@ -1,4 +1,5 @@
-//! Where new partitions go: leaders in turn over racks and the brokers in them, replicas on as many racks as there are.
+//! Places the replicas of new partitions. Leaders rotate over racks and brokers, and replicas spread over as many racks
+//! as possible.
 
 use std::collections::BTreeMap;
 
@@ -31,11 +32,12 @@ impl Placement {
         Self { racks: racks.into_values().collect(), brokers: machine.metadata.brokers.len() }
     }
 
-    /// Replicas for partitions; the first is the preferred leader and is up. `start` says where the turn begins.
+    /// Assigns replicas to new partitions, starting at the round-robin position `start`. The first replica of each
+    /// partition is its preferred leader, and is a live broker.
     ///
     /// # Errors
     ///
-    /// When there are fewer brokers than replicas, or none is up.
+    /// Fails if there are fewer brokers than replicas, or no broker is alive.
     pub(crate) fn place(&self, start: usize, partitions: usize, factor: usize) -> Result<Vec<Vec<i32>>, Refusal> {
         let refuse = |why: String| {
             let words = format!("Unable to replicate the partition {factor} time(s): {why}");
@@ -62,7 +64,8 @@ impl Placement {
     }
 }
 
-/// One broker of each rack, then another of each, and so on; the turn moves first the rack, then the broker in it.
+/// Orders brokers by taking one from each rack in turn. As `turn` grows, the first rack rotates, and after each full
+/// cycle so does the first broker in each rack.
 fn in_turn(mut racks: Vec<&Vec<i32>>, turn: usize) -> Vec<i32> {
     racks.retain(|rack| !rack.is_empty());
     let (count, most) = (racks.len(), racks.iter().map(|rack| rack.len()).max().unwrap_or(0));

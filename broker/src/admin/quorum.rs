@@ -1,4 +1,4 @@
-//! Changing who belongs to the cluster: its brokers are those that it was started with, and its quorum is static.
+//! Rejects changes of the cluster's membership, because its brokers and its quorum are fixed at startup.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{
@@ -18,7 +18,7 @@ fn allowed(machine: &Machine, cx: &Context) -> Result<(), Refusal> {
     }
 }
 
-/// Refuses to forget a broker.
+/// Handles `UnregisterBroker`, which always fails.
 pub(crate) fn unregister_broker(machine: &mut Machine, cx: &Context, request: &UnregisterBrokerRequest) -> Outcome {
     let id = request.broker_id.0;
     let why = allowed(machine, cx).err().unwrap_or_else(|| {
@@ -37,13 +37,13 @@ fn quorum_is_static(machine: &Machine, cx: &Context, what: &str) -> Refusal {
     allowed(machine, cx).err().unwrap_or_else(|| Refusal::new(ResponseError::UnsupportedVersion, words))
 }
 
-/// Refuses another voter.
+/// Handles `AddRaftVoter`, which always fails.
 pub(crate) fn add_raft_voter(machine: &mut Machine, cx: &Context, _: &AddRaftVoterRequest) -> Outcome {
     let why = quorum_is_static(machine, cx, "adding");
     AddRaftVoterResponse::default().with_error_code(why.code()).with_error_message(why.text()).into()
 }
 
-/// Refuses to let a voter go.
+/// Handles `RemoveRaftVoter`, which always fails.
 pub(crate) fn remove_raft_voter(machine: &mut Machine, cx: &Context, _: &RemoveRaftVoterRequest) -> Outcome {
     let why = quorum_is_static(machine, cx, "removing");
     RemoveRaftVoterResponse::default().with_error_code(why.code()).with_error_message(why.text()).into()

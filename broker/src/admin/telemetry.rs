@@ -1,7 +1,7 @@
-//! Client telemetry (KIP-714): clients are told what to measure and push it; what they push is taken and dropped.
+//! Client telemetry (KIP-714). Clients get their metrics subscriptions and push metrics, which the broker discards.
 //!
-//! Kafka shows these APIs only where a plugin wants the metrics. Here they show once there is a subscription, so that
-//! clients of a plain cluster do not spend time on them.
+//! Kafka advertises these APIs only if a metrics plugin is installed. This broker advertises them only if a
+//! subscription exists, so that clients do not waste time on them by default.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,31 +17,32 @@ use crate::config::{self, check};
 use crate::machine::{Context, Machine, Outcome, Timestamp};
 use crate::metadata::ConfigResource;
 
-/// Zstandard, LZ4, gzip, Snappy: the order in which the broker likes them.
+/// The accepted codecs in order of preference: zstd, lz4, gzip and snappy.
 const COMPRESSION: [i8; 4] = [4, 3, 1, 2];
-/// How often clients push where no subscription says otherwise.
+/// The default push interval.
 const INTERVAL_MS: i32 = 300_000;
-/// What a subscription names to have every metric.
+/// The pattern that subscribes to all metrics.
 const ALL: &str = "*";
-/// Clients that were not seen for longer are forgotten when there are many.
+/// Once there are more than `MAX_INSTANCES` client instances, those that have been idle for this long are removed.
 const FORGET_MS: Timestamp = 3_600_000;
 const MANY: usize = 16_384;
 
-/// What clients have asked and pushed, by the id that each of them got.
+/// The telemetry state of each client, by client instance id.
 pub(crate) type Instances = BTreeMap<Uuid, Instance>;
 
-/// One client.
+/// The telemetry state of one client instance.
 #[derive(Clone, Debug)]
 pub(crate) struct Instance {
     wanted: Wanted,
     asked: Option<Timestamp>,
     pushed: Option<Timestamp>,
     ended: bool,
-    /// It was told that it is not up to date: it may ask again at once.
+    /// Whether the last push failed because of an outdated subscription, in which case the client may fetch a new one
+    /// without being throttled.
     may_ask: bool,
 }
 
-/// What one client is to push.
+/// The merged subscription of one client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Wanted {
     id: i32,
@@ -49,12 +50,12 @@ struct Wanted {
     interval_ms: i32,
 }
 
-/// Whether clients should be told of these APIs.
+/// Whether `ApiVersions` advertises the telemetry APIs.
 pub(super) fn is_shown(machine: &Machine) -> bool {
     machine.metadata.configs.keys().any(|resource| resource.kind == ConfigResource::CLIENT_METRICS)
 }
 
-/// Tells a client what to push, and how often.
+/// Handles `GetTelemetrySubscriptions`, which returns the metrics to push and the push interval.
 pub(crate) fn get_subscriptions(
     machine: &mut Machine,
     cx: &Context,
@@ -83,7 +84,7 @@ pub(crate) fn get_subscriptions(
         .into()
 }
 
-/// Takes what a client measured.
+/// Handles `PushTelemetry`.
 pub(crate) fn push(machine: &mut Machine, cx: &Context, request: &PushTelemetryRequest) -> Outcome {
     let answer = |error: Option<ResponseError>| {
         PushTelemetryResponse::default().with_error_code(error.map_or(0, |error| error.code())).into()
@@ -141,7 +142,7 @@ fn instance<'a>(machine: &'a mut Machine, cx: &Context, id: Uuid, wanted: &Wante
     instances.entry(id).or_insert_with(new)
 }
 
-/// What the subscriptions want from this client: everything that any of them names, as often as the most eager.
+/// Merges the subscriptions that match this client into the union of their metrics, with the shortest interval.
 fn wanted(machine: &Machine, cx: &Context, id: Uuid) -> Wanted {
     let mut metrics = BTreeSet::new();
     let mut interval = None::<i32>;

@@ -1,4 +1,4 @@
-//! Administration on a machine in memory: what Apache Kafka 4.3.1 answered to the same requests is the measure.
+//! Tests the admin APIs on an in-memory state machine. The expected results are the responses of Apache Kafka 4.3.1.
 
 mod cluster;
 mod configs;

@@ -1,4 +1,4 @@
-//! Which names a topic may have.
+//! Validates topic names.
 
 use std::collections::HashMap;
 
@@ -7,11 +7,7 @@ use kafka_protocol::error::ResponseError;
 use crate::machine::Machine;
 use crate::wire::refusal::Refusal;
 
-/// Checks a name as Kafka does.
-///
-/// # Errors
-///
-/// What Kafka says to a name that cannot be.
+/// Validates a topic name with Kafka's rules and error messages.
 pub(crate) fn check(name: &str) -> Result<(), Refusal> {
     let why = match name {
         "" => "the empty string is not allowed".to_owned(),
@@ -28,22 +24,19 @@ pub(crate) fn check(name: &str) -> Result<(), Refusal> {
     Err(Refusal::new(ResponseError::InvalidTopicException, format!("Topic name is invalid: {why}")))
 }
 
-/// The names that differ only in `.` and `_` from one that is there: metrics of both would have one name.
+/// Detects topic names that differ from an existing name only in `.` and `_`. Kafka rejects them because their metric
+/// names would collide.
 #[derive(Debug)]
 pub(crate) struct Collisions(HashMap<String, String>);
 
 impl Collisions {
-    /// Looks at every topic once.
+    /// Indexes the names of the existing topics.
     pub(crate) fn of(machine: &Machine) -> Self {
         let names = machine.metadata.topics().map(|topic| &topic.name).filter(|name| name.contains(['.', '_']));
         Self(names.map(|name| (name.replace('.', "_"), name.clone())).collect())
     }
 
-    /// Checks that no other topic has a name like this one.
-    ///
-    /// # Errors
-    ///
-    /// When there is such a topic.
+    /// Checks that the name collides with no other topic.
     pub(crate) fn check(&self, name: &str) -> Result<(), Refusal> {
         match self.0.get(&name.replace('.', "_")) {
             Some(known) if known != name => {

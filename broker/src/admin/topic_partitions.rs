@@ -1,4 +1,4 @@
-//! DescribeTopicPartitions: topics by name, as many partitions at a time as the client takes, and where to go on.
+//! Handles `DescribeTopicPartitions`, which returns partitions in pages with a cursor (KIP-966).
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ use crate::metadata::{Partition, Topic, is_internal};
 use crate::security::acl::{Operation, ResourceType};
 use crate::security::authorizer::authorized_operations;
 
-/// Tells topics in the order of their names.
+/// Handles `DescribeTopicPartitions`. Topics are sorted by name.
 pub(crate) fn describe_topic_partitions(
     machine: &mut Machine,
     cx: &Context,
@@ -30,7 +30,7 @@ pub(crate) fn describe_topic_partitions(
         None => (String::new(), 0),
     };
     let named = !request.topics.is_empty();
-    // An empty name cannot be asked about at the authorizer, and Kafka fails over it as a whole.
+    // Kafka's authorizer throws on an empty name, which fails the whole request.
     if request.topics.iter().any(|topic| topic.name.is_empty()) {
         return refused(request, ResponseError::UnknownServerError).into();
     }
@@ -61,7 +61,7 @@ pub(crate) fn describe_topic_partitions(
     DescribeTopicPartitionsResponse::default().with_topics(topics).with_next_cursor(next).into()
 }
 
-/// The same error for every topic that was asked for.
+/// Builds a response with the same error for every requested topic.
 fn refused(request: &DescribeTopicPartitionsRequest, error: ResponseError) -> DescribeTopicPartitionsResponse {
     let told =
         |topic: &TopicRequest| TopicTold::default().with_name(Some(topic.name.clone())).with_error_code(error.code());
@@ -140,8 +140,8 @@ fn told(machine: &Machine, topic: &Topic, index: i32, partition: &Partition) -> 
         .with_offline_replicas(offline(machine, partition).map(BrokerId).collect())
 }
 
-/// Replicas that are out of sync and may lead all the same: as many as the in-sync ones lack to their minimum. The one
-/// store is theirs too, so that nothing is lost.
+/// Returns the eligible leader replicas: enough replicas outside the ISR to reach `min.insync.replicas`. Any replica
+/// can lead without data loss, because all replicas share one log.
 fn eligible(machine: &Machine, topic: &Topic, partition: &Partition) -> Vec<i32> {
     let on = machine.metadata.features.get("eligible.leader.replicas.version").is_some_and(|level| *level > 0);
     let least = usize::try_from(config::topic(machine, &topic.name).min_insync_replicas).unwrap_or(1);

@@ -1,4 +1,4 @@
-//! ApiVersions: what is served, and the finalized features.
+//! Handles `ApiVersions`, which reports the supported APIs and the feature levels.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
@@ -9,7 +9,7 @@ use super::telemetry;
 use crate::machine::{Connection, Context, Machine, Outcome};
 use crate::wire::served::{Api, served};
 
-/// A feature, the levels that are supported, and the level of a new cluster.
+/// Each feature with its minimum and maximum supported level. A new cluster starts at the maximum.
 pub(crate) const FEATURES: [(&str, i16, i16); 5] = [
     ("metadata.version", 7, 30),
     ("transaction.version", 0, 2),
@@ -18,7 +18,7 @@ pub(crate) const FEATURES: [(&str, i16, i16); 5] = [
     ("eligible.leader.replicas.version", 0, 1),
 ];
 
-/// Says what is served; remembers the client's software (KIP-511).
+/// Handles `ApiVersions`, and records the client's software name and version (KIP-511).
 pub(crate) fn api_versions(
     machine: &mut Machine,
     connection: &mut Connection,
@@ -34,7 +34,7 @@ pub(crate) fn api_versions(
     }
     let mut response = ApiVersionsResponse::default().with_api_keys(api_keys(telemetry::is_shown(machine)));
     response.finalized_features_epoch = machine.metadata.features_epoch;
-    // Clients before version 4 take a lowest level of 0 for an error.
+    // Clients that use a version below 4 reject a minimum level of 0.
     for (name, min, max) in FEATURES.into_iter().filter(|(_, min, _)| *min > 0 || cx.version >= 4) {
         let key = SupportedFeatureKey::default().with_name(StrBytes::from_static_str(name));
         response.supported_features.push(key.with_min_version(min).with_max_version(max));
@@ -46,13 +46,13 @@ pub(crate) fn api_versions(
     response.into()
 }
 
-/// The answer to an ApiVersions of a version that is not served: Kafka answers in version 0.
+/// Returns the response to an unsupported version of `ApiVersions`, which Kafka encodes as version 0.
 pub(crate) fn unsupported() -> ApiVersionsResponse {
     let known = api_keys(false).into_iter().filter(|api| api.api_key == 18).collect();
     ApiVersionsResponse::default().with_error_code(ResponseError::UnsupportedVersion.code()).with_api_keys(known)
 }
 
-/// `GetTelemetrySubscriptions` and `PushTelemetry`: served always, shown where clients should use them.
+/// `GetTelemetrySubscriptions` and `PushTelemetry`, which are always handled but not always advertised.
 const TELEMETRY: [i16; 2] = [71, 72];
 
 fn api_keys(telemetry: bool) -> Vec<ApiVersion> {
@@ -61,7 +61,7 @@ fn api_keys(telemetry: bool) -> Vec<ApiVersion> {
     served().iter().filter(|(key, _, _)| telemetry || !TELEMETRY.contains(key)).map(api).collect()
 }
 
-/// KIP-511: `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?`.
+/// Whether the text matches the pattern of KIP-511: `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?`.
 fn is_software(text: &str) -> bool {
     let ends = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
     ends(text.chars().next())

@@ -1,7 +1,7 @@
-//! The schema id that a record carries, and whether it may.
+//! Extracts the schema id of a record, and checks that it is registered for the topic.
 //!
-//! Serialisers write it in front of the payload (byte 0, the id in four bytes, big endian) or, newer ones, into the
-//! header `__key_schema_id` or `__value_schema_id` (byte 0 and the id, or byte 1 and the schema's GUID).
+//! Serializers prefix the payload with the magic byte 0 and a four-byte big-endian id. Newer ones can use the header
+//! `__key_schema_id` or `__value_schema_id` instead, with either byte 0 and the id, or byte 1 and the schema's GUID.
 
 use uuid::Uuid;
 
@@ -9,18 +9,18 @@ use super::Schemas;
 use super::strategy::{Part, Strategy};
 use crate::records::walk::{self, RecordView};
 
-/// What a topic demands of its records.
+/// Validates the schema ids in the records of one topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Contract<'a> {
     pub(crate) topic: &'a str,
-    /// `None`: keys may be anything.
+    /// `None` if keys are not validated.
     pub(crate) key: Option<Strategy>,
-    /// `None`: values may be anything.
+    /// `None` if values are not validated.
     pub(crate) value: Option<Strategy>,
     pub(crate) schemas: &'a Schemas,
 }
 
-/// How a record names its schema.
+/// How a record identifies its schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Named {
     Id(i32),
@@ -28,7 +28,7 @@ enum Named {
 }
 
 impl Contract<'_> {
-    /// What is wrong with a record, if anything. Null keys and values carry no schema: tombstones are welcome.
+    /// Null keys and values have no schema and are always valid, so tombstones are accepted.
     pub(crate) fn fault(&self, record: &RecordView<'_>) -> Option<String> {
         let halves = [(Part::Key, self.key, record.key), (Part::Value, self.value, record.value)];
         halves.into_iter().find_map(|(part, strategy, bytes)| self.half(part, strategy?, bytes?, record))

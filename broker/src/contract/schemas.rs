@@ -1,6 +1,7 @@
-//! The schemas of every subject, followed in the topic where the registry keeps them.
+//! Tracks the schemas of every subject by reading the registry's topic.
 //!
-//! Only committed records count, and each is read once: a check reads on from where the last one stopped.
+//! Only committed records are applied. Each record is read once, because each catch-up resumes where the last one
+//! ended.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -12,22 +13,22 @@ use crate::log::{Log, Logs};
 use crate::metadata::{Metadata, TopicPartition};
 use crate::records::Header;
 
-/// Where registries keep their schemas unless told otherwise.
+/// The default topic of a schema registry.
 const TOPIC: &str = "_schemas";
 
-/// What is registered.
+/// The registered schemas.
 #[derive(Debug, Default)]
 pub(crate) struct Schemas {
-    /// The topic that was read; another one of its name starts anew.
+    /// The id of the topic that was read. The state is reset if the topic is recreated.
     topic: Option<Uuid>,
     next_offset: i64,
-    /// Live versions of the default context, with their ids.
+    /// The versions of each subject that are not deleted, with their schema ids.
     subjects: HashMap<String, BTreeMap<i32, Registered>>,
-    /// The subjects that have an id.
+    /// The subjects of each schema id.
     by_id: HashMap<i32, Vec<String>>,
 }
 
-/// A version of a subject.
+/// The schema of one version of a subject.
 #[derive(Clone, Copy, Debug)]
 struct Registered {
     id: i32,
@@ -56,7 +57,7 @@ struct Value {
 }
 
 impl Schemas {
-    /// Reads what was registered since the last time.
+    /// Reads the records that were committed since the last call.
     pub(crate) fn catch_up(&mut self, metadata: &Metadata, logs: &Logs) {
         let topic = metadata.topic(TOPIC).map(|topic| topic.id);
         if self.topic != topic {
@@ -83,7 +84,7 @@ impl Schemas {
         }
     }
 
-    /// Applies one record. What is not understood is not this cluster's business.
+    /// Applies one record, and ignores it if its type or format is unknown.
     fn apply(&mut self, key: Option<&[u8]>, value: Option<&[u8]>) {
         let Some(Ok(key)) = key.map(serde_json::from_slice::<Key>) else { return };
         let value = value.and_then(|value| serde_json::from_slice::<Value>(value).ok());
@@ -117,18 +118,18 @@ impl Schemas {
         }
     }
 
-    /// The subjects that have this schema as a live version, in the order in which they got it.
+    /// Returns the subjects that have this schema in a version that is not deleted, in order of registration.
     pub(crate) fn subjects_of(&self, id: i32) -> &[String] {
         self.by_id.get(&id).map_or(&[], Vec::as_slice)
     }
 
-    /// The id of a schema by its GUID. Looked for among all: clients that send GUIDs are few.
+    /// Finds the id of a schema by its GUID. A linear search is enough, because few clients send GUIDs.
     pub(crate) fn id_of(&self, guid: Uuid) -> Option<i32> {
         let mut all = self.subjects.values().flat_map(BTreeMap::values);
         all.find(|registered| registered.guid == Some(guid)).map(|registered| registered.id)
     }
 
-    /// Whether the registry's topic is there.
+    /// Whether the registry's topic exists.
     pub(crate) fn has_registry(&self) -> bool {
         self.topic.is_some()
     }
@@ -139,7 +140,7 @@ fn is_aborted(log: &Log, header: &Header) -> bool {
     header.is_transactional() && aborted.iter().any(|aborted| aborted.producer_id == header.producer_id)
 }
 
-/// A GUID is the MD5 of the schema, which the registry writes in base64.
+/// Decodes a GUID, which is the MD5 hash of the schema. The registry stores it in base64.
 fn guid(md5: &str) -> Option<Uuid> {
     use base64::Engine as _;
     let bytes = base64::engine::general_purpose::STANDARD.decode(md5).ok()?;

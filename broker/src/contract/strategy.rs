@@ -1,17 +1,17 @@
-//! Which subjects a topic's schemas are registered under.
+//! Subject name strategies, which determine the subjects of a topic's schemas.
 
-/// A subject name strategy, as Confluent's serialisers have them.
+/// A subject name strategy of Confluent's serializers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Strategy {
     /// `TopicNameStrategy`: `<topic>-key` or `<topic>-value`.
     Topic,
-    /// `RecordNameStrategy`: the name of the record, whatever the topic.
+    /// `RecordNameStrategy`: `<record name>`, regardless of the topic.
     Record,
-    /// `TopicRecordNameStrategy`: `<topic>-<name of the record>`.
+    /// `TopicRecordNameStrategy`: `<topic>-<record name>`.
     TopicRecord,
 }
 
-/// Half of a record.
+/// The key or the value of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part {
     Key,
@@ -28,7 +28,7 @@ impl Part {
 }
 
 impl Strategy {
-    /// The strategy of this Java class. A class that is not known here is taken for the default one.
+    /// Parses the name of a Java class. An unknown class falls back to `TopicNameStrategy`.
     pub(crate) fn of_class(name: &str) -> Self {
         match name.rsplit('.').next() {
             Some("RecordNameStrategy") => Self::Record,
@@ -37,8 +37,8 @@ impl Strategy {
         }
     }
 
-    /// Whether a schema of `subject` may be used in this half of the topic's records. The names of records are inside
-    /// schemas, which a broker does not read: where a strategy goes by them, any name will do.
+    /// Whether a schema of `subject` is valid for this part of the topic's records. The broker does not parse schemas,
+    /// so it accepts any record name.
     pub(crate) fn admits(self, topic: &str, part: Part, subject: &str) -> bool {
         match self {
             Self::Topic => {
@@ -52,7 +52,7 @@ impl Strategy {
         }
     }
 
-    /// The subjects that count, for messages.
+    /// Describes the valid subjects, for error messages.
     pub(crate) fn describe(self, topic: &str, part: Part) -> String {
         match self {
             Self::Topic => format!("subject '{topic}-{}'", part.name()),

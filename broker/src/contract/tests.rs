@@ -1,4 +1,4 @@
-//! What a topic with a contract takes, and what it refuses.
+//! Tests which records a topic with schema validation accepts and rejects.
 
 use kafka_protocol::error::ResponseError as E;
 use kafka_protocol::messages::produce_response::PartitionProduceResponse;
@@ -23,7 +23,7 @@ fn create_registry(world: &mut World, id: Uuid) {
     world.machine.commit(vec![created]).expect("it is in memory");
 }
 
-/// Appends to the registry's topic what a registry would.
+/// Appends a record to the registry's topic.
 fn registry(world: &mut World, mut batch: BatchBuilder, key: &str, value: Option<&str>) {
     let (key, value) = (Some(key.as_bytes()), value.map(str::as_bytes));
     batch.push(&NewRecord { timestamp: world.now, key, value, headers: Vec::new() });

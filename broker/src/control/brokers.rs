@@ -1,7 +1,7 @@
-//! Brokers that come and go: their leaders move, they leave the in-sync replicas and come back to them.
+//! Updates leaders and ISRs when brokers go offline or return.
 //!
-//! Nothing here follows events. [`reconcile`] compares every partition with which brokers are up, and commits the
-//! differences as one batch, so that it can be called whenever something may have changed.
+//! This code is level-triggered. [`reconcile`] compares every partition with the set of live brokers and commits the
+//! differences as one batch, so it is safe to call whenever something may have changed.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -13,21 +13,17 @@ use crate::machine::{Machine, Timestamp};
 use crate::metadata::change::{Change, PartitionState};
 use crate::metadata::{Partition, Topic, TopicPartition};
 
-/// How long a broker may be silent before it is fenced.
+/// Returns how long a broker may miss heartbeats before it is fenced.
 pub(crate) fn session_timeout(machine: &Machine) -> Timestamp {
     broker_i64(machine, "broker.session.timeout.ms")
 }
 
-/// How long a replica may lag before it leaves the ISR.
+/// Returns how long a replica may lag before it leaves the ISR.
 pub(crate) fn lag_timeout(machine: &Machine) -> Timestamp {
     broker_i64(machine, "replica.lag.time.max.ms")
 }
 
-/// Says which brokers the others do not see, and moves what has to move.
-///
-/// # Errors
-///
-/// When the journal cannot be written.
+/// Fences exactly the given brokers, and updates leaders and ISRs accordingly.
 pub(crate) fn set_away(machine: &mut Machine, away: &BTreeSet<i32>) -> io::Result<()> {
     for broker in machine.metadata.brokers.values_mut() {
         broker.alive = !away.contains(&broker.id);
@@ -42,11 +38,8 @@ pub(crate) fn set_away(machine: &mut Machine, away: &BTreeSet<i32>) -> io::Resul
     reconcile(machine)
 }
 
-/// Brings every partition in line with which brokers are up.
-///
-/// # Errors
-///
-/// When the journal cannot be written; then nothing has changed.
+/// Updates the leader and the ISR of every partition to match the live brokers. If the journal cannot be written,
+/// nothing changes.
 pub(crate) fn reconcile(machine: &mut Machine) -> io::Result<()> {
     let view = View::of(machine);
     let mut changes = Vec::new();
@@ -60,21 +53,17 @@ pub(crate) fn reconcile(machine: &mut Machine) -> io::Result<()> {
     if changes.is_empty() { Ok(()) } else { machine.commit(changes) }
 }
 
-/// Gives new partitions leaders that are up, where brokers are down.
-///
-/// # Errors
-///
-/// When the journal cannot be written.
+/// Elects live leaders for new partitions, if any broker is offline.
 pub(crate) fn settle_new(machine: &mut Machine) -> io::Result<()> {
     if machine.metadata.brokers.values().all(|broker| broker.alive) { Ok(()) } else { reconcile(machine) }
 }
 
-/// Which brokers can do what.
+/// The brokers, grouped by their ability to replicate.
 struct View {
     up: BTreeSet<i32>,
-    /// Up, and heard of within the time that a replica may lag.
+    /// The live brokers that have not been frozen for longer than `replica.lag.time.max.ms`.
     in_time: BTreeSet<i32>,
-    /// Up and answering: what is not in sync catches up.
+    /// The live brokers that are not frozen, whose replicas can catch up.
     catching_up: BTreeSet<i32>,
 }
 
@@ -88,7 +77,7 @@ impl View {
         Self { up, in_time, catching_up }
     }
 
-    /// Where a partition is to stand; `None` where it stands there already.
+    /// Returns the new state of a partition, or `None` if it needs no change.
     fn next(&self, machine: &Machine, topic: &Topic, index: i32, known: &Partition) -> Option<PartitionState> {
         let election = if tuning::unclean(machine, &topic.name) { Election::Unclean } else { Election::Online };
         let is_up = |broker: i32| self.up.contains(&broker);
@@ -101,7 +90,8 @@ impl View {
         (next != known).then_some(next)
     }
 
-    /// Takes out of the ISR who is down, and who lags where the leader works and notices.
+    /// Removes offline replicas from the ISR. Also removes lagging replicas if the leader is responsive, and so can
+    /// detect the lag.
     fn without_lost(&self, mut state: PartitionState) -> PartitionState {
         let (leader, watched) = (state.leader, self.catching_up.contains(&state.leader));
         let stays = |broker: i32| !watched || broker == leader || self.in_time.contains(&broker);
@@ -109,7 +99,8 @@ impl View {
         state
     }
 
-    /// Puts into the ISR who can follow the leader. Replicas that a reassignment adds need time to copy.
+    /// Adds the replicas that can fetch from the leader to the ISR. Replicas that a reassignment adds must catch up
+    /// first.
     fn with_returned(&self, mut state: PartitionState, copied: bool) -> PartitionState {
         if self.catching_up.contains(&state.leader) {
             let comes = |broker: &i32| self.catching_up.contains(broker) && (copied || !state.adding.contains(broker));

@@ -1,5 +1,5 @@
-//! FindCoordinator: the broker that looks after a group, a transactional id or a share partition is the leader of
-//! one partition of the internal topic that keeps it.
+//! Handles `FindCoordinator`. A group, transactional id or share partition hashes to one partition of an internal
+//! topic, and the leader of that partition is its coordinator.
 
 mod internal;
 
@@ -12,7 +12,7 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::TopicPartition;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 
-/// What a coordinator looks after; the numbers are Kafka's key types.
+/// The type of a coordinator. The discriminants are the key types of `FindCoordinator`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CoordinatorKind {
     Group = 0,
@@ -21,7 +21,7 @@ pub(crate) enum CoordinatorKind {
 }
 
 impl CoordinatorKind {
-    /// The internal topic that keeps its state.
+    /// Returns the internal topic that stores the coordinator's state.
     pub(crate) fn topic(self) -> &'static str {
         match self {
             Self::Group => "__consumer_offsets",
@@ -31,11 +31,7 @@ impl CoordinatorKind {
     }
 }
 
-/// The partition that keeps a key's state; makes the internal topic where there is none yet.
-///
-/// # Errors
-///
-/// When the topic cannot be made.
+/// Returns the partition that stores a key's state, and creates the internal topic if necessary.
 pub(crate) fn partition_of(machine: &mut Machine, kind: CoordinatorKind, key: &str) -> std::io::Result<TopicPartition> {
     if machine.metadata.topic(kind.topic()).is_none() {
         internal::create(machine, kind)?;
@@ -44,29 +40,25 @@ pub(crate) fn partition_of(machine: &mut Machine, kind: CoordinatorKind, key: &s
         .ok_or_else(|| std::io::Error::other("the coordinator's internal topic does not exist"))
 }
 
-/// The partition that keeps a key's state, if the internal topic is there.
+/// Returns the partition that stores a key's state, if the internal topic exists.
 pub(crate) fn known_partition(machine: &Machine, kind: CoordinatorKind, key: &str) -> Option<TopicPartition> {
     let topic = machine.metadata.topic(kind.topic())?;
     let partition = java_hash(key) % i32::try_from(topic.partitions.len()).ok()?.max(1);
     Some(TopicPartition { topic: topic.id, partition })
 }
 
-/// The broker that coordinates a key: the leader of its partition, −1 where it has none.
-///
-/// # Errors
-///
-/// When the internal topic cannot be made.
+/// Returns the coordinator of a key, or −1 if its partition has no leader. Creates the internal topic if necessary.
 pub(crate) fn coordinator(machine: &mut Machine, kind: CoordinatorKind, key: &str) -> std::io::Result<i32> {
     let key = partition_of(machine, kind, key)?;
     Ok(machine.metadata.partition(key).map_or(-1, |partition| partition.leader))
 }
 
-/// `Utils.abs(key.hashCode())` of Java: UTF-16 units, wrapping, the sign bit taken off.
+/// Computes Kafka's `Utils.abs(key.hashCode())`: a wrapping hash of the UTF-16 code units, with the sign bit cleared.
 pub(crate) fn java_hash(key: &str) -> i32 {
     key.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit))) & i32::MAX
 }
 
-/// Answers FindCoordinator: one key before version 4, any number from there on.
+/// Handles `FindCoordinator`, which has a single key before version 4 and a batch of keys since then.
 pub(crate) fn find_coordinator(machine: &mut Machine, cx: &Context, request: &FindCoordinatorRequest) -> Outcome {
     let kind = kind(request.key_type, cx.version);
     if cx.version >= 4 {
@@ -97,7 +89,7 @@ pub(crate) fn find_coordinator(machine: &mut Machine, cx: &Context, request: &Fi
     .into()
 }
 
-/// Kafka's text for what can go wrong here.
+/// Returns Kafka's message for the errors of this API.
 fn message(error: ResponseError) -> &'static str {
     match error {
         ResponseError::CoordinatorNotAvailable => "The coordinator is not available.",
@@ -111,7 +103,7 @@ fn message(error: ResponseError) -> &'static str {
     }
 }
 
-/// Where a coordinator listens.
+/// The address of a coordinator.
 struct Node {
     id: BrokerId,
     host: StrBytes,
@@ -160,7 +152,7 @@ fn authorize(machine: &Machine, cx: &Context, kind: CoordinatorKind, key: &str) 
     if cx.may(machine, operation, resource, name) { Ok(()) } else { Err(error) }
 }
 
-/// `group:topic id:partition`, checked; the whole of it is what is hashed.
+/// Validates a share partition key of the form `group:topic id:partition`. The whole key is hashed.
 fn share_key(key: &str) -> Option<&str> {
     let (rest, partition) = key.rsplit_once(':')?;
     let (group, topic) = rest.rsplit_once(':')?;

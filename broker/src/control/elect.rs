@@ -1,4 +1,4 @@
-//! ElectLeaders, leaders that go back to their preferred replica, and leaders that are moved on demand.
+//! Handles `ElectLeaders`, automatic preferred leader elections, and leader moves on demand.
 
 use std::io;
 
@@ -15,7 +15,7 @@ use crate::metadata::{Partition, TopicPartition};
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::wire::refusal::Refusal;
 
-/// Elects preferred leaders, or leaders at any cost; the partitions asked for, or all.
+/// Handles `ElectLeaders`: runs preferred or unclean elections for the requested partitions, or for all.
 pub(crate) fn elect_leaders(machine: &mut Machine, cx: &Context, request: &ElectLeadersRequest) -> Outcome {
     let response = ElectLeadersResponse::default();
     if !cx.may(machine, Operation::Alter, ResourceType::Cluster, CLUSTER) {
@@ -34,7 +34,7 @@ pub(crate) fn elect_leaders(machine: &mut Machine, cx: &Context, request: &Elect
         let mut result = ReplicaElectionResult::default().with_topic(topic.clone());
         for index in partitions {
             let outcome = election_in(machine, &topic, index, election);
-            // Where all are asked for, those that need no election are left out.
+            // A request for all partitions omits those that need no election.
             let unneeded = matches!(&outcome, Err(why) if why.error == ResponseError::ElectionNotNeeded);
             if unneeded && request.topic_partitions.is_none() {
                 continue;
@@ -65,7 +65,7 @@ fn asked(machine: &Machine, request: &ElectLeadersRequest) -> Vec<(TopicName, Ve
     machine.metadata.topics().map(|topic| (name(&topic.name), all(topic.partitions.len()))).collect()
 }
 
-/// The same error for everything that was asked for.
+/// Builds a response with the same error for every requested partition.
 pub(crate) fn refused(request: &ElectLeadersRequest, version: i16, why: &Refusal) -> ElectLeadersResponse {
     let topics = request.topic_partitions.iter().flatten().map(|topic| {
         let told = |index: &i32| {
@@ -75,7 +75,7 @@ pub(crate) fn refused(request: &ElectLeadersRequest, version: i16, why: &Refusal
         let results = topic.partitions.iter().map(told).collect();
         ReplicaElectionResult::default().with_topic(topic.topic.clone()).with_partition_result(results)
     });
-    // The first version says it of the partitions alone.
+    // Version 0 has no top-level error code.
     let whole = if version > 0 { why.code() } else { 0 };
     ElectLeadersResponse::default().with_error_code(whole).with_replica_election_results(topics.collect())
 }
@@ -103,11 +103,7 @@ fn elected(machine: &Machine, known: &Partition, election: Election) -> Partitio
     decide(&known, known.clone(), election, |broker| machine.metadata.is_alive(broker))
 }
 
-/// Gives every partition its preferred leader where that can lead.
-///
-/// # Errors
-///
-/// When the journal cannot be written.
+/// Moves the leadership of every partition to its preferred replica, if that replica is alive and in sync.
 pub(crate) fn prefer_all(machine: &mut Machine) -> io::Result<()> {
     let mut changes = Vec::new();
     for topic in machine.metadata.topics() {
@@ -121,11 +117,11 @@ pub(crate) fn prefer_all(machine: &mut Machine) -> io::Result<()> {
     if changes.is_empty() { Ok(()) } else { machine.commit(changes) }
 }
 
-/// Lets a chosen replica lead, or the next one in sync.
+/// Moves the leadership to broker `to`, or by default to the next in-sync replica.
 ///
 /// # Errors
 ///
-/// When there is no such partition, or the replica cannot lead it.
+/// Fails if the partition does not exist, or the broker is not a live in-sync replica.
 pub(crate) fn move_leader(machine: &mut Machine, topic: &str, index: i32, to: Option<i32>) -> Result<(), FaultError> {
     let unknown = || FaultError::UnknownPartition { topic: topic.to_owned(), partition: index };
     let id = machine.metadata.topic(topic).ok_or_else(unknown)?.id;
@@ -147,11 +143,7 @@ pub(crate) fn move_leader(machine: &mut Machine, topic: &str, index: i32, to: Op
     machine.commit(vec![change]).map_err(|error| FaultError::Journal { reason: error.to_string() })
 }
 
-/// The same leader in a new epoch: what it keeps in memory, it reads back.
-///
-/// # Errors
-///
-/// When the journal cannot be written.
+/// Increments the leader epoch without changing the leader, which makes a coordinator reload its state.
 pub(crate) fn bump_leader_epoch(machine: &mut Machine, key: TopicPartition) -> io::Result<()> {
     let Some(known) = machine.metadata.partition(key) else { return Ok(()) };
     let to = PartitionState { leader_epoch: known.leader_epoch + 1, ..PartitionState::from(known) };

@@ -1,20 +1,21 @@
-//! Who leads a partition: a pure decision over one partition and the brokers that are up.
+//! Elects the leader of one partition, as a pure function of its state and the live brokers.
 
 use crate::metadata::change::PartitionState;
 
-/// How a leader is looked for.
+/// The type of an election, like Kafka's `PartitionChangeBuilder.Election`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Election {
-    /// The leader stays where it can; else the first replica in sync that is up.
+    /// Retains the current leader if possible, or else elects the first live in-sync replica.
     Online,
-    /// The first replica where it is in sync and up; else as online.
+    /// Elects the first replica if it is alive and in sync, or else behaves like `Online`.
     Preferred,
-    /// As online; where no replica in sync is up, any replica that is up, and what only the others had is given up.
+    /// Like `Online`, but falls back to any live replica. In Kafka, that loses the records that the replica lacks.
     Unclean,
 }
 
-/// Where a partition stands after it was brought to `target`: a reassignment that is through ends, and a leader is
-/// elected. The ISR never becomes empty: its last members stay, without a leader.
+/// Returns the next state of a partition, given the desired replicas and ISR in `target`. Completes a reassignment
+/// whose replicas have caught up, and elects a leader. The ISR never becomes empty: its last members remain, and the
+/// partition has no leader.
 pub(crate) fn decide(
     known: &PartitionState,
     mut target: PartitionState,
@@ -30,14 +31,14 @@ pub(crate) fn decide(
     if !clean {
         target.isr = vec![leader];
     }
-    // Clients must notice both a new leader and a replica that is gone.
+    // Clients must notice a removed replica as well as a new leader, so both bump the leader epoch.
     let dropped = known.replicas.iter().any(|broker| !target.replicas.contains(broker));
     target.leader_epoch = known.leader_epoch + i32::from(leader != known.leader || dropped);
     target.leader = leader;
     target
 }
 
-/// Ends a reassignment whose final replicas are all in sync.
+/// Completes a reassignment if all its target replicas are in sync.
 fn complete(target: &mut PartitionState) {
     if target.adding.is_empty() && target.removing.is_empty() {
         return;
@@ -53,7 +54,7 @@ fn complete(target: &mut PartitionState) {
     }
 }
 
-/// The leader, and whether it has everything that was acknowledged.
+/// Returns the new leader, and whether the election is clean.
 fn choose(leader: i32, target: &PartitionState, election: Election, is_up: impl Fn(i32) -> bool) -> (i32, bool) {
     let fits = |broker: i32| target.isr.contains(&broker) && is_up(broker);
     let preferred = target.replicas.first().copied().filter(|first| election == Election::Preferred && fits(*first));

@@ -1,7 +1,7 @@
-//! AlterPartitionReassignments and ListPartitionReassignments: replicas that move, visibly.
+//! Handles `AlterPartitionReassignments` and `ListPartitionReassignments` (KIP-455).
 //!
-//! A reassignment adds its new replicas first; once they have copied everything, which is a matter of
-//! [`Settings::copy_time`](crate::machine::Settings) here, they are in sync and the old ones go.
+//! A reassignment first adds its new replicas. After the simulated catch-up time in
+//! [`Settings::copy_time`](crate::storage::config::Settings), they join the ISR and the old replicas are removed.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ use crate::metadata::{Partition, TopicPartition};
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::wire::refusal::Refusal;
 
-/// Begins, replaces or cancels reassignments, each partition by itself.
+/// Handles `AlterPartitionReassignments`: starts, replaces or cancels the reassignment of each partition independently.
 pub(crate) fn alter(machine: &mut Machine, cx: &Context, request: &AlterPartitionReassignmentsRequest) -> Outcome {
     let may_resize = cx.version < 1 || request.allow_replication_factor_change;
     let denied = !cx.may(machine, Operation::Alter, ResourceType::Cluster, CLUSTER);
@@ -46,7 +46,7 @@ pub(crate) fn alter(machine: &mut Machine, cx: &Context, request: &AlterPartitio
                     changes.extend(change);
                     partition.with_error_message(None)
                 }
-                // Of this one Kafka says no more than the code.
+                // Kafka sends no message with this error.
                 Err(why) if why.error == ResponseError::NoReassignmentInProgress => {
                     partition.with_error_code(why.code()).with_error_message(None)
                 }
@@ -72,7 +72,7 @@ fn failed(response: AlterPartitionReassignmentsResponse, error: ResponseError) -
     response.with_error_code(error.code()).with_error_message(Refusal::from(error).text())
 }
 
-/// Commits, and sets when replicas that are added will have copied everything.
+/// Commits the changes, and starts the catch-up timers of the added replicas.
 fn begin(machine: &mut Machine, changes: Vec<Change>) -> std::io::Result<()> {
     if changes.is_empty() {
         return Ok(());
@@ -122,7 +122,7 @@ fn change(
     Ok(changed.then_some(Change::PartitionChanged { id: found.id, partition: index, to }))
 }
 
-/// What Kafka asks of an assignment that somebody wrote.
+/// Validates a manual replica assignment as Kafka does.
 fn check(machine: &Machine, replicas: &[i32]) -> Result<(), Refusal> {
     let refuse = |text: String| Err(Refusal::new(ResponseError::InvalidReplicaAssignment, text));
     if replicas.is_empty() {
@@ -154,7 +154,7 @@ fn check_size(known: &Partition, size: usize) -> Result<(), Refusal> {
     Err(Refusal::new(ResponseError::InvalidReplicationFactor, text))
 }
 
-/// On the way to these replicas: the wanted ones first, then those that will go.
+/// Returns the intermediate state of a reassignment, which lists the target replicas before those being removed.
 fn moved(known: &Partition, wanted: Vec<i32>) -> PartitionState {
     let less = |all: &[i32], taken: &[i32]| -> Vec<i32> {
         let rest: BTreeSet<i32> = all.iter().copied().filter(|broker| !taken.contains(broker)).collect();
@@ -166,7 +166,7 @@ fn moved(known: &Partition, wanted: Vec<i32>) -> PartitionState {
     PartitionState { replicas, adding, removing, ..PartitionState::from(known) }
 }
 
-/// Back to where the partition was before its reassignment.
+/// Returns the state that reverts an ongoing reassignment.
 fn cancelled(machine: &Machine, topic: &str, index: i32, known: &Partition) -> Result<PartitionState, Refusal> {
     if known.adding.is_empty() && known.removing.is_empty() {
         return Err(ResponseError::NoReassignmentInProgress.into());
@@ -187,7 +187,7 @@ fn cancelled(machine: &Machine, topic: &str, index: i32, known: &Partition) -> R
     Ok(PartitionState { replicas, isr, adding: Vec::new(), removing: Vec::new(), ..PartitionState::from(known) })
 }
 
-/// Tells the reassignments under way: of the partitions asked for, or all.
+/// Handles `ListPartitionReassignments`: lists the ongoing reassignments of the requested partitions, or of all.
 pub(crate) fn list(machine: &mut Machine, cx: &Context, request: &ListPartitionReassignmentsRequest) -> Outcome {
     let response = ListPartitionReassignmentsResponse::default().with_error_message(None);
     if !cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {

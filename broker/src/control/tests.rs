@@ -1,4 +1,4 @@
-//! The controller under simulated time: elections, in-sync replicas, reassignments, and what faults do to them.
+//! Tests elections, ISR changes and reassignments under faults, in simulated time.
 
 mod properties;
 mod world;

@@ -1,10 +1,10 @@
-//! The configs that the controller goes by.
+//! Reads the configs that affect leader elections.
 
 use crate::config::broker_bool;
 use crate::machine::Machine;
 use crate::metadata::ConfigResource;
 
-/// Whether a replica that is not in sync may lead a topic's partition.
+/// Whether `unclean.leader.election.enable` is in effect for a topic.
 pub(crate) fn unclean(machine: &Machine, topic: &str) -> bool {
     const KEY: &str = "unclean.leader.election.enable";
     let own = machine.metadata.config(ConfigResource::TOPIC, topic, KEY);

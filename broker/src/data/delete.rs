@@ -1,4 +1,4 @@
-//! DeleteRecords: moves the start of a log forward.
+//! Handles `DeleteRecords`, which advances the log start offset.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -11,10 +11,10 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::{TopicPartition, is_internal};
 use crate::security::acl::{Operation, ResourceType};
 
-/// In place of an offset: everything up to the high watermark.
+/// The special offset that deletes all records up to the high watermark.
 const HIGH_WATERMARK: i64 = -1;
 
-/// Answers DeleteRecords.
+/// Handles `DeleteRecords`.
 pub(crate) fn delete_records(machine: &mut Machine, cx: &Context, request: &DeleteRecordsRequest) -> Outcome {
     let mut topics = Vec::new();
     for topic in &request.topics {

@@ -1,7 +1,7 @@
-//! Fetch: now, or when there is enough to give.
+//! Handles `Fetch`, including long polling.
 //!
-//! A request comes to a plan (see `session`); the plan is read (see `read`); what was
-//! read is answered at once, or the plan is parked until an append, another leader or the clock changes the outcome.
+//! The `session` module resolves a request to a fetch context, and the `read` module reads the partitions of that
+//! context. If there is not enough data, the fetch is parked until an append, a leader change or its timeout.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::fetch_request::FetchTopic;
@@ -16,19 +16,19 @@ use crate::config;
 use crate::machine::{Context, Machine, Outcome, Ticket, Timestamp};
 use crate::metadata::TopicPartition;
 
-/// From this version on there are sessions.
+/// The first version with fetch sessions.
 const SESSIONS: i16 = 7;
-/// From this version on topics are named by id.
+/// The first version that identifies topics by id.
 const BY_ID: i16 = 13;
 
-/// Whether a parked fetch may go on waiting.
+/// Whether a parked fetch may keep waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Wait {
     More,
     Over,
 }
 
-/// A fetch that waits.
+/// A parked fetch, like Kafka's `DelayedFetch`.
 #[derive(Debug)]
 pub(crate) struct Parked {
     pub(crate) cx: Context,
@@ -38,7 +38,8 @@ pub(crate) struct Parked {
     keys: Vec<TopicPartition>,
 }
 
-/// Answers, or parks the request until there are `min_bytes` or its time is over.
+/// Handles `Fetch`. Responds immediately, or parks the request until `min_bytes` are available or `max_wait_ms`
+/// expires.
 pub(crate) fn fetch(machine: &mut Machine, cx: &Context, request: FetchRequest) -> Outcome {
     let bounds = bounds(machine, cx, &request);
     let until = cx.now + i64::from(request.max_wait_ms.max(0));
@@ -83,7 +84,7 @@ fn said(cx: &Context, request: FetchRequest) -> Said {
         let topic = name(gone.topic, gone.topic_id);
         gone.partitions.into_iter().map(move |partition| PartitionRef { topic: topic.clone(), partition })
     });
-    // Before sessions every request is one that wants none.
+    // Versions without sessions behave like sessionless requests.
     let (id, epoch) = if cx.version >= SESSIONS { (request.session_id, request.session_epoch) } else { (0, -1) };
     Said { id, epoch, by_id, wants, forgotten: forgotten.collect() }
 }
@@ -92,7 +93,7 @@ fn stale() -> FetchResponse {
     FetchResponse::default().with_error_code(ResponseError::InvalidFetchSessionEpoch.code())
 }
 
-/// Reads what a plan is about; `None` where its session has been used by another request meanwhile.
+/// Reads the partitions of a fetch context. Returns `None` if another request has advanced its session in the meantime.
 fn read_plan(machine: &Machine, cx: &Context, plan: &Plan, bounds: &Bounds) -> Option<Reading> {
     match plan {
         Plan::Once(wants) | Plan::Full(wants) => Some(read::read(machine, cx, wants.iter(), bounds)),
@@ -122,7 +123,7 @@ fn answer(machine: &mut Machine, cx: &Context, plan: Plan, reading: Reading) -> 
         .with_node_endpoints(reading.endpoints.into_iter().map(endpoint).collect())
 }
 
-/// Puts neighbours of one topic together.
+/// Groups consecutive partitions of the same topic.
 fn by_topic(partitions: Vec<(PartitionRef, PartitionData)>) -> Vec<FetchableTopicResponse> {
     let mut topics: Vec<FetchableTopicResponse> = Vec::new();
     let mut last = None;
@@ -157,7 +158,7 @@ fn park(machine: &mut Machine, ticket: Ticket, parked: Parked) {
     machine.data.parked.insert(ticket, parked);
 }
 
-/// Takes a fetch out of waiting.
+/// Removes a parked fetch and its registrations with partitions.
 pub(crate) fn unpark(machine: &mut Machine, ticket: Ticket) -> Option<Parked> {
     let parked = machine.data.parked.remove(&ticket)?;
     for key in &parked.keys {
@@ -171,7 +172,7 @@ pub(crate) fn unpark(machine: &mut Machine, ticket: Ticket) -> Option<Parked> {
     Some(parked)
 }
 
-/// Looks at a parked fetch again.
+/// Tries to complete a parked fetch.
 pub(crate) fn retry(machine: &mut Machine, ticket: Ticket, wait: Wait) {
     let Some(mut parked) = unpark(machine, ticket) else { return };
     parked.cx.now = machine.now();

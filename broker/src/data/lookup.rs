@@ -1,4 +1,4 @@
-//! Finds a partition for a request that wants to read or write it, with the checks that Kafka makes on the way.
+//! Looks up the partition of a read or write request, with Kafka's checks of the leader and the leader epoch.
 
 use kafka_protocol::error::ResponseError;
 
@@ -6,19 +6,20 @@ use crate::log::Log;
 use crate::machine::{Context, Machine};
 use crate::metadata::{Partition, TopicPartition};
 
-/// Which replica a request is for.
+/// Which replicas may serve a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Asks {
     Leader,
     AnyReplica,
 }
 
-/// The partition and its log, where the asked broker may serve it.
+/// Returns the partition and its log, if the receiving broker may serve it. A `current_leader_epoch` of −1 is not
+/// checked.
 ///
 /// # Errors
 ///
-/// `UNKNOWN_TOPIC_OR_PARTITION`; `NOT_LEADER_OR_FOLLOWER`; `FENCED_LEADER_EPOCH` or `UNKNOWN_LEADER_EPOCH` where the
-/// client's idea of the leader epoch, −1 for none, is behind or ahead.
+/// `UNKNOWN_TOPIC_OR_PARTITION` or `NOT_LEADER_OR_FOLLOWER`; `FENCED_LEADER_EPOCH` if the client's leader epoch is
+/// older than the broker's, and `UNKNOWN_LEADER_EPOCH` if it is newer.
 pub(crate) fn partition<'a>(
     machine: &'a Machine,
     cx: &Context,
@@ -28,7 +29,7 @@ pub(crate) fn partition<'a>(
 ) -> Result<(&'a Partition, &'a Log), ResponseError> {
     let key = key.ok_or(ResponseError::UnknownTopicOrPartition)?;
     let partition = machine.metadata.partition(key).ok_or(ResponseError::UnknownTopicOrPartition)?;
-    // A broker without a replica knows no epoch that it could compare.
+    // A broker without a replica has no leader epoch to compare, so this check comes first.
     if !partition.replicas.contains(&cx.broker) {
         return Err(ResponseError::NotLeaderOrFollower);
     }
@@ -49,13 +50,13 @@ fn check_epoch(said: i32, is: i32) -> Result<(), ResponseError> {
     }
 }
 
-/// Who leads a partition, for a client that asked another broker.
+/// The current leader of a partition, for a client that sent its request to another broker (KIP-951).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Leader {
-    /// −1 where nobody does.
+    /// −1 if the partition has no leader.
     pub(crate) id: i32,
     pub(crate) epoch: i32,
-    /// Where to find it, when it listens where the client asked.
+    /// The leader's address, if it is alive and has the listener that the client used.
     pub(crate) node: Option<Node>,
 }
 
@@ -68,7 +69,7 @@ pub(crate) struct Node {
     pub(crate) rack: Option<String>,
 }
 
-/// The leader of a partition, as the asked broker knows it.
+/// Returns the current leader of a partition.
 pub(crate) fn leader(machine: &Machine, cx: &Context, key: TopicPartition) -> Option<Leader> {
     let partition = machine.metadata.partition(key)?;
     let (id, epoch) = (partition.leader, partition.leader_epoch);

@@ -1,4 +1,4 @@
-//! ListOffsets and OffsetForLeaderEpoch: where in a log something is.
+//! Handles `ListOffsets` and `OffsetForLeaderEpoch`.
 
 use std::collections::HashSet;
 use std::io;
@@ -18,9 +18,9 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::{Partition, TopicPartition};
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 
-/// A replica id that is a consumer's.
+/// The replica id that consumers send.
 const CONSUMER: i32 = -1;
-/// A replica id that may read at any replica, up to the end.
+/// The debugging replica id, which may read from any replica and up to the log end offset.
 const DEBUGGER: i32 = -2;
 
 const LATEST: i64 = -1;
@@ -30,7 +30,7 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// Answers ListOffsets.
+/// Handles `ListOffsets`.
 pub(crate) fn list_offsets(machine: &mut Machine, cx: &Context, request: &ListOffsetsRequest) -> Outcome {
     let twice = asked_twice(&request.topics);
     let mut topics = Vec::new();
@@ -66,7 +66,7 @@ fn asked_twice(topics: &[ListOffsetsTopic]) -> HashSet<(&str, i32)> {
     all.map(|(name, asked)| (name, asked.partition_index)).filter(|key| !seen.insert(*key)).collect()
 }
 
-/// Which version of the request brought a special time.
+/// Whether this version of the request supports the timestamp. Later versions added special negative values.
 fn is_supported(timestamp: i64, version: i16) -> bool {
     match timestamp {
         LATEST | EARLIEST | 0.. => true,
@@ -101,7 +101,7 @@ fn find(
     }
 }
 
-/// The epoch of the first record; of an empty log, that of its leader.
+/// Returns the leader epoch of the first record, or the current leader epoch if the log is empty.
 fn first_epoch(log: &Log, leader_epoch: i32) -> i32 {
     log.epoch_at(log.start_offset()).unwrap_or(leader_epoch)
 }
@@ -123,7 +123,7 @@ fn told(index: i32, version: i16, found: Result<Option<Found>, ResponseError>) -
     }
 }
 
-/// Answers OffsetForLeaderEpoch: where an epoch ended, for clients and replicas that look for where logs part.
+/// Handles `OffsetForLeaderEpoch`, with which consumers and followers detect log truncation (KIP-320).
 pub(crate) fn offset_for_leader_epoch(
     machine: &mut Machine,
     cx: &Context,
@@ -148,7 +148,7 @@ pub(crate) fn offset_for_leader_epoch(
     OffsetForLeaderEpochResponse::default().with_topics(topics).into()
 }
 
-/// Where the asked epoch ended, as the leader knows it: its own epoch goes on to the end of the log.
+/// Checks that the receiving broker leads the partition, and returns the end offset of the requested epoch.
 fn ended(
     machine: &Machine,
     cx: &Context,
@@ -159,7 +159,8 @@ fn ended(
     Ok(epoch_end(partition, log, asked.leader_epoch))
 }
 
-/// Where an epoch ended: the largest that is known and not above it, and the offset after its last record.
+/// Returns the largest leader epoch that is at most `epoch`, and its end offset. The current epoch ends at the log end
+/// offset.
 pub(crate) fn epoch_end(partition: &Partition, log: &Log, epoch: i32) -> Option<(i32, i64)> {
     if epoch == partition.leader_epoch {
         return Some((epoch, log.end_offset()));

@@ -1,4 +1,4 @@
-//! Produce: checks what a client sent as Kafka's leader does, and appends it.
+//! Handles `Produce`: validates each batch as a Kafka leader does, and appends it.
 
 use std::collections::HashMap;
 
@@ -23,16 +23,16 @@ use crate::records::validate::{Refusal, Rules, validate};
 use crate::security::acl::{Operation, ResourceType};
 use crate::transaction::admission::{self, Support, Writer};
 
-/// Clients of this name may write to internal topics.
+/// The client id that is allowed to produce to internal topics.
 const ADMIN_CLIENT: &str = "__admin_client";
-/// From this version on a `NOT_LEADER_OR_FOLLOWER` says who leads.
+/// The first version in which `NOT_LEADER_OR_FOLLOWER` includes the current leader (KIP-951).
 const SAYS_LEADER: i16 = 10;
-/// From this version on a batch adds its partition to the transaction.
+/// The first version in which a batch implicitly adds its partition to the transaction (KIP-890).
 const JOINS_TRANSACTIONS: i16 = 12;
-/// From this version on topics are named by id.
+/// The first version that identifies topics by id.
 const BY_ID: i16 = 13;
 
-/// What became of a partition's batch.
+/// The result of a successful append.
 #[derive(Clone, Copy, Debug)]
 struct Appended {
     first_offset: i64,
@@ -40,7 +40,7 @@ struct Appended {
     log_start: i64,
 }
 
-/// Why a partition's batch was not appended, with the log's start where Kafka says it.
+/// A failed append. `log_start` is −1 in the cases where Kafka does not report the log start offset.
 #[derive(Debug)]
 struct Refused {
     refusal: Refusal,
@@ -53,14 +53,14 @@ impl From<ResponseError> for Refused {
     }
 }
 
-/// What the partitions of one request have in common.
+/// The request fields that apply to all partitions.
 #[derive(Clone, Copy, Debug)]
 struct Asked<'a> {
     acks: i16,
     transactional_id: Option<&'a str>,
 }
 
-/// A topic of a request, looked up once.
+/// A resolved topic of a request.
 #[derive(Debug)]
 struct Target {
     name: StrBytes,
@@ -68,7 +68,7 @@ struct Target {
     config: TopicConfig,
 }
 
-/// Appends what is valid, partition by partition.
+/// Handles `Produce`. Each partition succeeds or fails independently.
 pub(crate) fn produce(machine: &mut Machine, cx: &Context, request: &ProduceRequest) -> Outcome {
     let transactional_id = request.transactional_id.as_ref().map(|id| id.as_str());
     if is_transactional(request) && !may_write_transactions(machine, cx, transactional_id) {
@@ -96,7 +96,7 @@ pub(crate) fn produce(machine: &mut Machine, cx: &Context, request: &ProduceRequ
         }
     }
     match request.acks {
-        // Nobody reads an answer: a closed connection is all that can tell of a failure.
+        // With `acks=0` there is no response, so closing the connection is the only way to signal an error.
         0 if refused => Outcome::Close,
         0 => Outcome::Silent,
         _ => response.into(),
@@ -145,7 +145,7 @@ fn target(machine: &mut Machine, cx: &Context, topic: &TopicProduceData) -> Resu
     Ok(Target { config: data::topic_config(machine, id, &name), name, id })
 }
 
-/// A partition that is there twice counts once, the last time.
+/// Removes duplicate partitions, retaining the last occurrence of each.
 fn last_of_each(partitions: &[PartitionProduceData]) -> Vec<&PartitionProduceData> {
     if partitions.len() < 2 {
         return partitions.iter().collect();
@@ -207,7 +207,7 @@ fn append(
     }
 }
 
-/// A transactional batch must belong to an open transaction of its producer.
+/// Verifies that a transactional batch belongs to an open transaction of its producer.
 fn admit(
     machine: &mut Machine,
     cx: &Context,
@@ -229,8 +229,8 @@ fn admit(
         .map_err(|error| unadmitted(error, cx.version))
 }
 
-/// In what words Kafka says that a transaction does not admit a batch. What older clients would not try again is told as
-/// an error that they do.
+/// Converts a failed transaction verification to Kafka's error and message. Errors that older clients would not retry
+/// are mapped to the retriable `NOT_ENOUGH_REPLICAS`.
 fn unadmitted(error: ResponseError, version: i16) -> Refused {
     let why = |name: &str| {
         format!("Unable to verify the partition has been added to the transaction. Underlying error: {name}")
@@ -252,7 +252,7 @@ fn unadmitted(error: ResponseError, version: i16) -> Refused {
     Refused { refusal, log_start: -1 }
 }
 
-/// `min.insync.replicas` asks for no more than there are.
+/// Whether the ISR satisfies `min.insync.replicas`, which is capped at the replication factor.
 fn has_enough_replicas(partition: &Partition, config: &TopicConfig) -> bool {
     let wanted = usize::try_from(config.min_insync_replicas).unwrap_or(0).min(partition.replicas.len());
     partition.isr.len() >= wanted
@@ -287,7 +287,8 @@ fn rules<'a>(cx: &Context, target: &'a Target, partition: i32) -> Rules<'a> {
     }
 }
 
-/// Kafka does not say where the log starts when no log was reached, or a batch is corrupt or too large.
+/// Kafka omits the log start offset if the request failed before it reached the log, or if the batch is corrupt or too
+/// large.
 fn with_start(refusal: Refusal, log_start: i64) -> Refused {
     let silent = [ResponseError::CorruptMessage, ResponseError::MessageTooLarge, ResponseError::RecordListTooLarge];
     let log_start = if refusal.at_the_door || silent.contains(&refusal.error) { -1 } else { log_start };
@@ -319,7 +320,7 @@ fn told(index: i32, result: Result<Appended, Refused>) -> PartitionProduceRespon
     }
 }
 
-/// KIP-951: who asked the wrong broker is told the right one.
+/// Adds the current leader and its endpoint to a `NOT_LEADER_OR_FOLLOWER` response (KIP-951).
 fn with_leader(
     machine: &Machine,
     cx: &Context,

@@ -1,4 +1,4 @@
-//! Reads the partitions of a fetch: one after the other, within its bounds.
+//! Reads the partitions of a fetch in order, within its size limits.
 
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
@@ -15,45 +15,47 @@ use crate::metadata::{Partition, Topic, TopicPartition};
 use crate::records::Header;
 use crate::security::acl::{Operation, ResourceType};
 
-/// From this version on a consumer may read at a follower (KIP-392).
+/// The first version in which consumers may fetch from followers (KIP-392).
 pub(crate) const FROM_FOLLOWER: i16 = 11;
-/// From this version on a `NOT_LEADER_OR_FOLLOWER` says who leads (KIP-951).
+/// The first version in which `NOT_LEADER_OR_FOLLOWER` includes the current leader (KIP-951).
 const SAYS_LEADER: i16 = 16;
-/// The replica selector that makes a leader send consumers to a replica in their rack.
+/// The replica selector with which a leader redirects consumers to a replica in their rack.
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
-/// Which records a consumer may see.
+/// The isolation level of a fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Isolation {
     Uncommitted,
     Committed,
 }
 
-/// How much a fetch wants, and of what.
+/// The parameters that apply to all partitions of a fetch.
 #[derive(Clone, Debug)]
 pub(crate) struct Bounds {
     pub(crate) min_bytes: i32,
     pub(crate) max_bytes: i32,
     pub(crate) isolation: Isolation,
-    /// The consumer's rack, of a version that may read at followers.
+    /// The consumer's rack, or `None` if the request version does not allow fetching from followers.
     pub(crate) rack: Option<String>,
 }
 
-/// What reading came to.
+/// The result of reading the partitions of a fetch.
 #[derive(Debug, Default)]
 pub(crate) struct Reading {
     pub(crate) partitions: Vec<(PartitionRef, PartitionData)>,
-    /// Partitions that were not even looked for in a log: they keep nobody from waiting for the others.
+    /// Unknown or unauthorized partitions. Unlike other errors, they do not stop the fetch from waiting for the
+    /// remaining partitions.
     pub(crate) refused: Vec<(PartitionRef, PartitionData)>,
     pub(crate) waits_for: Vec<TopicPartition>,
     pub(crate) endpoints: Vec<Node>,
     size: usize,
-    /// There is something to tell besides records.
+    /// Whether a partition has an error, a diverging epoch or a preferred replica, which must be reported without
+    /// waiting.
     urgent: bool,
 }
 
 impl Reading {
-    /// Whether there is less than the client asked for, and waiting may bring more.
+    /// Whether the fetch should wait, because it has less than `min_bytes` and nothing urgent to report.
     pub(crate) fn may_wait(&self, bounds: &Bounds) -> bool {
         let enough = usize::try_from(bounds.min_bytes).is_ok_and(|min| self.size < min);
         enough && !self.urgent && !self.waits_for.is_empty()
@@ -65,7 +67,7 @@ impl Reading {
     }
 }
 
-/// An answer without anything in it.
+/// Returns an empty response for a partition.
 fn nothing(partition: i32) -> PartitionData {
     PartitionData::default()
         .with_partition_index(partition)
@@ -74,7 +76,7 @@ fn nothing(partition: i32) -> PartitionData {
         .with_records(Some(Bytes::new()))
 }
 
-/// Reads the wanted partitions in order. The first records found are given even where they are over a bound.
+/// Reads the partitions in order. The first batch is returned even if it exceeds a size limit (KIP-74).
 pub(crate) fn read<'a>(
     machine: &Machine,
     cx: &Context,
@@ -164,10 +166,10 @@ fn with_leader(
     data.with_current_leader(current)
 }
 
-/// What one partition gives.
+/// The result of reading one partition.
 struct Taken {
     data: PartitionData,
-    /// It says something besides records.
+    /// Whether the response has a diverging epoch or a preferred replica, and must be sent without waiting.
     urgent: bool,
 }
 
@@ -211,7 +213,8 @@ fn take(
     Ok(Taken { data: data.with_aborted_transactions(aborted).with_records(Some(records)), urgent: false })
 }
 
-/// The replica in the consumer's rack, where the leader is in another and is told to send consumers away.
+/// Returns the preferred read replica: an in-sync replica in the consumer's rack, if the rack-aware selector is
+/// configured and the leader is in another rack.
 fn preferred(machine: &Machine, cx: &Context, partition: &Partition, rack: Option<&str>) -> Option<i32> {
     let rack = rack.filter(|rack| !rack.is_empty())?;
     if partition.leader != cx.broker || config::broker_str(machine, "replica.selector.class") != RACK_AWARE {
@@ -225,7 +228,7 @@ fn preferred(machine: &Machine, cx: &Context, partition: &Partition, rack: Optio
     partition.isr.iter().copied().find(is_there)
 }
 
-/// Where the client's log and this one part, when they do.
+/// Returns the epoch and the offset at which the client's log diverges from this log, if it does.
 fn diverging(partition: &Partition, log: &Log, want: &Want) -> Result<Option<EpochEndOffset>, ResponseError> {
     if want.last_fetched_epoch < 0 {
         return Ok(None);
@@ -236,7 +239,7 @@ fn diverging(partition: &Partition, log: &Log, want: &Want) -> Result<Option<Epo
     Ok(parts.then(|| EpochEndOffset::default().with_epoch(epoch).with_end_offset(end)))
 }
 
-/// The aborted transactions that touch what was read.
+/// Returns the aborted transactions that overlap the fetched records.
 fn aborted(log: &Log, from: i64, records: &Bytes, bound: i64) -> Vec<AbortedTransaction> {
     let to = end_of(records).unwrap_or(bound).min(bound);
     let told = |aborted: crate::log::producers::Aborted| {
@@ -246,7 +249,7 @@ fn aborted(log: &Log, from: i64, records: &Bytes, bound: i64) -> Vec<AbortedTran
     log.producers().aborted(from, to).into_iter().map(told).collect()
 }
 
-/// The offset after the last whole batch.
+/// Returns the offset after the last batch.
 fn end_of(records: &[u8]) -> Option<i64> {
     let mut rest = records;
     let mut end = None;

@@ -1,8 +1,8 @@
-//! Fetch sessions (KIP-227): what a client fetches is remembered, so that it need only say what changes, and is only told
-//! what changed.
+//! Incremental fetch sessions (KIP-227). The broker caches the partitions that a client fetches, so that requests and
+//! responses need to list only the changes.
 //!
-//! A broker keeps a bounded number of them. Nothing here reads logs; the cache knows of a partition only what was asked
-//! and what was last told.
+//! Each broker caches a limited number of sessions. This module does not read logs: it stores only the request
+//! parameters and the last reported offsets of each partition.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -13,37 +13,37 @@ use uuid::Uuid;
 
 use crate::machine::Timestamp;
 
-/// A topic as a client names it.
+/// A topic in a request, identified by name or by id.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum TopicRef {
     Name(TopicName),
     Id(Uuid),
 }
 
-/// A partition as a client names it.
+/// A partition in a request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct PartitionRef {
     pub(crate) topic: TopicRef,
     pub(crate) partition: i32,
 }
 
-/// What a client wants of a partition.
+/// The fetch parameters of one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Want {
     pub(crate) at: PartitionRef,
     pub(crate) offset: i64,
     pub(crate) max_bytes: i32,
-    /// −1 for none.
+    /// The client's current leader epoch, or −1.
     pub(crate) leader_epoch: i32,
-    /// −1 for none.
+    /// The leader epoch of the last fetched record, or −1.
     pub(crate) last_fetched_epoch: i32,
 }
 
-/// A remembered partition.
+/// A partition in a session, like Kafka's `CachedPartition`.
 #[derive(Clone, Debug)]
 struct Entry {
     want: Want,
-    /// As last told; −1 where an error was.
+    /// The last reported high watermark, or −1 after an error.
     high_watermark: i64,
     log_start: i64,
 }
@@ -53,14 +53,14 @@ impl Entry {
         Self { want, high_watermark: -1, log_start: -1 }
     }
 
-    /// Whether the client is to be told this, which is remembered then.
+    /// Updates the cached offsets, and returns whether the response must include this partition.
     fn changes(&mut self, data: &PartitionData) -> bool {
         let has_records = data.records.as_ref().is_some_and(|records| !records.is_empty());
         let moved = data.high_watermark != self.high_watermark || data.log_start_offset != self.log_start;
         self.high_watermark = data.high_watermark;
         self.log_start = data.log_start_offset;
         if data.error_code != 0 {
-            // Errors are told each time, and so is what comes after the last one.
+            // Errors are always reported. Resetting the high watermark ensures that the next success is reported too.
             self.high_watermark = -1;
             return true;
         }
@@ -68,15 +68,15 @@ impl Entry {
     }
 }
 
-/// One client's session.
+/// The fetch session of one client.
 #[derive(Debug)]
 pub(crate) struct Session {
-    /// What the next request must say.
+    /// The epoch that the next request must have.
     epoch: i32,
     by_id: bool,
     created: Timestamp,
     used: Timestamp,
-    /// In the order in which they are read: who gave records goes to the end.
+    /// The partitions in read order. For fairness, a partition that returns records moves to the end.
     order: BTreeMap<u64, Entry>,
     places: HashMap<PartitionRef, u64>,
     next_place: u64,
@@ -87,7 +87,7 @@ impl Session {
         Self { epoch: 1, by_id, created: now, used: now, order: BTreeMap::new(), places: HashMap::new(), next_place: 0 }
     }
 
-    /// What is fetched, in order.
+    /// Iterates over the partitions in read order.
     pub(crate) fn wants(&self) -> impl Iterator<Item = &Want> {
         self.order.values().map(|entry| &entry.want)
     }
@@ -112,7 +112,7 @@ impl Session {
         }
     }
 
-    /// Remembers what is told, and says whether it is to be told.
+    /// Records a partition's response in the session, and returns whether the response must include it.
     fn tell(&mut self, at: &PartitionRef, data: &PartitionData) -> bool {
         let Some(place) = self.places.get(at).copied() else { return false };
         let Some(entry) = self.order.get_mut(&place) else { return false };
@@ -126,18 +126,18 @@ impl Session {
     }
 }
 
-/// What a request is about.
+/// The partitions that a request fetches, like Kafka's `FetchContext`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Plan {
-    /// What it says itself, and nothing is remembered.
+    /// The partitions in the request, without a session.
     Once(Vec<Want>),
-    /// What it says itself, to be remembered.
+    /// The partitions in the request, which start a new session.
     Full(Vec<Want>),
-    /// What this session remembers, at this epoch.
+    /// The partitions of an existing session at this epoch.
     Incremental { id: i32, epoch: i32 },
 }
 
-/// What a request says of sessions.
+/// The fields of a request that concern its session.
 #[derive(Debug, Default)]
 pub(crate) struct Said {
     pub(crate) id: i32,
@@ -147,14 +147,14 @@ pub(crate) struct Said {
     pub(crate) forgotten: Vec<PartitionRef>,
 }
 
-/// The epoch of a request that wants a session.
+/// The epoch of a request that opens a session.
 const INITIAL: i32 = 0;
-/// The epoch of a request that wants none.
+/// The epoch of a request that closes its session, or uses none.
 const FINAL: i32 = -1;
-/// How long a session is safe from others that want its place.
+/// The time for which a session is protected from eviction, in milliseconds.
 const SAFE_FOR: i64 = 120_000;
 
-/// The sessions of one broker.
+/// The fetch session cache of one broker.
 #[derive(Debug, Default)]
 pub(crate) struct Sessions {
     sessions: HashMap<i32, Session>,
@@ -162,12 +162,12 @@ pub(crate) struct Sessions {
 }
 
 impl Sessions {
-    /// Finds what a request is about, and takes its changes into its session.
+    /// Determines the fetch context of a request, and applies its changes to its session.
     ///
     /// # Errors
     ///
-    /// `FETCH_SESSION_ID_NOT_FOUND`, `INVALID_FETCH_SESSION_EPOCH` or `FETCH_SESSION_TOPIC_ID_ERROR`; the client begins
-    /// a new session then.
+    /// `FETCH_SESSION_ID_NOT_FOUND`, `INVALID_FETCH_SESSION_EPOCH` or `FETCH_SESSION_TOPIC_ID_ERROR`, after which the
+    /// client opens a new session.
     pub(crate) fn plan(&mut self, said: Said, now: Timestamp) -> Result<Plan, ResponseError> {
         if said.epoch == INITIAL || said.epoch == FINAL {
             self.sessions.remove(&said.id);
@@ -195,19 +195,19 @@ impl Sessions {
         Ok(Plan::Incremental { id: said.id, epoch: session.epoch })
     }
 
-    /// The session of a plan, unless another request has used it since.
+    /// Returns a session, unless another request has advanced its epoch.
     pub(crate) fn get(&self, id: i32, epoch: i32) -> Option<&Session> {
         self.sessions.get(&id).filter(|session| session.epoch == epoch)
     }
 
-    /// Leaves of an answer only what the client does not know.
+    /// Removes the partitions without changes from an incremental response.
     pub(crate) fn tell(&mut self, id: i32, answer: &mut Vec<(PartitionRef, PartitionData)>) {
         if let Some(session) = self.sessions.get_mut(&id) {
             answer.retain(|(at, data)| session.tell(at, data));
         }
     }
 
-    /// Remembers a full fetch and what is answered to it. Returns the session's id, 0 where there is no place for one.
+    /// Opens a session from a full fetch and its response. Returns the session id, or 0 if the cache is full.
     pub(crate) fn begin(
         &mut self,
         wants: Vec<Want>,
@@ -230,8 +230,9 @@ impl Sessions {
         id
     }
 
-    /// Makes place for a session of so many partitions: the one that is idle for longest goes when it is no longer safe,
-    /// or else the smallest of those that are not new, when it is smaller.
+    /// Tries to evict a session for a new one with `size` partitions. Prefers the least recently used session, if it
+    /// has been idle for `EVICTION_MS`. Otherwise evicts the smallest session older than `EVICTION_MS`, if it is
+    /// smaller than the new one.
     fn evict(&mut self, size: usize, now: Timestamp) -> bool {
         let idle = self.sessions.iter().min_by_key(|(id, session)| (session.used, **id));
         let idle = idle.filter(|(_, session)| now - session.used > SAFE_FOR).map(|(id, _)| *id);
@@ -243,7 +244,8 @@ impl Sessions {
         }
     }
 
-    /// Ids are scattered, so that one that a client made up or kept from another run is not found.
+    /// Returns a new session id. Ids are scattered, so that an id that is invented or left from an earlier run is
+    /// unlikely to match.
     fn new_id(&mut self) -> i32 {
         loop {
             self.last_id = self.last_id.wrapping_add(0x3c6e_f372) & i32::MAX;

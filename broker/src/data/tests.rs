@@ -1,4 +1,4 @@
-//! The data plane as clients meet it, under simulated time. `world` is the cluster and the clients.
+//! Tests the data plane from a client's point of view, in simulated time.
 
 mod fetch;
 mod produce;

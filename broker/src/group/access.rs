@@ -1,4 +1,4 @@
-//! Who may ask this broker about a group.
+//! Checks that a group request is authorized and has reached the group's coordinator.
 
 use kafka_protocol::error::ResponseError;
 
@@ -7,11 +7,11 @@ use crate::machine::{Context, Machine};
 use crate::metadata::TopicPartition;
 use crate::security::acl::{Operation, ResourceType};
 
-/// The partition that keeps a group, for a request that this broker may answer about it.
+/// Runs all checks for a group request, and returns the group's partition of `__consumer_offsets`.
 ///
 /// # Errors
 ///
-/// `GroupAuthorizationFailed`, `InvalidGroupId` for an empty name, or [`coordinated`]'s.
+/// `GROUP_AUTHORIZATION_FAILED`, `INVALID_GROUP_ID` for an empty id, or `NOT_COORDINATOR`.
 pub(crate) fn group(
     machine: &Machine,
     cx: &Context,
@@ -25,28 +25,21 @@ pub(crate) fn group(
     coordinated(machine, cx, id)
 }
 
-/// Whether the principal may do this to the group.
-///
-/// # Errors
-///
-/// `GroupAuthorizationFailed`.
+/// Checks that the principal may perform the operation on the group.
 pub(crate) fn allowed(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Result<(), ResponseError> {
     let may = cx.may(machine, operation, ResourceType::Group, id);
     if may { Ok(()) } else { Err(ResponseError::GroupAuthorizationFailed) }
 }
 
-/// The partition that keeps a group, if the broker that was asked leads it.
-///
-/// # Errors
-///
-/// `NotCoordinator`.
+/// Checks that the receiving broker is the group's coordinator, and returns the group's partition of
+/// `__consumer_offsets`.
 pub(crate) fn coordinated(machine: &Machine, cx: &Context, id: &str) -> Result<TopicPartition, ResponseError> {
     let key = known_partition(machine, CoordinatorKind::Group, id).ok_or(ResponseError::NotCoordinator)?;
     let leader = machine.metadata.partition(key).map(|partition| partition.leader);
     if leader == Some(cx.broker) { Ok(key) } else { Err(ResponseError::NotCoordinator) }
 }
 
-/// A client's address as groups tell it: `/127.0.0.1`.
+/// Formats the client's host as Kafka reports it for group members, such as `/127.0.0.1`.
 pub(crate) fn host(cx: &Context) -> String {
     format!("/{}", cx.peer)
 }

@@ -1,4 +1,4 @@
-//! ListGroups, DescribeGroups, ConsumerGroupDescribe and DeleteGroups.
+//! Handles `ListGroups`, `DescribeGroups` and `DeleteGroups`.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
@@ -19,10 +19,10 @@ use crate::metadata::TopicPartition;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::security::authorizer::authorized_operations;
 
-/// Says that authorized operations were not asked for.
+/// The value of `authorized_operations` if the request did not ask for them.
 pub(crate) const OPERATIONS_OMITTED: i32 = i32::MIN;
 
-/// Answers ListGroups with the groups that this broker coordinates.
+/// Handles `ListGroups`: lists the groups that the receiving broker coordinates.
 pub(crate) fn list_groups(machine: &mut Machine, cx: &Context, request: &ListGroupsRequest) -> Outcome {
     let everything = cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER);
     let wanted = |filter: &[StrBytes], value: &str| {
@@ -57,7 +57,7 @@ pub(crate) fn list_groups(machine: &mut Machine, cx: &Context, request: &ListGro
     ListGroupsResponse::default().with_groups(listed.chain(shares).collect()).into()
 }
 
-/// Answers DescribeGroups: classic groups.
+/// Handles `DescribeGroups`, which describes only classic groups.
 pub(crate) fn describe_groups(machine: &mut Machine, cx: &Context, request: &DescribeGroupsRequest) -> Outcome {
     let describe = |id: &GroupId| {
         let described =
@@ -83,7 +83,7 @@ pub(crate) fn describe_groups(machine: &mut Machine, cx: &Context, request: &Des
     DescribeGroupsResponse::default().with_groups(invalid_first(&request.groups).map(describe).collect()).into()
 }
 
-/// Groups without a name are refused before the others are looked at.
+/// Orders empty group ids first, because Kafka rejects them before it processes the others.
 pub(crate) fn invalid_first(groups: &[GroupId]) -> impl Iterator<Item = &GroupId> {
     let (invalid, valid): (Vec<&GroupId>, Vec<&GroupId>) = groups.iter().partition(|id| id.is_empty());
     invalid.into_iter().chain(valid)
@@ -116,7 +116,7 @@ fn classic(described: DescribedGroup, group: &Classic) -> DescribedGroup {
         .with_members(members.collect())
 }
 
-/// Answers DeleteGroups: only groups without members go.
+/// Handles `DeleteGroups`. Only empty groups can be deleted.
 pub(crate) fn delete_groups(machine: &mut Machine, cx: &Context, request: &DeleteGroupsRequest) -> Outcome {
     let mut results = Vec::new();
     for id in invalid_first(&request.groups_names) {
@@ -137,11 +137,7 @@ pub(crate) fn delete_groups(machine: &mut Machine, cx: &Context, request: &Delet
     DeleteGroupsResponse::default().with_results(results).into()
 }
 
-/// Removes a group with everything that it has.
-///
-/// # Errors
-///
-/// When the log cannot be written.
+/// Deletes a group and its offsets, and writes their tombstones.
 pub(crate) fn remove(machine: &mut Machine, key: TopicPartition, id: &str) -> Result<(), ResponseError> {
     let places = machine.groups.offsets(id).map(|known| known.keys().cloned().collect()).unwrap_or_default();
     offsets::delete::forget(machine, key, id, places)?;

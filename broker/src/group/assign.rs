@@ -1,6 +1,6 @@
-//! Server-side assignors: who of a consumer group reads which partition.
+//! The server-side partition assignors of consumer groups (KIP-848).
 //!
-//! Each is a pure function from subscriptions, partitions and the last assignment to the next one.
+//! Each assignor is a pure function of the subscriptions, the partition counts and the previous assignment.
 
 pub(crate) mod range;
 pub(crate) mod uniform;
@@ -11,23 +11,24 @@ use uuid::Uuid;
 
 use crate::metadata::TopicPartition;
 
-/// Partitions of one member.
+/// The partitions that are assigned to one member.
 pub(crate) type Partitions = BTreeSet<TopicPartition>;
 
-/// What an assignor goes by.
+/// The input of an assignor.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Input {
-    /// Each member's topics, by member id.
+    /// The subscribed topics, by member id.
     pub(crate) subscriptions: BTreeMap<String, BTreeSet<Uuid>>,
-    /// The instance ids of static members: they sort by these, so that their share outlives their member id.
+    /// The instance ids of static members. Sorting by instance id keeps their assignment stable when their member id
+    /// changes.
     pub(crate) instances: BTreeMap<String, String>,
-    /// How many partitions each topic has.
+    /// The partition count of each topic.
     pub(crate) topics: BTreeMap<Uuid, i32>,
-    /// The last assignment.
+    /// The previous assignment.
     pub(crate) last: BTreeMap<String, Partitions>,
 }
 
-/// The assignors that there are, the default first.
+/// The available assignors. `Uniform` is the default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Assignor {
     Uniform,
@@ -46,7 +47,7 @@ impl Assignor {
         [Self::Uniform, Self::Range].into_iter().find(|assignor| assignor.name() == name)
     }
 
-    /// The next assignment; every member has an entry.
+    /// Computes the next assignment, which has an entry for every member.
     pub(crate) fn assign(self, input: &Input) -> BTreeMap<String, Partitions> {
         match self {
             Self::Uniform => uniform::assign(input),

@@ -1,7 +1,8 @@
-//! The classic group protocol: JoinGroup, SyncGroup, Heartbeat, LeaveGroup.
+//! The classic group protocol: `JoinGroup`, `SyncGroup`, `Heartbeat` and `LeaveGroup`.
 //!
-//! [`group::Classic`] is the state machine of one group; here it meets requests, configs and the log. What it answers,
-//! it answers by ticket: the ticket of the request at hand, or of requests that were parked before.
+//! [`group::ClassicGroup`] is the state machine of one group. This module connects it to requests, configs and the log.
+//! The state machine addresses each response to a request id, which belongs either to the current request or to a
+//! parked one.
 
 pub(crate) mod answer;
 pub(crate) mod group;
@@ -30,7 +31,7 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::TopicPartition;
 use crate::security::acl::Operation;
 
-/// Answers JoinGroup, or parks it until the group's members are together.
+/// Handles `JoinGroup`, which is usually parked until the join phase completes.
 pub(crate) fn join_group(machine: &mut Machine, cx: &Context, request: JoinGroupRequest) -> Outcome {
     let waiter = Waiter { ticket: cx.ticket, version: cx.version };
     let (id, member) = (request.group_id.to_string(), request.member_id.clone());
@@ -57,15 +58,15 @@ fn check_session(machine: &Machine, timeout: i64) -> Result<(), ResponseError> {
     if (min..=max).contains(&timeout) { Ok(()) } else { Err(ResponseError::InvalidSessionTimeout) }
 }
 
-/// The protocol of a group that a classic member talks to.
+/// The type of the group that a classic request addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Protocol {
     Classic,
-    /// The group has members of the new protocol, or had some: the classic ones are its guests.
+    /// A KIP-848 consumer group, which also supports classic members during a migration.
     Consumer,
 }
 
-/// Sees that there is a group of this name to join: a newcomer makes one, also in place of an empty consumer group.
+/// Ensures that the group to join exists. A new member creates a classic group, which replaces an empty consumer group.
 fn open(machine: &mut Machine, key: TopicPartition, id: &str, newcomer: bool) -> Result<Protocol, ResponseError> {
     match machine.groups.kind(id) {
         Some(Kind::Classic(_)) => return Ok(Protocol::Classic),
@@ -100,7 +101,7 @@ fn joining(cx: &Context, request: JoinGroupRequest, waiter: Waiter) -> Join {
     }
 }
 
-/// Answers SyncGroup, or parks it until the leader has decided.
+/// Handles `SyncGroup`, which is parked until the leader has sent the assignment.
 pub(crate) fn sync_group(machine: &mut Machine, cx: &Context, request: SyncGroupRequest) -> Outcome {
     let id = request.group_id.to_string();
     let sync = Sync {
@@ -122,7 +123,7 @@ pub(crate) fn sync_group(machine: &mut Machine, cx: &Context, request: SyncGroup
     }
 }
 
-/// Answers Heartbeat.
+/// Handles `Heartbeat`.
 pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: &HeartbeatRequest) -> Outcome {
     let id = request.group_id.to_string();
     let response = HeartbeatResponse::default();
@@ -141,7 +142,7 @@ pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: &Heartbeat
     }
 }
 
-/// Answers LeaveGroup: one member before version 3, any number from there on.
+/// Handles `LeaveGroup`, which has a single member before version 3 and a batch of members since then.
 pub(crate) fn leave_group(machine: &mut Machine, cx: &Context, request: LeaveGroupRequest) -> Outcome {
     let id = request.group_id.to_string();
     let members: Vec<Leaver> = if cx.version >= 3 {
@@ -167,7 +168,7 @@ pub(crate) fn leave_group(machine: &mut Machine, cx: &Context, request: LeaveGro
     }
 }
 
-/// A member as LeaveGroup names it: its id and its instance id.
+/// The member id and the instance id of a leaving member.
 type Leaver = (StrBytes, Option<StrBytes>);
 
 fn leave_all(group: &mut Classic, members: &[Leaver], step: &mut Step) -> Vec<Result<(), ResponseError>> {
@@ -176,7 +177,7 @@ fn leave_all(group: &mut Classic, members: &[Leaver], step: &mut Step) -> Vec<Re
     for (id, instance) in members {
         let left = group.leave(id, instance.as_deref(), step);
         rebalance |= left.is_ok();
-        // An id that was only waited for is no reason to rebalance a group that is at rest.
+        // Removing a pending member does not trigger a new rebalance.
         if left == Ok(Left::Pending) && group.state != State::PreparingRebalance {
             rebalance = false;
         }
@@ -199,7 +200,7 @@ fn left_response(version: i16, members: Vec<Leaver>, left: Vec<Result<(), Respon
     LeaveGroupResponse::default().with_members(members.into_iter().zip(codes).map(member).collect())
 }
 
-/// The partition and the protocol of a group whose member asks.
+/// Checks access to an existing group, and returns its partition of `__consumer_offsets` and its type.
 fn member_of(machine: &Machine, cx: &Context, id: &str) -> Result<(TopicPartition, Protocol), ResponseError> {
     let key = access::group(machine, cx, id, Operation::Read)?;
     match machine.groups.kind(id).ok_or(ResponseError::UnknownMemberId)? {
@@ -208,7 +209,7 @@ fn member_of(machine: &Machine, cx: &Context, id: &str) -> Result<(TopicPartitio
     }
 }
 
-/// Lets a group take one step, writes what must survive, and answers whoever it answered.
+/// Runs one step of a group's state machine, persists the group if necessary, and sends the resulting responses.
 pub(crate) fn step(
     machine: &mut Machine,
     key: TopicPartition,
@@ -246,7 +247,7 @@ pub(crate) fn step(
     outcome
 }
 
-/// The group goes on elsewhere, at another coordinator or in the other protocol: whoever waits is told why it waits in vain.
+/// Fails the parked requests of a group that moves to another coordinator or converts to the other protocol.
 pub(crate) fn dismiss(machine: &mut Machine, group: &Classic, why: ResponseError) {
     for member in group.members.values() {
         if let Some(waiter) = member.joining {

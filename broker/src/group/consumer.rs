@@ -1,6 +1,7 @@
-//! The consumer group protocol of KIP-848: members send heartbeats, and the coordinator decides.
+//! The consumer group protocol of KIP-848, in which members send heartbeats and the coordinator assigns partitions.
 //!
-//! [`group::Consumer`] is the state machine of one group; here it meets requests, configs and the log.
+//! [`group::ConsumerGroup`] is the state machine of one group. This module connects it to requests, configs and the
+//! log.
 
 pub(crate) mod check;
 pub(crate) mod classic;
@@ -26,7 +27,7 @@ use crate::config::{broker_i64, broker_str};
 use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::{ConfigResource, TopicPartition};
 
-/// Answers ConsumerGroupHeartbeat.
+/// Handles `ConsumerGroupHeartbeat`.
 pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: ConsumerGroupHeartbeatRequest) -> Outcome {
     let id = request.group_id.to_string();
     let answer = check::heartbeat(machine, cx, request).and_then(|beat| {
@@ -47,12 +48,12 @@ pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: ConsumerGr
     .into()
 }
 
-/// An id for a member that brings none, as Kafka writes its UUIDs.
+/// Generates a member id in the format of Kafka's UUIDs.
 pub(crate) fn fresh_member_id() -> String {
     URL_SAFE_NO_PAD.encode(Uuid::new_v4())
 }
 
-/// A refusal that says no more than its code.
+/// Creates an error without a message.
 pub(crate) fn plain(error: ResponseError) -> Refusal {
     Refusal::new(error, "")
 }
@@ -67,7 +68,7 @@ fn answered(response: ConsumerGroupHeartbeatResponse, beat: Beat) -> ConsumerGro
     }))
 }
 
-/// Partitions as most messages list them.
+/// Groups partitions by topic, as most messages list them.
 pub(crate) fn by_topic(partitions: &Partitions) -> Vec<(uuid::Uuid, Vec<i32>)> {
     let mut out: Vec<(uuid::Uuid, Vec<i32>)> = Vec::new();
     for key in partitions {
@@ -88,7 +89,7 @@ fn take(machine: &mut Machine, key: TopicPartition, beat: &Heartbeat) -> Result<
     .unwrap_or_else(|| Err(plain(ResponseError::UnknownServerError)))
 }
 
-/// Sees that there is a consumer group of this name: who joins makes one, also of a classic group.
+/// Ensures that the consumer group exists. A joining member creates it, or converts a classic group of the same id.
 fn open(machine: &mut Machine, key: TopicPartition, beat: &Heartbeat) -> Result<(), Refusal> {
     let id = &beat.group;
     let joins = beat.epoch == 0;
@@ -111,7 +112,7 @@ fn open(machine: &mut Machine, key: TopicPartition, beat: &Heartbeat) -> Result<
     Ok(())
 }
 
-/// A group's own setting, within what the brokers allow; else the brokers' setting.
+/// Returns a group's own timeout or interval, clamped to the broker's bounds, or else the broker's default.
 fn interval(machine: &Machine, group: &str, name: &str) -> i64 {
     let broker = format!("group.{name}");
     let own = machine.metadata.config(ConfigResource::GROUP, group, name).and_then(|value| value.parse::<i64>().ok());
@@ -120,8 +121,8 @@ fn interval(machine: &Machine, group: &str, name: &str) -> i64 {
     own.max(bound("min")).min(bound("max").max(1))
 }
 
-/// Lets a group take one step and writes what has changed. A step that leaves only classic members may leave a classic
-/// group.
+/// Runs one step of a group's state machine, and persists the changes. Downgrades the group if only classic members
+/// remain and the migration policy allows it.
 pub(crate) fn step<R>(
     machine: &mut Machine,
     key: TopicPartition,

@@ -1,11 +1,11 @@
-//! What a group of either protocol can say about itself.
+//! The properties that classic groups and consumer groups have in common.
 
 use super::Kind;
 use super::classic::group::Classic;
 use super::subscription::Subscription;
 
 impl Kind {
-    /// The group's type, as ListGroups names it.
+    /// Returns the group's type as `ListGroups` reports it.
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Classic(_) => "classic",
@@ -34,7 +34,7 @@ impl Kind {
         }
     }
 
-    /// Whether a member of the group reads this topic, as far as can be told.
+    /// Whether any member may be subscribed to this topic.
     pub(crate) fn is_subscribed(&self, topic: &str) -> bool {
         match self {
             Self::Classic(group) => classic_is_subscribed(group, topic),
@@ -43,7 +43,7 @@ impl Kind {
     }
 }
 
-/// Who cannot be understood may read anything.
+/// A member whose subscription cannot be parsed counts as subscribed to every topic.
 fn classic_is_subscribed(group: &Classic, topic: &str) -> bool {
     if group.members.is_empty() || group.protocol_type.as_deref() != Some("consumer") {
         return false;

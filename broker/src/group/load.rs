@@ -1,4 +1,4 @@
-//! Brings groups back from the records of a partition of `__consumer_offsets`.
+//! Loads groups by replaying a partition of `__consumer_offsets`.
 
 use super::stored::{self, classic, consumer, offset};
 use super::{Group, Kind, classic as classic_group, consumer as consumer_group, due};
@@ -9,7 +9,7 @@ use crate::metadata::TopicPartition;
 use crate::records::Header;
 use crate::records::read::Record;
 
-/// Reads one partition from its start to its end, as the coordinator does that takes it over.
+/// Replays one partition from its start to its end, as a coordinator does when it becomes the leader.
 pub(crate) fn partition(machine: &mut Machine, partition: i32) {
     let name = CoordinatorKind::Group.topic();
     let source = Source { topic: name, partition, keeps: "groups and committed offsets" };
@@ -28,7 +28,7 @@ fn replay(machine: &mut Machine, partition: i32, header: &Header, records: Vec<R
     for record in records {
         let Some(key) = record.key.as_deref() else { continue };
         if header.is_control() {
-            // A marker's key is its version and its type: 0 aborts, 1 commits.
+            // A marker's key has a version and a type, which is 0 for abort and 1 for commit.
             let committed = key.get(2..4) == Some(&[0, 1]);
             super::transaction_ended(machine, header.producer_id, partition, committed);
         } else {
@@ -77,7 +77,8 @@ fn replay_classic(machine: &mut Machine, record: &Record) {
     machine.groups.replace(&id, Kind::Classic(Box::new(group)));
 }
 
-/// A group's own records are gone. Its offsets have records of their own: the group may have become one of another protocol.
+/// Applies a group's tombstone. Offsets have their own records and are retained, because the group may only have
+/// changed its protocol.
 fn dissolve(machine: &mut Machine, id: &str) {
     let now = machine.now();
     match machine.groups.all.get_mut(id) {
@@ -86,7 +87,7 @@ fn dissolve(machine: &mut Machine, id: &str) {
     }
 }
 
-/// A record of a consumer group: it changes the group in memory as it did when it was written.
+/// Applies a record of a consumer group to the state in memory.
 fn replay_consumer(machine: &mut Machine, record: &Record) {
     let Some((id, change)) = record.key.as_deref().and_then(|key| consumer::read(key, record.value.as_deref())) else {
         return;
@@ -107,8 +108,8 @@ fn replay_consumer(machine: &mut Machine, record: &Record) {
     }
 }
 
-/// Lets these groups go on from what was stored, as a coordinator does that has just taken over: members of consumer groups
-/// get a session from now on, those of classic ones have theirs.
+/// Resumes groups that were just loaded. Members of consumer groups start new sessions here; members of classic groups
+/// got theirs when they were decoded.
 pub(crate) fn start_sessions(machine: &mut Machine, groups: &[String]) {
     for id in groups {
         let Some(key) = known_partition(machine, CoordinatorKind::Group, id) else { continue };

@@ -1,8 +1,8 @@
-//! Moves a live group from the classic protocol to KIP-848, and back, as Kafka does it.
+//! Upgrades a live classic group to a consumer group (KIP-848), and downgrades it again, as Kafka does.
 //!
-//! The first member that speaks the new protocol takes the group along; those that do not yet are then members of a
-//! consumer group ([`classic`](super::consumer::classic)). When the last one that speaks it is gone, and others are left,
-//! the group is a classic one again. Offsets belong to the group's name and stay as they are.
+//! The first member that uses the consumer protocol triggers the upgrade, and the existing members become
+//! [`classic`](super::consumer::classic) members of the consumer group. The group is downgraded when only classic
+//! members remain. Offsets belong to the group id, and are not affected.
 
 use kafka_protocol::error::ResponseError;
 
@@ -17,13 +17,13 @@ use crate::config::{broker_i64, broker_str};
 use crate::machine::{Machine, Timestamp};
 use crate::metadata::{Metadata, TopicPartition};
 
-/// Which ways live groups may go: `group.consumer.migration.policy`.
+/// The allowed directions of migration, from `group.consumer.migration.policy`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Policy {
     Bidirectional,
     Upgrade,
     Downgrade,
-    /// Nor may a classic member join a group of the new protocol.
+    /// Also prevents classic members from joining a consumer group.
     Disabled,
 }
 
@@ -38,11 +38,11 @@ impl Policy {
     }
 }
 
-/// Makes a consumer group of a classic one that has members, for one that speaks the new protocol.
+/// Converts a non-empty classic group to a consumer group, when a member joins with the consumer protocol.
 ///
 /// # Errors
 ///
-/// `GroupIdNotFound` with Kafka's reason, and nothing has changed.
+/// `GROUP_ID_NOT_FOUND` with Kafka's reason if the group cannot be converted. The group is then unchanged.
 pub(crate) fn upgrade(machine: &mut Machine, key: TopicPartition, id: &str) -> Result<(), Refusal> {
     let Some(Kind::Classic(known)) = machine.groups.kind(id) else { return Ok(()) };
     let max_size = usize::try_from(broker_i64(machine, "group.consumer.max.size")).unwrap_or(usize::MAX);
@@ -72,7 +72,7 @@ pub(crate) fn upgrade(machine: &mut Machine, key: TopicPartition, id: &str) -> R
     Ok(())
 }
 
-/// The same members with the partitions that they may read; what is wrong with them where that cannot be.
+/// Builds a consumer group with the same members and partitions, or returns the reason why that is impossible.
 fn upgraded(group: &Classic, metadata: &Metadata, now: Timestamp) -> Result<Consumer, &'static str> {
     const MALFORMED: &str = "the embedded consumer protocol is malformed.";
     const CUSTOM: &str = "an unsupported custom assignor is in use. Please refer to the documentation or switch to a \
@@ -91,7 +91,7 @@ fn upgraded(group: &Classic, metadata: &Metadata, now: Timestamp) -> Result<Cons
         if !assignment.user_data.is_empty() {
             return Err(CUSTOM);
         }
-        // A member that has not heard of its assignment yet still reads what it named as it joined.
+        // A member that has not yet received its assignment still reads the owned partitions of its subscription.
         let mut assigned = by_id(&assignment.partitions, metadata);
         assigned.extend(by_id(&details.owned, metadata));
         let member = Member {
@@ -117,7 +117,7 @@ fn upgraded(group: &Classic, metadata: &Metadata, now: Timestamp) -> Result<Cons
     Ok(out)
 }
 
-/// Whether a step has left only members that speak the classic protocol, and the group may follow them.
+/// Whether a step has removed a member, only classic members remain, and the group may be downgraded.
 pub(crate) fn is_over(machine: &Machine, before: &Consumer, after: &Consumer) -> bool {
     let max_size = usize::try_from(broker_i64(machine, "group.max.size")).unwrap_or(usize::MAX);
     before.members.keys().any(|id| !after.members.contains_key(id))
@@ -127,8 +127,8 @@ pub(crate) fn is_over(machine: &Machine, before: &Consumer, after: &Consumer) ->
         && after.members.len() <= max_size
 }
 
-/// Makes a classic group of a consumer group whose members all speak the classic protocol. `before` is what is stored of it.
-/// Unless each of them has what it is to have, they join again.
+/// Converts a consumer group with only classic members to a classic group. `before` is the group's persisted state. The
+/// members must rejoin unless the group was stable.
 pub(crate) fn downgrade(machine: &mut Machine, key: TopicPartition, id: &str, before: &Consumer) {
     let Some(Kind::Consumer(known)) = machine.groups.kind(id) else { return };
     let settled = known.state() == ConsumerState::Stable;
@@ -145,8 +145,8 @@ pub(crate) fn downgrade(machine: &mut Machine, key: TopicPartition, id: &str, be
     tracing::info!(group = id, "downgraded a consumer group to a classic group");
 }
 
-/// The same members with all that they may still read, so that nobody else is given it. Where they have to join again,
-/// nobody leads: they also do after a restart.
+/// Builds a classic group in which each member has every partition that it may still read, so that no other member gets
+/// it. A group that must rebalance has no leader, which also triggers the rebalance after a restart.
 fn downgraded(group: &Consumer, settled: bool, metadata: &Metadata, now: Timestamp) -> Classic {
     let mut out = Classic::new(now);
     out.generation = group.assignment_epoch;

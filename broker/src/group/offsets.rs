@@ -1,4 +1,4 @@
-//! Committed offsets: what a group has read, kept with the group and in `__consumer_offsets`.
+//! Committed offsets, which are held in memory with their group and persisted in `__consumer_offsets`.
 
 pub(crate) mod commit;
 pub(crate) mod delete;
@@ -20,26 +20,22 @@ pub(crate) use delete::offset_delete;
 pub(crate) use fetch::offset_fetch;
 pub(crate) use transactional::txn_offset_commit;
 
-/// An offset that a group has committed.
+/// A committed offset, like Kafka's `OffsetAndMetadata`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Committed {
     pub(crate) offset: i64,
-    /// −1 where the consumer did not say.
+    /// −1 if the consumer did not send one.
     pub(crate) leader_epoch: i32,
     pub(crate) metadata: String,
     pub(crate) timestamp: Timestamp,
-    /// Only for commits of clients that still say how long they want it kept.
+    /// The expiry time. Only older clients, which send a retention time, set it.
     pub(crate) expires: Option<Timestamp>,
     pub(crate) topic: Uuid,
-    /// Where its record is: the later one counts when a transaction ends after a plain commit.
+    /// The offset of the commit's record. If a transactional and a plain commit overlap, the later record wins.
     pub(crate) record_offset: i64,
 }
 
-/// Fills in the name of a topic that a request names by its id, as it does from version 10 on.
-///
-/// # Errors
-///
-/// `UNKNOWN_TOPIC_ID`.
+/// Since version 10, requests identify topics by id. Fills in the name for that id, or fails with `UNKNOWN_TOPIC_ID`.
 fn name_topic(machine: &Machine, version: i16, id: Uuid, name: &mut TopicName) -> Result<(), ResponseError> {
     if version >= 10 {
         let topic = machine.metadata.topic_by_id(id).ok_or(ResponseError::UnknownTopicId)?;
@@ -48,7 +44,7 @@ fn name_topic(machine: &Machine, version: i16, id: Uuid, name: &mut TopicName) -
     Ok(())
 }
 
-/// Topic name and partition.
+/// A partition, identified by topic name and partition index.
 pub(crate) type Place = (String, i32);
 
 /// A group's offsets.

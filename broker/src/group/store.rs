@@ -1,4 +1,4 @@
-//! Where groups keep what must survive: records of `__consumer_offsets`.
+//! Appends the records of groups and offsets to `__consumer_offsets`.
 
 use kafka_protocol::error::ResponseError;
 
@@ -8,20 +8,16 @@ use crate::machine::Machine;
 use crate::metadata::TopicPartition;
 use crate::records::build::{BatchBuilder, NewRecord};
 
-/// Appends records as one batch. Returns the offset of the first.
+/// Appends records as one batch, and returns the offset of the first.
 ///
 /// # Errors
 ///
-/// When the partition has no leader, or the disk refuses.
+/// `NOT_COORDINATOR` if the partition does not exist, and `COORDINATOR_NOT_AVAILABLE` after an I/O error.
 pub(crate) fn append(machine: &mut Machine, key: TopicPartition, entries: &[Entry]) -> Result<i64, ResponseError> {
     batch(machine, key, entries, BatchBuilder::default())
 }
 
-/// As [`append`], inside a transaction: it counts once the transaction's marker commits it.
-///
-/// # Errors
-///
-/// When the partition has no leader, or the disk refuses.
+/// Like [`append`], but in a transaction, so the records take effect only with a commit marker.
 pub(crate) fn append_transactional(
     machine: &mut Machine,
     key: TopicPartition,

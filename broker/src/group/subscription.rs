@@ -1,8 +1,7 @@
-//! What consumers of the classic protocol tell each other through their group: subscriptions as they join, assignments
-//! as they sync.
+//! The embedded consumer protocol: the subscriptions in `JoinGroup` and the assignments in `SyncGroup`.
 //!
-//! To the classic protocol these are mere bytes. The coordinator looks into them to know which topics a group reads, and
-//! to carry its members over while the group moves to KIP-848 or back. A length that a client says is never trusted.
+//! The classic protocol treats them as opaque bytes. The coordinator parses them to find the topics that a group reads,
+//! and to convert members when the group migrates to or from KIP-848. Declared lengths are never trusted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,28 +9,27 @@ use bytes::Bytes;
 
 use super::stored::bytes::{Reader, Writer};
 
-/// The newest version that there is. Every version begins like the ones before it.
+/// The latest version. Each version only appends fields to the previous one.
 const NEWEST: i16 = 3;
 
-/// What a member says as it joins.
+/// The subscription that a member sends in `JoinGroup`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Subscription {
     pub(crate) topics: BTreeSet<String>,
-    /// What came after version 0; `None` where the bytes end before all that their version promises.
+    /// The fields that were added after version 0, or `None` if they are truncated.
     pub(crate) details: Option<Details>,
 }
 
-/// What later versions of a subscription add.
+/// The fields that later versions of a subscription add.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Details {
-    /// The partitions that the member has and did not give up, with their topics' names.
+    /// The partitions that the member still owns, by topic name.
     pub(crate) owned: Vec<(String, i32)>,
     pub(crate) rack: Option<String>,
 }
 
 impl Subscription {
-    /// Reads what every version begins with, and the rest as far as it is there; `None` where not even the topics can be
-    /// read.
+    /// Parses a subscription. Returns `None` only if the fields of version 0 are invalid.
     pub(crate) fn read(metadata: &[u8]) -> Option<Self> {
         let mut reader = Reader(metadata);
         let version = reader.i16()?;
@@ -60,23 +58,23 @@ impl Details {
     }
 }
 
-/// What a member is told to read.
+/// The assignment that a member receives in `SyncGroup`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Assignment {
     pub(crate) partitions: Vec<(String, i32)>,
-    /// What the group's own assignor wants its members to know.
+    /// The opaque data of a client-side assignor.
     pub(crate) user_data: Vec<u8>,
 }
 
 impl Assignment {
-    /// `None` where the bytes are none.
+    /// Parses an assignment, or returns `None` if it is malformed.
     pub(crate) fn read(bytes: &[u8]) -> Option<Self> {
         let mut reader = Reader(bytes);
         reader.i16().filter(|version| *version >= 0)?;
         Some(Self { partitions: partitions(&mut reader)?, user_data: reader.nullable_blob()?.unwrap_or_default() })
     }
 
-    /// Writes the assignment for a member in the version of its subscription.
+    /// Encodes the assignment in the version of the member's subscription.
     pub(crate) fn write(&self, subscription: &[u8]) -> Bytes {
         let version = Reader(subscription).i16().unwrap_or(0).clamp(0, NEWEST);
         let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
@@ -108,7 +106,7 @@ mod tests {
     use super::{Assignment, Subscription};
     use crate::group::stored::bytes::Writer;
 
-    /// A subscription to `t` without what came after version 0, whatever the version says.
+    /// Builds a subscription to `t` that declares `version`, but has only the fields of version 0.
     fn short(version: i16) -> Vec<u8> {
         Writer::versioned(version).count(1).string("t").i32(-1).0
     }

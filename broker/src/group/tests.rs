@@ -1,4 +1,4 @@
-//! Claims about groups as clients meet them: requests to a machine in memory, and what is left after a restart.
+//! Tests the group coordinator with requests to an in-memory state machine, including restarts.
 
 mod migration;
 mod party;
@@ -35,7 +35,7 @@ use crate::records::build::{BatchBuilder, NewRecord};
 const TOPIC: Uuid = Uuid::from_u128(7);
 const DAY: i64 = 86_400_000;
 
-/// Three brokers, one topic of two partitions, and the topic of offsets.
+/// A cluster with three brokers, a topic with two partitions, and `__consumer_offsets`.
 struct World {
     machine: Machine,
     now: Timestamp,
@@ -110,7 +110,7 @@ impl World {
         }
     }
 
-    /// The committed offset of a partition and its error.
+    /// Returns the committed offset of a partition, and the error code.
     fn fetch(&mut self, id: &str, partition: i32, require_stable: bool) -> (i64, i16) {
         let topic =
             OffsetFetchRequestTopics::default().with_name(TopicName(text("t"))).with_partition_indexes(vec![partition]);
@@ -129,14 +129,14 @@ impl World {
         self.join_with(id, b"x")
     }
 
-    /// A member joins whose subscription is these bytes.
+    /// Joins a member with this encoded subscription.
     fn join_with(&mut self, id: &str, subscription: &'static [u8]) -> String {
         let response = self.joined(id, subscription);
         assert_eq!(response.error_code, 0);
         response.member_id.to_string()
     }
 
-    /// The error of a newcomer that reads `t`.
+    /// Tries to join a new member that subscribes to `t`, and returns the error code.
     fn try_join(&mut self, id: &str) -> i16 {
         self.joined(id, b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff").error_code
     }
@@ -211,7 +211,7 @@ impl World {
         self.machine.tick(self.now);
     }
 
-    /// The process was killed: what is known comes from the logs.
+    /// Simulates a crash: discards all groups, and reloads them from the logs.
     fn restart(&mut self) {
         self.machine.groups = Groups::default();
         super::recover(&mut self.machine);
@@ -392,7 +392,7 @@ fn an_empty_group_takes_the_protocol_of_who_joins_and_its_offsets_stay() {
 #[test]
 fn offsets_of_what_nobody_reads_can_be_deleted_however_short_a_subscription_is() {
     let mut world = World::new();
-    // Version 1 without what it added, as some clients send it: the member reads `u`.
+    // Some clients declare version 1 but omit its new fields. This member subscribes to `u`.
     let member = world.join_with("g", b"\0\x01\0\0\0\x01\0\x01u\0\0\0\0");
     world.sync("g", &member);
     let kind = world.machine.groups.kind("g").expect("it is there");
@@ -472,7 +472,7 @@ fn a_member_is_written_as_kafka_writes_it_whichever_protocol_it_speaks() {
         let read = consumer_record::read(&entry.key, entry.value.as_deref());
         assert_eq!(read, Some(("g".to_owned(), consumer_record::Change::Member(Box::new(member)))));
     }
-    // As it was written before there were classic members in such groups.
+    // Earlier releases, which had no classic members in consumer groups, wrote no tagged fields.
     let key = [&[0, 5, 0, 1, b'g', 0, 1, b'm'][..]].concat();
     let Some((_, consumer_record::Change::Member(old))) =
         consumer_record::read(&key, Some(&[&said[..], b"\0"].concat()))

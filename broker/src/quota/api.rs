@@ -1,4 +1,4 @@
-//! DescribeClientQuotas and AlterClientQuotas.
+//! Handles `DescribeClientQuotas` and `AlterClientQuotas` (KIP-546).
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -25,13 +25,13 @@ fn wrong<T>(message: impl Into<String>) -> Result<T, Refusal> {
     Err(Refusal::new(ResponseError::InvalidRequest, message))
 }
 
-/// What an entity's part must be like.
+/// The filter for one entity type.
 enum Component {
     Is(Option<String>),
     Any,
 }
 
-/// Lists the quotas of the entities that a filter means.
+/// Handles `DescribeClientQuotas`: lists the quotas of the entities that match a filter.
 pub(crate) fn describe_client_quotas(
     machine: &mut Machine,
     cx: &Context,
@@ -44,7 +44,7 @@ pub(crate) fn describe_client_quotas(
     let filter = match filter {
         Ok(filter) => filter,
         Err(why) => {
-            // Of a denial Kafka says no more than the code.
+            // Kafka sends no message with an authorization error.
             let words = why.text().filter(|text| !text.is_empty());
             let response = response.with_error_code(why.code()).with_error_message(words);
             return response.with_entries(None).into();
@@ -109,7 +109,7 @@ fn filter(components: &[ComponentData]) -> Result<BTreeMap<String, Component>, R
     Ok(filter)
 }
 
-/// Sets and removes quotas, each entity on its own.
+/// Handles `AlterClientQuotas`. Each entity succeeds or fails independently.
 pub(crate) fn alter_client_quotas(machine: &mut Machine, cx: &Context, request: &AlterClientQuotasRequest) -> Outcome {
     let allowed = cx.may(machine, Operation::AlterConfigs, ResourceType::Cluster, CLUSTER);
     let mut results: BTreeMap<Entity, Result<(), Refusal>> = BTreeMap::new();
@@ -143,7 +143,7 @@ fn altered((entity, result): (Entity, Result<(), Refusal>)) -> Altered {
     }
 }
 
-/// The entity of an alteration; of two parts of one type the last holds.
+/// Returns the entity of an alteration. If an entity type appears twice, the last name wins.
 fn entity(entry: &Alteration) -> Entity {
     let name = |name: &Option<StrBytes>| name.as_ref().map(StrBytes::to_string);
     let parts = entry.entity.iter().map(|part| (part.entity_type.to_string(), name(&part.entity_name)));
@@ -156,13 +156,13 @@ fn has_duplicate_key(entry: &Alteration) -> bool {
     keys.windows(2).any(|pair| pair[0] == pair[1])
 }
 
-/// An entity as Java shows a map.
+/// Formats an entity as Java formats a map.
 fn shown(entity: &Entity) -> String {
     let part = |(kind, name): &(String, Option<String>)| format!("{kind}={}", name.as_deref().unwrap_or("null"));
     format!("{{{}}}", entity.iter().map(part).collect::<Vec<_>>().join(", "))
 }
 
-/// The changes that an alteration comes to, or why it may not be.
+/// Validates an alteration, and returns its metadata changes.
 fn judge(machine: &Machine, entity: &Entity, entry: &Alteration) -> Result<Vec<Change>, Refusal> {
     let keys = keys(entity)?;
     let known = machine.metadata.quotas.get(entity);
@@ -181,7 +181,7 @@ fn judge(machine: &Machine, entity: &Entity, entry: &Alteration) -> Result<Vec<C
     Ok(changes)
 }
 
-/// What a quota's value must be.
+/// The type of a quota's value.
 #[derive(Clone, Copy)]
 enum Kind {
     Double,
@@ -197,7 +197,7 @@ const CLIENT_KEYS: &[(&str, Kind)] = &[
 ];
 const ADDRESS_KEYS: &[(&str, Kind)] = &[("connection_creation_rate", Kind::Int)];
 
-/// The quotas that an entity can have.
+/// Validates an entity, and returns the quota keys that it supports.
 fn keys(entity: &Entity) -> Result<&'static [(&'static str, Kind)], Refusal> {
     for (kind, name) in entity {
         if !["ip", "user", "client-id"].contains(&kind.as_str()) {
@@ -221,7 +221,7 @@ fn keys(entity: &Entity) -> Result<&'static [(&'static str, Kind)], Refusal> {
     }
 }
 
-/// How far from a whole number a whole number may be.
+/// The tolerance within which a value counts as an integer.
 const EPSILON: f64 = 1e-6;
 
 fn check(keys: &[(&str, Kind)], key: &str, value: f64) -> Result<(), Refusal> {

@@ -1,4 +1,5 @@
-//! Enforces quotas: what was used is counted, and who used too much is told to wait and is not listened to meanwhile.
+//! Enforces quotas. Records each client's usage, and throttles a client that exceeds its quota by returning a throttle
+//! time and muting its connection (KIP-219).
 
 #[cfg(test)]
 mod tests;
@@ -14,12 +15,12 @@ use super::rate::{Bucket, Rate};
 use super::throttle;
 use crate::machine::{Context, Machine, Outcome, Ticket};
 
-/// What is limited.
+/// The type of a quota.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Use {
     Produce,
     Fetch,
-    /// Nanoseconds of the broker's threads.
+    /// Request handling time, as a percentage of one thread.
     Time,
     Mutations,
     Connections,
@@ -37,7 +38,8 @@ impl Use {
     }
 }
 
-/// Whose use is counted together. Each broker counts for itself; mutations are counted by the controller.
+/// Identifies the clients that share a quota. Each broker measures separately, except that the controller measures all
+/// mutations.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Meter {
     broker: i32,
@@ -46,18 +48,18 @@ pub(super) struct Meter {
     client_id: Option<String>,
 }
 
-/// A request whose use is counted when its reply is there.
+/// A request whose usage is recorded when its response is ready.
 #[derive(Clone, Debug)]
 pub(crate) struct Pending {
     cx: Context,
     produced: usize,
 }
 
-/// Nanoseconds to percent of one thread.
+/// Converts nanoseconds to a percentage of one second of thread time.
 const PERCENT: f64 = 100.0 / 1e9;
 
-/// Takes note of a request before it is handled; `None` while no quota is set. `spent` is what handling the requests
-/// before it took of the broker's time, in nanoseconds.
+/// Starts quota accounting for a request before it is handled. Returns `None` if no quota is set. `spent` is the
+/// handling time of the connection's earlier requests, in nanoseconds.
 pub(crate) fn begin(machine: &mut Machine, cx: &Context, body: &mut RequestKind, spent: u64) -> Option<Pending> {
     if machine.metadata.quotas.is_empty() {
         return None;
@@ -82,7 +84,8 @@ pub(crate) fn begin(machine: &mut Machine, cx: &Context, body: &mut RequestKind,
     Some(Pending { cx: cx.clone(), produced })
 }
 
-/// Counts what a request used once its outcome is there. The milliseconds are for a connection that gets no reply.
+/// Records the usage of a handled request. Returns how many milliseconds to mute the connection if the request has no
+/// response.
 pub(crate) fn end(machine: &mut Machine, ticket: Ticket, pending: Pending, outcome: &mut Outcome) -> i64 {
     match outcome {
         Outcome::Reply(response) => {
@@ -98,7 +101,7 @@ pub(crate) fn end(machine: &mut Machine, ticket: Ticket, pending: Pending, outco
     }
 }
 
-/// Counts what a parked request used, now that its reply is there.
+/// Records the usage of a parked request when it completes.
 pub(crate) fn end_parked(machine: &mut Machine, ticket: Ticket, response: &mut ResponseKind) {
     if machine.quotas.parked.is_empty() {
         return;
@@ -108,13 +111,13 @@ pub(crate) fn end_parked(machine: &mut Machine, ticket: Ticket, response: &mut R
     }
 }
 
-/// Forgets the requests of a connection that is gone.
+/// Drops the parked requests of a closed connection.
 pub(crate) fn forget(machine: &mut Machine, connection: crate::machine::ConnectionId) {
     machine.quotas.parked.retain(|_, pending| pending.cx.connection != connection);
 }
 
-/// Counts what a client is about to get of records. The milliseconds are for how long it has to wait instead: then it is
-/// to get nothing, which counts for nothing, and asks again later.
+/// Records the bytes that a fetch is about to return, and returns the throttle time in milliseconds. If the client is
+/// throttled, the bytes are not counted, and the caller must send an empty response.
 pub(crate) fn fetched(machine: &mut Machine, cx: &Context, count: usize) -> i64 {
     if machine.metadata.quotas.is_empty() {
         return 0;
@@ -126,12 +129,13 @@ pub(crate) fn fetched(machine: &mut Machine, cx: &Context, count: usize) -> i64 
     millis
 }
 
-/// For how many milliseconds earlier requests took too much of the broker's time.
+/// Returns the throttle time of the request quota, in milliseconds. It is at most one window.
 fn time(machine: &mut Machine, cx: &Context) -> i64 {
     standing(machine, cx, Use::Time).min(machine.quotas.windows.size)
 }
 
-/// Counts, and writes the throttle time into the reply. What a share fetch comes to was counted as its records were taken.
+/// Records a request's usage, and sets the throttle time of its response. A share fetch has already recorded its bytes
+/// when it acquired the records.
 fn settle(machine: &mut Machine, pending: &Pending, response: &mut ResponseKind) {
     let cx = &pending.cx;
     let time = time(machine, cx);
@@ -155,7 +159,8 @@ fn settle(machine: &mut Machine, pending: &Pending, response: &mut ResponseKind)
     }
 }
 
-/// The most bytes that a fetch may ask for at once: what its quota lets it save up.
+/// Returns the maximum size of a fetch, which is the most that the client can get in a full quota window without being
+/// throttled.
 fn fetch_bound(machine: &Machine, cx: &Context) -> i32 {
     let Some(limit) = limit(machine, cx, Use::Fetch) else { return i32::MAX };
     let bytes = limit.value * machine.quotas.windows.whole_seconds();
@@ -164,12 +169,12 @@ fn fetch_bound(machine: &Machine, cx: &Context) -> i32 {
     bound
 }
 
-/// Asks for changes of `count` partitions. From the version `strict_from` on a client understands a refusal; an older one
-/// is let through and must wait.
+/// Records a controller mutation of `count` partitions (KIP-599). If the quota is exhausted, requests of version
+/// `strict_from` or later are rejected; older requests succeed and are throttled.
 ///
 /// # Errors
 ///
-/// `THROTTLING_QUOTA_EXCEEDED` when the quota is used up.
+/// `THROTTLING_QUOTA_EXCEEDED` if the request is rejected.
 pub(crate) fn mutate(machine: &mut Machine, cx: &Context, strict_from: i16, count: usize) -> Result<(), ResponseError> {
     if machine.metadata.quotas.is_empty() {
         return Ok(());
@@ -192,7 +197,8 @@ pub(crate) fn mutate(machine: &mut Machine, cx: &Context, strict_from: i16, coun
     Ok(())
 }
 
-/// Counts a new connection; where its address makes too many, for how long it hangs before it is closed.
+/// Records a new connection. If its IP address exceeds the connection rate quota, returns the delay before the
+/// connection is closed.
 pub(crate) fn connection_delay(machine: &mut Machine, broker: i32, peer: IpAddr) -> Option<Duration> {
     if machine.metadata.quotas.is_empty() {
         return None;
@@ -212,7 +218,7 @@ pub(crate) fn connection_delay(machine: &mut Machine, broker: i32, peer: IpAddr)
 }
 
 impl Machine {
-    /// Whether it matters how long a request takes.
+    /// Whether any `request_percentage` quota is set, so that requests must be timed.
     pub(crate) fn times_requests(&self) -> bool {
         self.metadata.quotas.values().any(|quotas| quotas.contains_key(Use::Time.key()))
     }
@@ -222,14 +228,14 @@ fn limit(machine: &Machine, cx: &Context, of: Use) -> Option<Limit> {
     limits::of(&machine.metadata.quotas, of.key(), &cx.principal.name, &cx.client_id)
 }
 
-/// The rate that a use is counted in, and its limit; `None` where there is no limit.
+/// Returns the client's rate and its limit, or `None` if no quota applies.
 fn meter<'a>(machine: &'a mut Machine, cx: &Context, of: Use) -> Option<(&'a mut Rate, f64)> {
     let limit = limit(machine, cx, of)?;
     let meter = Meter { broker: cx.broker, of, user: limit.user, client_id: limit.client_id };
     Some((machine.quotas.rates.entry(meter).or_default(), limit.value))
 }
 
-/// Counts bytes, and says for how many milliseconds that is too much.
+/// Records bytes, and returns the throttle time in milliseconds.
 fn bytes(machine: &mut Machine, cx: &Context, of: Use, count: usize) -> i64 {
     charge(machine, cx, of, amount(count))
 }
@@ -245,7 +251,7 @@ fn take_back(machine: &mut Machine, cx: &Context, of: Use, count: usize) {
     charge(machine, cx, of, -amount(count));
 }
 
-/// For how many milliseconds earlier use is too much.
+/// Returns the throttle time for the usage so far, in milliseconds, without recording any.
 fn standing(machine: &mut Machine, cx: &Context, of: Use) -> i64 {
     let (now, windows) = (machine.now(), machine.quotas.windows);
     meter(machine, cx, of).map_or(0, |(rate, limit)| rate.throttle(windows, now, limit))

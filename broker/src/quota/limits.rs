@@ -1,13 +1,14 @@
-//! Which quota applies to whom.
+//! Finds the quota that applies to a client, with Kafka's order of precedence.
 
 use std::collections::BTreeMap;
 
 use super::Entity;
 
-/// The set quotas.
+/// All configured quotas.
 pub(super) type Set = BTreeMap<Entity, BTreeMap<String, f64>>;
 
-/// A limit, and who shares it: each of the two is named where it tells one client's use from another's.
+/// A quota and the clients that share it. `user` and `client_id` are set if the quota is measured separately for each
+/// of their values.
 #[derive(Debug, PartialEq)]
 pub(super) struct Limit {
     pub(super) value: f64,
@@ -15,8 +16,8 @@ pub(super) struct Limit {
     pub(super) client_id: Option<String>,
 }
 
-/// The most specific limit of a key for a user and a client id: what is set for both outweighs what is set for the user
-/// alone, and that what is set for the client id alone; in each, a name outweighs the default.
+/// Returns the most specific quota of a key. A quota for both the user and the client id takes precedence over one for
+/// the user, and that over one for the client id. At each level, a name takes precedence over the default.
 pub(super) fn of(set: &Set, key: &str, user: &str, client_id: &str) -> Option<Limit> {
     let named = |name: &str| Some(name.to_owned());
     let entities = [
@@ -42,7 +43,7 @@ pub(super) fn of(set: &Set, key: &str, user: &str, client_id: &str) -> Option<Li
     })
 }
 
-/// The limit of new connections per second for an address.
+/// Returns the limit of new connections per second for an IP address.
 pub(super) fn of_address(set: &Set, address: &str) -> Option<f64> {
     let entity = |name: Option<&str>| vec![("ip".to_owned(), name.map(str::to_owned))];
     let find = |name| set.get(&entity(name))?.get("connection_creation_rate").copied();

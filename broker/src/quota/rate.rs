@@ -1,4 +1,4 @@
-//! How much was used lately, counted as Kafka counts it.
+//! Measures usage over sliding windows, like Kafka's `Rate` and `TokenBucket`.
 
 #[cfg(test)]
 mod tests;
@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::machine::Timestamp;
 
-/// How far back use is counted: the window under way and those before it.
+/// The sample windows over which usage is measured.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Windows {
     count: i64,
-    /// Milliseconds.
+    /// The length of one window, in milliseconds.
     pub(super) size: Timestamp,
 }
 
@@ -25,21 +25,21 @@ impl Windows {
         Self { count: number("num", 11), size: number("size.seconds", 1).saturating_mul(1000) }
     }
 
-    /// The longest time that use is averaged over when there are only whole windows, in seconds.
+    /// Returns the total length of all windows except the current one, in seconds.
     pub(super) fn whole_seconds(self) -> f64 {
         seconds((self.count - 1).saturating_mul(self.size))
     }
 }
 
-/// What was used in each window.
+/// The usage in each window.
 #[derive(Debug, Default)]
 pub(super) struct Rate {
-    /// When each window began, and what was used in it.
+    /// The start time of each window, and its usage.
     samples: VecDeque<(Timestamp, f64)>,
 }
 
 impl Rate {
-    /// Notes use; less than nothing takes back what was noted.
+    /// Records usage. A negative amount reverts an earlier recording.
     pub(super) fn record(&mut self, windows: Windows, now: Timestamp, amount: f64) {
         self.expire(windows, now);
         match self.samples.back_mut() {
@@ -48,7 +48,7 @@ impl Rate {
         }
     }
 
-    /// For how many milliseconds nothing may be used until the average is down at the limit.
+    /// Returns how many milliseconds the client must pause for its average rate to fall to the limit.
     pub(super) fn throttle(&mut self, windows: Windows, now: Timestamp, limit: f64) -> i64 {
         self.expire(windows, now);
         let span = self.span(windows, now);
@@ -60,26 +60,27 @@ impl Rate {
         whole((rate - limit) / limit * seconds(span) * 1000.0)
     }
 
-    /// Whether no window knows of any use.
+    /// Whether all samples have expired.
     pub(super) fn is_empty(&mut self, windows: Windows, now: Timestamp) -> bool {
         self.expire(windows, now);
         self.samples.is_empty()
     }
 
-    /// The time that use is averaged over: never less than all windows but the one under way.
+    /// Returns the period over which usage is averaged, which is at least the length of all windows except the current
+    /// one.
     fn span(&self, windows: Windows, now: Timestamp) -> Timestamp {
         let elapsed = self.samples.front().map_or(0, |(began, _)| now - began);
         let missing = (windows.count - 1 - elapsed / windows.size).max(0);
         (elapsed + missing * windows.size).max(1)
     }
 
-    /// Time may have been set back: what is to come has not been used.
+    /// Drops expired samples. Also drops samples from the future, which exist after the clock was set back.
     fn expire(&mut self, windows: Windows, now: Timestamp) {
         self.samples.retain(|(began, _)| (0..windows.count * windows.size).contains(&(now - began)));
     }
 }
 
-/// Tokens that come in at a rate, and may be saved up for as long as all windows last. One may borrow once.
+/// A token bucket that can save up tokens for the length of all windows. One request may overdraw it (KIP-599).
 #[derive(Debug)]
 pub(super) struct Bucket {
     tokens: f64,
@@ -87,12 +88,12 @@ pub(super) struct Bucket {
 }
 
 impl Bucket {
-    /// A full one.
+    /// Creates a full bucket.
     pub(super) fn new(windows: Windows, now: Timestamp, limit: f64) -> Self {
         Self { tokens: burst(windows, limit), filled: now }
     }
 
-    /// For how many milliseconds nothing may be taken.
+    /// Refills the bucket, and returns the milliseconds until it is no longer overdrawn.
     pub(super) fn throttle(&mut self, windows: Windows, now: Timestamp, limit: f64) -> i64 {
         let since = seconds((now - self.filled).max(0));
         self.tokens = (self.tokens + since * limit).min(burst(windows, limit));

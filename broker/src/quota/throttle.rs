@@ -1,4 +1,4 @@
-//! The throttle time of a reply, whatever its kind.
+//! Reads and sets `throttle_time_ms` in any type of response.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use kafka_protocol::messages::ResponseKind;
 
 macro_rules! throttle_times {
     ($($kind:ident)*) => {
-        /// Says in a reply for how many milliseconds its connection will not be listened to, unless it says more already.
+        /// Raises the throttle time of a response to at least `millis`.
         pub(super) fn say(response: &mut ResponseKind, millis: i32) {
             match response {
                 $(ResponseKind::$kind(response) => response.throttle_time_ms = response.throttle_time_ms.max(millis),)*
@@ -14,7 +14,7 @@ macro_rules! throttle_times {
             }
         }
 
-        /// For how long the connection that gets this reply is not listened to.
+        /// Returns the throttle time of a response, for which its connection is muted.
         pub(crate) fn throttle_time(response: &ResponseKind) -> Option<Duration> {
             let millis = match response {
                 $(ResponseKind::$kind(response) => response.throttle_time_ms,)*

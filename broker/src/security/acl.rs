@@ -1,7 +1,7 @@
-//! ACLs: what they are, how they are found, and the APIs that list, add and remove them.
+//! ACL bindings and their index.
 //!
-//! [`Acls`] keeps every binding twice: once in order, for listing, and once by resource, so that a decision looks only at
-//! the bindings that are about its resource. What the bindings mean is in [`authorizer`](super::authorizer).
+//! [`Acls`] stores every binding twice: sorted for listing, and by resource, so that the authorizer examines only the
+//! bindings of one resource.
 
 mod api;
 mod filter;
@@ -12,7 +12,7 @@ pub(crate) use api::{create_acls, delete_acls, describe_acls};
 
 pub(crate) use super::authorizer::allows;
 
-/// What is done to a resource; the numbers are Kafka's.
+/// An ACL operation. The discriminants are Kafka's codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub(crate) enum Operation {
     All = 2,
@@ -49,13 +49,13 @@ impl Operation {
         Self::TwoPhaseCommit,
     ];
 
-    /// The operation with Kafka's number.
+    /// Looks up an operation by Kafka's code.
     fn from_code(code: i8) -> Option<Self> {
         Self::EACH.into_iter().find(|operation| *operation as i8 == code)
     }
 }
 
-/// What an ACL is about; the numbers are Kafka's. The cluster's name is `kafka-cluster`.
+/// The resource type of an ACL. The discriminants are Kafka's codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub(crate) enum ResourceType {
     Topic = 2,
@@ -70,20 +70,20 @@ impl ResourceType {
     const EACH: [Self; 6] =
         [Self::Topic, Self::Group, Self::Cluster, Self::TransactionalId, Self::DelegationToken, Self::User];
 
-    /// The type with Kafka's number.
+    /// Looks up a resource type by Kafka's code.
     fn from_code(code: i8) -> Option<Self> {
         Self::EACH.into_iter().find(|kind| *kind as i8 == code)
     }
 }
 
-/// The one resource of type cluster.
+/// The name of the only resource of type `Cluster`.
 pub(crate) const CLUSTER: &str = "kafka-cluster";
-/// The name that stands for every resource of a type, every host, and (as `User:*`) every user.
+/// The wildcard for all resources of a type, all hosts, and, as `User:*`, all users.
 pub(crate) const WILDCARD: &str = "*";
 
-/// The pattern type of an exact name.
+/// The pattern type that matches an exact name.
 pub(crate) const LITERAL: i8 = 3;
-/// The pattern type of the beginning of names.
+/// The pattern type that matches a prefix of a name.
 pub(crate) const PREFIXED: i8 = 4;
 pub(crate) const DENY: i8 = 2;
 pub(crate) const ALLOW: i8 = 3;
@@ -93,33 +93,33 @@ pub(crate) const ALLOW: i8 = 3;
 pub(crate) struct AclBinding {
     pub(crate) resource_type: ResourceType,
     pub(crate) name: String,
-    /// 3 literal, 4 prefixed.
+    /// [`LITERAL`] or [`PREFIXED`].
     pub(crate) pattern_type: i8,
     pub(crate) principal: String,
     pub(crate) host: String,
     pub(crate) operation: Operation,
-    /// 2 deny, 3 allow.
+    /// [`DENY`] or [`ALLOW`].
     pub(crate) permission: i8,
 }
 
-/// Every ACL of the cluster.
+/// All ACLs of the cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Acls {
     all: BTreeSet<AclBinding>,
     sections: HashMap<ResourceType, Section>,
 }
 
-/// The ACLs about one type of resource.
+/// The index of the ACLs for one resource type.
 #[derive(Clone, Debug, Default)]
 struct Section {
     literal: HashMap<String, Vec<AclBinding>>,
     prefixed: HashMap<String, Vec<AclBinding>>,
-    /// How many prefixes have which length: only these beginnings of a name are looked up.
+    /// The number of prefixed ACLs for each prefix length. Only prefixes of these lengths need to be looked up.
     lengths: BTreeMap<usize, usize>,
 }
 
 impl Acls {
-    /// Adds an ACL; one that is there already stays as it is.
+    /// Adds an ACL, unless it exists.
     pub(crate) fn insert(&mut self, binding: AclBinding) {
         if !self.all.insert(binding.clone()) {
             return;
@@ -133,7 +133,7 @@ impl Acls {
         }
     }
 
-    /// Removes an ACL that may be there.
+    /// Removes an ACL, if it exists.
     pub(crate) fn remove(&mut self, binding: &AclBinding) {
         if !self.all.remove(binding) {
             return;
@@ -156,7 +156,7 @@ impl Acls {
         }
     }
 
-    /// Every ACL, in order.
+    /// Iterates over all ACLs in sorted order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &AclBinding> {
         self.all.iter()
     }
@@ -165,7 +165,7 @@ impl Acls {
         self.all.contains(binding)
     }
 
-    /// The ACLs that are about this resource: by its name, by a beginning of its name, or by the wildcard.
+    /// Returns the ACLs that match a resource by its name, by a prefix of its name, or by the wildcard.
     pub(crate) fn about<'a>(&'a self, kind: ResourceType, name: &'a str) -> impl Iterator<Item = &'a AclBinding> {
         self.sections.get(&kind).into_iter().flat_map(move |section| {
             let exact = section.literal.get(name).into_iter().flatten();

@@ -1,7 +1,7 @@
-//! Decides whether a principal may do something to a resource, as Kafka's `StandardAuthorizer` does.
+//! Decides whether a principal may perform an operation on a resource, as Kafka's `StandardAuthorizer` does.
 //!
-//! A super user may everything. Otherwise one ACL that denies outweighs all that allow; without any ACL about the
-//! resource, `allow.everyone.if.no.acl.found` decides. Without `authorizer.class.name` everybody may everything.
+//! Super users are always allowed. Otherwise, a deny ACL takes precedence over all allow ACLs. If no ACL matches the
+//! resource, `allow.everyone.if.no.acl.found` decides. Without `authorizer.class.name`, everything is allowed.
 
 #[cfg(test)]
 mod tests;
@@ -13,7 +13,7 @@ use super::Principal;
 use super::acl::{ALLOW, AclBinding, Acls, DENY, Operation, PREFIXED, ResourceType, WILDCARD};
 use crate::machine::{Context, Machine};
 
-/// What the static configs say about authorization.
+/// The authorizer and its static configs.
 #[derive(Debug, Default)]
 pub(crate) struct Authorizer {
     enabled: bool,
@@ -32,12 +32,12 @@ impl Authorizer {
         }
     }
 
-    /// Whether there is an authorizer at all.
+    /// Whether an authorizer is configured.
     pub(crate) fn is_enabled(&self) -> bool {
         self.enabled
     }
 
-    /// Whether `who` may do `operation` to the resource.
+    /// Whether the client may perform the operation on the resource.
     fn decide(&self, acls: &Acls, who: Who<'_>, operation: Operation, kind: ResourceType, name: &str) -> bool {
         if !self.enabled || self.super_users.contains(who.principal) {
             return true;
@@ -56,7 +56,7 @@ impl Authorizer {
         allowed || none && self.allow_without_acl
     }
 
-    /// Whether `who` may do `operation` to at least one resource of a type, known or not.
+    /// Whether the client may perform the operation on at least one resource of a type, which need not exist.
     fn decide_any(&self, acls: &Acls, who: Who<'_>, operation: Operation, kind: ResourceType) -> bool {
         if self.decide(acls, who, operation, kind, "hardcode") {
             return true;
@@ -83,7 +83,7 @@ impl Authorizer {
     }
 }
 
-/// Who asks, and from where.
+/// The principal and the address of a client.
 #[derive(Clone, Copy, Debug)]
 struct Who<'a> {
     principal: &'a Principal,
@@ -103,7 +103,8 @@ impl<'a> Who<'a> {
     }
 }
 
-/// Whether an ACL speaks of an operation. What allows more allows to describe; what denies denies just what it names.
+/// Whether an ACL applies to an operation. An allow ACL also grants the implied describe operations; a deny ACL implies
+/// nothing.
 fn covers(acl: &AclBinding, operation: Operation) -> bool {
     use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
     let implied = match operation {
@@ -114,25 +115,25 @@ fn covers(acl: &AclBinding, operation: Operation) -> bool {
     acl.operation == All || acl.operation == operation || acl.permission == ALLOW && implied
 }
 
-/// Whether a request's principal may do this to that.
+/// Whether a request's principal may perform the operation on the resource.
 pub(crate) fn allows(machine: &Machine, cx: &Context, operation: Operation, kind: ResourceType, name: &str) -> bool {
     machine.security.authorizer.decide(&machine.metadata.acls, Who::of(cx), operation, kind, name)
 }
 
-/// Whether a request's principal may do this to any resource of the type (`authorizeByResourceType`): how an
-/// idempotent producer without `IdempotentWrite` is let in.
+/// Whether a request's principal may perform the operation on any resource of the type, like Kafka's
+/// `authorizeByResourceType`. This admits idempotent producers without `IdempotentWrite` (KIP-679).
 pub(crate) fn allows_any(machine: &Machine, cx: &Context, operation: Operation, kind: ResourceType) -> bool {
     machine.security.authorizer.decide_any(&machine.metadata.acls, Who::of(cx), operation, kind)
 }
 
-/// The operations that the principal may do to a resource, as the bit field of Metadata, DescribeCluster,
-/// DescribeGroups and their kin: bit n is the operation with Kafka's number n.
+/// Returns the `authorized_operations` bit field of `Metadata`, `DescribeGroups` and similar responses. Bit `n` is set
+/// if the principal may perform the operation with code `n` (KIP-430).
 pub(crate) fn authorized_operations(machine: &Machine, cx: &Context, kind: ResourceType, name: &str) -> i32 {
     let may = |operation: &&Operation| allows(machine, cx, **operation, kind, name);
     supported(kind).iter().filter(may).fold(0, |bits, operation| bits | 1 << *operation as i32)
 }
 
-/// The operations that Kafka knows for a type of resource.
+/// Returns the operations that apply to a resource type.
 fn supported(kind: ResourceType) -> &'static [Operation] {
     use Operation::{
         Alter, AlterConfigs, ClusterAction, Create, CreateTokens, Delete, Describe, DescribeConfigs, DescribeTokens,

@@ -1,8 +1,8 @@
-//! The options of a `sasl.jaas.config`: `SomeLoginModule required key="value" other=value;`.
+//! Parses the options of a `sasl.jaas.config`, such as `SomeLoginModule required key="value" other=value;`.
 
 use std::collections::BTreeMap;
 
-/// Reads the options. What is not an option (the module's name, its flag) is passed over.
+/// Returns the options, and ignores the module's name and control flag.
 pub(crate) fn options(text: &str) -> BTreeMap<String, String> {
     let mut options = BTreeMap::new();
     let mut rest = text;
@@ -17,7 +17,7 @@ pub(crate) fn options(text: &str) -> BTreeMap<String, String> {
     options
 }
 
-/// A value, quoted or bare, and what follows it.
+/// Parses a quoted or bare value, and returns it with the remaining text.
 fn value(text: &str) -> (String, &str) {
     let Some(quoted) = text.strip_prefix('"') else {
         let end = text.find(|c: char| c.is_whitespace() || c == ';').unwrap_or(text.len());

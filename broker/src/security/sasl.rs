@@ -1,8 +1,8 @@
-//! SASL: the handshake, and the exchanges of PLAIN, SCRAM and OAUTHBEARER.
+//! SASL authentication with PLAIN, SCRAM and OAUTHBEARER.
 //!
-//! On a listener with SASL nothing else is answered before a client has said who it is. A client may say it again on the
-//! same connection, and must where its session has an end (`connections.max.reauth.ms`, a token that expires).
-//! A refusal is sent after a delay and ends the connection, so that guessing is slow.
+//! A SASL listener serves no other requests until the client has authenticated. A client must re-authenticate on the
+//! same connection before its session expires (KIP-368), which happens after `connections.max.reauth.ms` or when its
+//! token expires. A failure is reported after a delay and closes the connection, which slows down password guessing.
 
 mod oauth;
 mod plain;
@@ -25,7 +25,7 @@ use super::scram::exchange::ScramServer;
 use crate::fault::refusal;
 use crate::machine::{Connection, Context, Machine, Outcome, Timestamp};
 
-/// A way to say who one is.
+/// A SASL mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mechanism {
     Plain,
@@ -35,7 +35,7 @@ pub(crate) enum Mechanism {
 }
 
 impl Mechanism {
-    /// Each mechanism, in the order in which Kafka lists them.
+    /// All mechanisms, in the order in which Kafka lists them.
     pub(crate) const EACH: [Self; 4] = [Self::Plain, Self::Scram512, Self::Scram256, Self::OauthBearer];
 
     pub(crate) fn name(self) -> &'static str {
@@ -48,23 +48,23 @@ impl Mechanism {
     }
 }
 
-/// Why a client is not who it says.
+/// A failed authentication.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Refused {
-    /// A message that the client is told.
+    /// A failure whose message is sent to the client.
     Told(String),
-    /// A reason that could help to guess: the client is told nothing of it.
+    /// A failure that is reported only as invalid credentials, because details could help an attacker.
     Untold,
 }
 
-/// What a client's token comes to.
+/// The result of evaluating a client's token.
 #[derive(Debug)]
 pub(crate) enum Step {
     Challenge(Vec<u8>),
     Done { last: Vec<u8>, name: String, credential_ends: Option<Timestamp> },
 }
 
-/// The server's side of one exchange.
+/// The server state of one mechanism during an exchange.
 #[derive(Debug)]
 enum Server {
     Plain,
@@ -74,62 +74,63 @@ enum Server {
 
 #[derive(Debug, Default)]
 enum Stage {
-    /// Nothing is to be said: the listener has no SASL, or it has been said.
+    /// The listener has no SASL, or the client has authenticated.
     #[default]
     Open,
-    /// SaslHandshake comes next, or ApiVersions once.
+    /// Expects `SaslHandshake`, or a single `ApiVersions` before it.
     Beginning,
-    /// SaslHandshake comes next.
+    /// Expects `SaslHandshake`.
     Handshake,
     Exchanging {
         mechanism: Mechanism,
         server: Server,
-        /// After SaslHandshake v0 tokens come without a Kafka header.
+        /// After `SaslHandshake` v0, tokens have no Kafka request header.
         raw: bool,
     },
-    /// Another mechanism was asked for than at first: whatever comes next ends the connection.
+    /// The client tried to re-authenticate with a different mechanism, so its next request closes the connection.
     OtherMechanism,
 }
 
-/// How far a connection's authentication has come.
+/// The authentication state of a connection.
 #[derive(Debug, Default)]
 pub(crate) struct Exchange {
     stage: Stage,
     session: Option<Session>,
 }
 
-/// Who a client has said it is.
+/// The session of an authenticated client.
 #[derive(Debug)]
 struct Session {
     mechanism: Mechanism,
     ends: Option<Timestamp>,
-    /// When it last began to say it again.
+    /// The time at which the last re-authentication started.
     renewed: Option<Timestamp>,
 }
 
-/// The shortest time between two times that a client says again who it is.
+/// The minimum time between two re-authentications, in milliseconds.
 const RENEWAL_INTERVAL: Timestamp = 1000;
-/// The longest frame before a client has said who it is: `sasl.server.max.receive.size`.
+/// The maximum request size during authentication, which is Kafka's default `sasl.server.max.receive.size`.
 const FRAME_LIMIT: usize = 512 * 1024;
 
 impl Exchange {
-    /// For a listener that wants clients to say who they are.
+    /// Returns the initial state for a listener that requires SASL.
     pub(crate) fn required() -> Self {
         Self { stage: Stage::Beginning, session: None }
     }
 
-    /// Whether the next frame is a token without a Kafka header.
+    /// Whether the next frame is a token without a Kafka request header.
     pub(crate) fn takes_raw_tokens(&self) -> bool {
         matches!(self.stage, Stage::Exchanging { raw: true, .. })
     }
 
-    /// The longest frame that may come, where it is less than usual.
+    /// Returns the reduced request size limit that applies during authentication.
     pub(crate) fn frame_limit(&self) -> Option<usize> {
         (!matches!(self.stage, Stage::Open)).then_some(FRAME_LIMIT)
     }
 }
 
-/// What becomes of a request because of where authentication stands; `None` where it may be handled.
+/// Rejects a request that is not allowed in the connection's authentication state. Returns `None` if the request may
+/// proceed.
 pub(crate) fn gate(
     machine: &Machine,
     connection: &mut Connection,
@@ -164,7 +165,7 @@ pub(crate) fn gate(
     }
 }
 
-/// Agrees on a mechanism.
+/// Handles `SaslHandshake`, which selects the mechanism.
 pub(crate) fn handshake(
     machine: &mut Machine,
     connection: &mut Connection,
@@ -196,7 +197,7 @@ pub(crate) fn handshake(
     response.into()
 }
 
-/// Whether a client with a session may begin to say again who it is; notes that it does.
+/// Whether an authenticated client may start a re-authentication now. If so, records the start time.
 fn renews(exchange: &mut Exchange, now: Timestamp) -> bool {
     let Some(session) = exchange.session.as_mut().filter(|session| session.ends.is_some()) else { return false };
     let due = session.renewed.is_none_or(|at| now - at >= RENEWAL_INTERVAL);
@@ -206,7 +207,7 @@ fn renews(exchange: &mut Exchange, now: Timestamp) -> bool {
     due
 }
 
-/// Takes the client's next token.
+/// Handles `SaslAuthenticate`, which carries the client's next token.
 pub(crate) fn authenticate(
     machine: &mut Machine,
     connection: &mut Connection,
@@ -235,7 +236,7 @@ pub(crate) fn authenticate(
     }
 }
 
-/// Takes a token that came without a Kafka header; the answer goes back in the same way. `None` ends the connection.
+/// Evaluates a token without a Kafka request header. Returns the raw response token, or `None` to close the connection.
 pub(crate) fn raw_token(
     machine: &Machine,
     connection: &mut Connection,
@@ -245,7 +246,8 @@ pub(crate) fn raw_token(
     take(machine, connection, now, token).ok().map(|(answer, _)| answer)
 }
 
-/// The answer to a token and the lifetime of the session, 0 without an end; or what a client is told.
+/// Evaluates a token. Returns the response token and the session lifetime, which is 0 if unlimited, or else the error
+/// message for the client.
 fn take(
     machine: &Machine,
     connection: &mut Connection,
@@ -296,7 +298,7 @@ fn take(
     Ok((last, lifetime.unwrap_or(0)))
 }
 
-/// The last answer of a connection, given after the delay that failed authentication has.
+/// Sends a response after the delay for failed authentication, and then closes the connection.
 fn refuse(machine: &Machine, response: impl Into<ResponseKind>) -> Outcome {
     Outcome::Last { response: Box::new(response.into()), after: machine.security.failure_delay }
 }

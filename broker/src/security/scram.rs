@@ -1,4 +1,4 @@
-//! SCRAM users (KIP-554): what is kept of their passwords, and the APIs that list and change them.
+//! Creates SCRAM credentials, and handles the APIs that describe and alter them (KIP-554).
 
 pub(crate) mod exchange;
 pub(crate) mod hash;
@@ -24,12 +24,12 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::change::Change;
 use crate::wire::refusal::Refusal;
 
-/// The fewest iterations that a credential may have.
+/// The minimum iteration count of a credential.
 const MIN_ITERATIONS: i32 = 4096;
-/// The most iterations that a credential may have.
+/// The maximum iteration count of a credential.
 const MAX_ITERATIONS: i32 = 16384;
 
-/// What is kept of a user's password.
+/// A user's stored SCRAM credential (RFC 5802), from which the password cannot be recovered.
 #[derive(Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct ScramCredential {
     pub(crate) iterations: i32,
@@ -45,14 +45,14 @@ impl fmt::Debug for ScramCredential {
 }
 
 impl ScramCredential {
-    /// What is kept of a password that was salted and hashed already.
+    /// Derives a credential from a salted password.
     fn new(hash: Hash, iterations: i32, salt: &[u8], salted_password: &[u8]) -> Self {
         let stored_key = hash.digest(&hash.hmac(salted_password, b"Client Key"));
         let server_key = hash.hmac(salted_password, b"Server Key");
         Self { iterations, salt: salt.to_vec(), stored_key, server_key }
     }
 
-    /// What is kept of a password.
+    /// Derives a credential from a plain password, with a random salt.
     pub(crate) fn of_password(hash: Hash, password: &str) -> Self {
         let salt = uuid::Uuid::new_v4();
         let salted = hash.salted_password(password.as_bytes(), salt.as_bytes(), MIN_ITERATIONS);
@@ -60,7 +60,7 @@ impl ScramCredential {
     }
 }
 
-/// SCRAM credentials for the users that the cluster was started with, where they have none.
+/// Returns the changes that add missing SCRAM credentials for the users in the cluster's settings.
 pub(crate) fn of_users(machine: &Machine) -> Vec<Change> {
     let hashes = [Hash::Sha256, Hash::Sha512];
     let wanted = machine.settings.users.iter().flat_map(|user| hashes.map(|hash| (user, hash)));
@@ -75,7 +75,7 @@ pub(crate) fn of_users(machine: &Machine) -> Vec<Change> {
         .collect()
 }
 
-/// Lists which mechanisms users have credentials for; never the credentials.
+/// Handles `DescribeUserScramCredentials`, which returns mechanisms and iteration counts, but never keys.
 pub(crate) fn describe(machine: &mut Machine, cx: &Context, request: &DescribeUserScramCredentialsRequest) -> Outcome {
     let response = DescribeUserScramCredentialsResponse::default();
     if !cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
@@ -114,7 +114,7 @@ fn described(machine: &Machine, user: String, times: usize) -> DescribeUserScram
     }
 }
 
-/// Adds, replaces and removes credentials, each user on its own.
+/// Handles `AlterUserScramCredentials`. Each user succeeds or fails independently.
 pub(crate) fn alter(machine: &mut Machine, cx: &Context, request: &AlterUserScramCredentialsRequest) -> Outcome {
     let names: BTreeSet<String> = request.deletions.iter().map(|deletion| deletion.name.to_string()).collect();
     let mut order: Vec<String> = names.into_iter().collect();
@@ -147,7 +147,7 @@ pub(crate) fn alter(machine: &mut Machine, cx: &Context, request: &AlterUserScra
     AlterUserScramCredentialsResponse::default().with_results(results).into()
 }
 
-/// For each user the change, or why there is none. A user may be named once.
+/// Validates the request, and returns a change or an error for each user. A user may appear only once.
 fn judge(machine: &Machine, request: &AlterUserScramCredentialsRequest) -> BTreeMap<String, Result<Change, Refusal>> {
     let mut outcomes: BTreeMap<String, Result<Change, Refusal>> = BTreeMap::new();
     let deletions = request.deletions.iter().map(|deletion| {
@@ -183,7 +183,7 @@ fn upserted(upsertion: &ScramCredentialUpsertion) -> Result<Change, Refusal> {
         return unacceptable("Too many iterations");
     }
     if upsertion.salted_password.is_empty() {
-        // An empty key is none to Kafka either, and it has no words for that.
+        // Kafka rejects an empty salted password with `UNKNOWN_SERVER_ERROR` and no message.
         return Err(Refusal::new(ResponseError::UnknownServerError, ""));
     }
     let credential = ScramCredential::new(hash, upsertion.iterations, &upsertion.salt, &upsertion.salted_password);

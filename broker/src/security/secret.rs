@@ -1,4 +1,4 @@
-//! Text that must not be seen in logs.
+//! Keeps passwords out of `Debug` output and logs.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,7 +13,7 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Configs without the values of those that hold passwords.
+/// Formats configs with the values of passwords and keys hidden.
 pub(crate) struct Redacted<'a>(pub(crate) &'a BTreeMap<String, String>);
 
 impl fmt::Debug for Redacted<'_> {

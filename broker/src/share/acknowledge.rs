@@ -1,4 +1,4 @@
-//! `ShareAcknowledge`, and the acknowledgements that ride on `ShareFetch`.
+//! Handles `ShareAcknowledge`, and the acknowledgements that are piggybacked on `ShareFetch`.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::metadata::TopicPartition;
 use crate::security::acl::{Operation, ResourceType};
 use crate::wire::newer::{IS_RENEWAL, LOCK_TIMEOUT};
 
-/// Deals with records that a member holds.
+/// Handles `ShareAcknowledge`.
 pub(crate) fn acknowledge(machine: &mut Machine, cx: &Context, request: &ShareAcknowledgeRequest) -> Outcome {
     let response = ShareAcknowledgeResponse::default();
     let (group, member) =
@@ -79,19 +79,19 @@ pub(crate) fn acknowledge(machine: &mut Machine, cx: &Context, request: &ShareAc
     response.into()
 }
 
-/// Whether a request says 1 in one of its newer fields.
+/// Whether a flag that the version shim passes as a tagged field is 1.
 pub(super) fn is_set(tagged: &BTreeMap<i32, Bytes>, field: i32) -> bool {
     tagged.get(&field).is_some_and(|value| **value == [1])
 }
 
-/// A member's id is no longer than a UUID that people read.
+/// The maximum length of a member id, which is that of a UUID in text form.
 const LONGEST_ID: usize = 36;
 
-/// A request's group and member, if the principal may read the group.
+/// Validates a request's group id and member id, and checks that the principal may read the group.
 ///
 /// # Errors
 ///
-/// `INVALID_REQUEST`, `UNSUPPORTED_VERSION`, `GROUP_AUTHORIZATION_FAILED`.
+/// `INVALID_REQUEST`, `UNSUPPORTED_VERSION` or `GROUP_AUTHORIZATION_FAILED`.
 pub(super) fn names(
     machine: &Machine,
     cx: &Context,
@@ -108,11 +108,11 @@ pub(super) fn names(
     Ok((group.to_string(), member.to_string()))
 }
 
-/// Whether a member may deal with a partition here.
+/// Checks that the principal may read a partition, and that the receiving broker leads it.
 ///
 /// # Errors
 ///
-/// `UNKNOWN_TOPIC_ID`, `TOPIC_AUTHORIZATION_FAILED`, `UNKNOWN_TOPIC_OR_PARTITION`, `NOT_LEADER_OR_FOLLOWER`.
+/// `UNKNOWN_TOPIC_ID`, `TOPIC_AUTHORIZATION_FAILED`, `UNKNOWN_TOPIC_OR_PARTITION` or `NOT_LEADER_OR_FOLLOWER`.
 pub(super) fn check(machine: &Machine, cx: &Context, place: TopicPartition) -> Result<(), ResponseError> {
     let topic = machine.metadata.topic_by_id(place.topic).ok_or(ResponseError::UnknownTopicId)?;
     if !cx.may(machine, Operation::Read, ResourceType::Topic, &topic.name) {
@@ -122,11 +122,12 @@ pub(super) fn check(machine: &Machine, cx: &Context, place: TopicPartition) -> R
     if partition.leader == cx.broker { Ok(()) } else { Err(ResponseError::NotLeaderOrFollower) }
 }
 
-/// Applies what a member says of one partition, keeps it, and lets others have what became free.
+/// Applies and persists a member's acknowledgements for one partition, and wakes the fetches that wait for released
+/// records.
 ///
 /// # Errors
 ///
-/// [`check`]'s, `INVALID_REQUEST`, `INVALID_RECORD_STATE`.
+/// `INVALID_REQUEST`, `INVALID_RECORD_STATE`, or an error of [`check`].
 pub(super) fn apply(
     machine: &mut Machine,
     cx: &Context,
@@ -152,7 +153,7 @@ pub(super) fn apply(
     Ok(())
 }
 
-/// Kafka's words for what an acknowledgement is refused with: none where the batches contradict themselves.
+/// Returns Kafka's message for a failed acknowledgement. There is none for a malformed acknowledgement batch.
 fn refusal(error: ResponseError, verdicts: &[Verdict], may_renew: bool) -> Option<StrBytes> {
     match error {
         ResponseError::InvalidRequest if verdicts.iter().any(|verdict| verdict.check(may_renew).is_err()) => None,
@@ -163,7 +164,7 @@ fn refusal(error: ResponseError, verdicts: &[Verdict], may_renew: bool) -> Optio
     }
 }
 
-/// Kafka's words for what a partition answers.
+/// Returns Kafka's default message for an error.
 pub(super) fn words(error: ResponseError) -> StrBytes {
     StrBytes::from_static_str(match error {
         ResponseError::InvalidRecordState => {

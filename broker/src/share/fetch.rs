@@ -1,4 +1,4 @@
-//! `ShareFetch`: gives a member records that nobody holds, and waits for them where there are none.
+//! Handles `ShareFetch`, which acquires available records for a member, and waits if there are none.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,25 +22,25 @@ use crate::quota::enforce;
 use crate::records::Header;
 use crate::wire::newer::{ACQUIRE_MODE, IS_RENEWAL};
 
-/// What acknowledging came to, by partition.
+/// The result of the acknowledgements for each partition.
 type Acknowledged = BTreeMap<TopicPartition, Result<(), ResponseError>>;
 
-/// A fetch that may have to wait.
+/// A share fetch that may have to be parked.
 #[derive(Debug)]
 pub(crate) struct Parked {
     cx: Context,
     key: SessionKey,
     acknowledged: Acknowledged,
-    /// Whether every partition is to be in the answer.
+    /// Whether the response must list every partition of the session.
     full: bool,
     max_bytes: usize,
     max_records: usize,
-    /// Whether a batch is cut where `max_records` is reached.
+    /// Whether `max_records` is a strict limit that can split a batch (KIP-1206).
     is_strict: bool,
     until: Timestamp,
 }
 
-/// Fetches for a member's session.
+/// Handles `ShareFetch`.
 pub(crate) fn fetch(machine: &mut Machine, cx: &Context, request: &ShareFetchRequest) -> Outcome {
     let refuse = |error: ResponseError| ShareFetchResponse::default().with_error_code(error.code()).into();
     let (group, member) =
@@ -103,10 +103,10 @@ pub(crate) fn fetch(machine: &mut Machine, cx: &Context, request: &ShareFetchReq
     Outcome::Parked
 }
 
-/// Records for a partition, or why there are none.
+/// The batches and the acquired ranges of each partition, or its error.
 type Found = BTreeMap<TopicPartition, Result<(Bytes, Vec<Acquired>), ResponseError>>;
 
-/// Acquires records of the session's partitions; another one begins each time, so that none starves.
+/// Acquires records from the session's partitions. The first partition rotates with each request, so that none starves.
 fn read(machine: &mut Machine, parked: &Parked) -> Found {
     let mut found = Found::new();
     let Some(session) = machine.shares.sessions.get(&parked.key) else { return found };
@@ -172,15 +172,15 @@ fn acquire(
     Ok(taken)
 }
 
-/// What may be taken of a partition.
+/// The limits for acquiring records from one partition.
 struct Bounds {
     max_records: usize,
     is_strict: bool,
-    /// Aborted batches are given up.
+    /// Whether the group uses `read_committed`, so that aborted batches are archived.
     committed: bool,
 }
 
-/// Acquires batch by batch; gives how many bytes that took.
+/// Acquires records batch by batch. Returns the length of the consumed batches in bytes, and the acquired ranges.
 fn take(
     queue: &mut Queue,
     log: &Log,
@@ -214,7 +214,7 @@ fn take(
     (at, acquired)
 }
 
-/// Begins a share-partition where the group's `share.auto.offset.reset` says.
+/// Initializes a share partition at the offset that the group's `share.auto.offset.reset` selects, unless it exists.
 fn open(machine: &mut Machine, key: &PartKey) {
     if machine.shares.parts.contains_key(key) {
         return;
@@ -233,7 +233,7 @@ fn open(machine: &mut Machine, key: &PartKey) {
     store::keep(machine, key);
 }
 
-/// An ISO-8601 duration of days, hours, minutes and seconds.
+/// Parses an ISO-8601 duration of days, hours, minutes and seconds into milliseconds.
 fn milliseconds(text: &str) -> Option<i64> {
     let (mut total, mut number) = (0, String::new());
     for letter in text.strip_prefix('P')?.chars() {
@@ -253,7 +253,8 @@ fn milliseconds(text: &str) -> Option<i64> {
     number.is_empty().then_some(total)
 }
 
-/// Answers with what was found. Who is over its quota gets nothing but the time to wait, and holds nothing of it.
+/// Builds the response. A throttled client gets only the throttle time, and the records that were acquired for it are
+/// released.
 fn answer(machine: &mut Machine, parked: &Parked, mut found: Found) -> ShareFetchResponse {
     let bytes = found.values().flatten().map(|(records, _)| records.len()).sum();
     let throttle = enforce::fetched(machine, &parked.cx, bytes);
@@ -299,7 +300,7 @@ fn answer(machine: &mut Machine, parked: &Parked, mut found: Found) -> ShareFetc
         .with_responses(topics.into_iter().map(topic).collect())
 }
 
-/// Records were acquired but are not sent: others may have them, as if nothing had been.
+/// Reverts the acquisition of records that will not be sent, without counting a delivery.
 fn give_back(machine: &mut Machine, (_, group, _): &SessionKey, found: Found) {
     for (place, found) in found {
         let Ok((_, acquired)) = found else { continue };
@@ -316,7 +317,7 @@ fn acquired_records(range: &Acquired) -> AcquiredRecords {
         .with_delivery_count(range.deliveries)
 }
 
-/// Something may have become free in a partition: who waits for it tries again.
+/// Retries the fetches that wait for a partition in which records may have become available.
 pub(super) fn wake(machine: &mut Machine, place: TopicPartition) {
     let shares = &machine.shares;
     let wants =
@@ -340,7 +341,8 @@ fn retry(machine: &mut Machine, ticket: Ticket, is_over: bool) {
     machine.reply(ticket, response);
 }
 
-/// Frees what is held too long, and answers who has waited long enough.
+/// Releases the records whose acquisition locks have expired, and completes the fetches whose `max_wait_ms` has
+/// expired.
 pub(super) fn tick(machine: &mut Machine) {
     let now = machine.now();
     if machine.shares.due.is_some_and(|due| due <= now) {
@@ -369,7 +371,7 @@ pub(super) fn tick(machine: &mut Machine) {
     }
 }
 
-/// Ends a session: what its member holds of its partitions is free.
+/// Closes a share session, and releases the records that its member has acquired in the session's partitions.
 pub(super) fn close(machine: &mut Machine, key: &SessionKey) {
     let Some(session) = machine.shares.sessions.remove(key) else { return };
     for place in session.partitions {
@@ -385,7 +387,7 @@ fn free(machine: &mut Machine, key: &PartKey, member: &str) {
     }
 }
 
-/// A connection is gone, with its sessions and what waits there.
+/// Drops the parked fetches of a closed connection, and closes its share sessions.
 pub(super) fn disconnected(machine: &mut Machine, connection: ConnectionId) {
     machine.shares.parked.retain(|_, parked| parked.cx.connection != connection);
     let sessions = machine.shares.sessions.iter();

@@ -1,6 +1,7 @@
-//! A share group's members and who gets which partitions: pure, with time as a parameter.
+//! The members of a share group and their assignment, as pure logic.
 //!
-//! Every partition has at least one member, and members outnumbering partitions share them: Kafka's `simple` assignor.
+//! As with Kafka's `simple` assignor, every partition gets at least one member, and members share partitions if there
+//! are more members than partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +9,10 @@ use uuid::Uuid;
 
 use crate::machine::Timestamp;
 
-/// Partitions by topic.
+/// Partition indexes by topic id.
 pub(super) type Partitions = BTreeMap<Uuid, Vec<i32>>;
 
-/// A member.
+/// A member of a share group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Member {
     pub(super) epoch: i32,
@@ -21,17 +22,17 @@ pub(super) struct Member {
     pub(super) client_host: String,
     pub(super) topics: BTreeSet<String>,
     pub(super) assignment: Partitions,
-    /// Whether it has yet to be told of its assignment.
+    /// Whether the member has not yet received its current assignment.
     pub(super) untold: bool,
     pub(super) deadline: Timestamp,
 }
 
-/// The group.
+/// A share group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Group {
     pub(super) epoch: i32,
     pub(super) members: BTreeMap<String, Member>,
-    /// What the assignment was made from: each subscribed topic's id and number of partitions.
+    /// The id and the partition count of each subscribed topic, as of the last assignment.
     topics: BTreeMap<String, (Uuid, i32)>,
 }
 
@@ -40,7 +41,7 @@ impl Group {
         if self.members.is_empty() { "Empty" } else { "Stable" }
     }
 
-    /// Assigns anew if members, subscriptions (`changed`) or topics are others than before.
+    /// Recomputes the assignment if the members or subscriptions have `changed`, or if the subscribed topics have.
     pub(super) fn assign(&mut self, changed: bool, describe: impl Fn(&str) -> Option<(Uuid, i32)>) {
         let names: BTreeSet<String> = self.members.values().flat_map(|member| member.topics.iter().cloned()).collect();
         let topics = names.into_iter().filter_map(|name| describe(&name).map(|known| (name, known))).collect();
@@ -71,7 +72,7 @@ impl Group {
         }
     }
 
-    /// The members whose session is over.
+    /// Returns the members whose sessions have expired.
     pub(super) fn expired(&self, now: Timestamp) -> Vec<String> {
         self.members.iter().filter(|(_, member)| member.deadline <= now).map(|(id, _)| id.clone()).collect()
     }

@@ -1,4 +1,4 @@
-//! `ShareGroupHeartbeat` and `ShareGroupDescribe`.
+//! Handles `ShareGroupHeartbeat` and `ShareGroupDescribe`.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::share_group_describe_response as described;
@@ -18,10 +18,10 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::security::acl::{Operation, ResourceType};
 use crate::security::authorizer::authorized_operations;
 
-/// An error with Kafka's words.
+/// An error code and its message.
 type Refusal = (ResponseError, String);
 
-/// Joins, stays or leaves.
+/// Handles `ShareGroupHeartbeat`, with which members join, stay in and leave a group.
 pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: &ShareGroupHeartbeatRequest) -> Outcome {
     match beat(machine, cx, request) {
         Ok(response) => response.into(),
@@ -164,8 +164,8 @@ fn leave(machine: &mut Machine, id: &str, member: &str) -> Result<ShareGroupHear
     Ok(ShareGroupHeartbeatResponse::default().with_member_id(Some(member)).with_member_epoch(-1))
 }
 
-/// Takes a member out of its group; others get its partitions. What it holds it may still acknowledge, as its last words may
-/// come after its farewell: its records are free when its sessions end, or the time of their locks.
+/// Removes a member, and reassigns its partitions. Its final acknowledgements can arrive after its leave request, so
+/// its records stay acquired until its share sessions close or their locks expire.
 fn remove(machine: &mut Machine, id: &str, member: &str) {
     let Machine { shares, metadata, .. } = &mut *machine;
     let Some(group) = shares.groups.get_mut(id) else { return };
@@ -176,7 +176,7 @@ fn remove(machine: &mut Machine, id: &str, member: &str) {
     });
 }
 
-/// Takes out members that are silent for longer than their session.
+/// Removes the members whose sessions have expired.
 pub(super) fn tick(machine: &mut Machine) {
     let now = machine.now();
     let groups = machine.shares.groups.iter();
@@ -191,7 +191,7 @@ pub(super) fn tick(machine: &mut Machine) {
     }
 }
 
-/// Describes share groups.
+/// Handles `ShareGroupDescribe`.
 pub(crate) fn describe(machine: &mut Machine, cx: &Context, request: ShareGroupDescribeRequest) -> Outcome {
     let mut groups = Vec::new();
     for id in request.group_ids {

@@ -1,5 +1,5 @@
-//! `DescribeShareGroupOffsets`, `AlterShareGroupOffsets` and `DeleteShareGroupOffsets`: where a group begins in each
-//! partition.
+//! Handles `DescribeShareGroupOffsets`, `AlterShareGroupOffsets` and `DeleteShareGroupOffsets`, which manage the start
+//! offsets of share partitions.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ use crate::metadata::TopicPartition;
 use crate::security::acl::{Operation, ResourceType};
 use crate::wire::newer::LAG;
 
-/// Says where groups begin; −1 where a group has not begun yet.
+/// Handles `DescribeShareGroupOffsets`. The start offset is −1 for a share partition that is not initialized.
 pub(crate) fn describe_offsets(
     machine: &mut Machine,
     cx: &Context,
@@ -86,7 +86,7 @@ fn topics(
     answers
 }
 
-/// A partition with what the group has not dealt with yet, which version 0 has no place for.
+/// Adds the lag to a partition's result. Version 0 has no such field.
 fn told(mut data: Partition, lag: i64, version: i16) -> Partition {
     if version >= 1 {
         data.unknown_tagged_fields.insert(LAG, Bytes::copy_from_slice(&lag.to_be_bytes()));
@@ -94,7 +94,7 @@ fn told(mut data: Partition, lag: i64, version: i16) -> Partition {
     data
 }
 
-/// Makes an empty group begin elsewhere.
+/// Handles `AlterShareGroupOffsets`, which resets the start offsets of an empty group.
 pub(crate) fn alter_offsets(machine: &mut Machine, cx: &Context, request: AlterShareGroupOffsetsRequest) -> Outcome {
     let response = AlterShareGroupOffsetsResponse::default();
     let id = request.group_id.to_string();
@@ -128,7 +128,7 @@ pub(crate) fn alter_offsets(machine: &mut Machine, cx: &Context, request: AlterS
     response.with_responses(topics).into()
 }
 
-/// Makes an empty group forget topics.
+/// Handles `DeleteShareGroupOffsets`, which deletes the share partitions of an empty group for the given topics.
 pub(crate) fn delete_offsets(machine: &mut Machine, cx: &Context, request: DeleteShareGroupOffsetsRequest) -> Outcome {
     let response = DeleteShareGroupOffsetsResponse::default();
     let id = request.group_id.to_string();
@@ -159,7 +159,7 @@ fn refusal(may: bool) -> ResponseError {
     if may { ResponseError::UnknownTopicOrPartition } else { ResponseError::TopicAuthorizationFailed }
 }
 
-/// An error with Kafka's words, where it has some.
+/// An error code and its optional message.
 type Refusal = (ResponseError, Option<StrBytes>);
 
 fn known(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Result<(), Refusal> {

@@ -1,6 +1,7 @@
-//! A share-partition: which records of a partition a share group has yet to deal with, and who holds which.
+//! The delivery state of the records of one share partition, like Kafka's `SharePartition`.
 //!
-//! Pure: time and limits are parameters. Records before the start are dealt with; from the end on nobody has had one.
+//! This is pure logic: the time and the limits are parameters. All records before the start offset are finished, and no
+//! record at or after the end offset has been acquired.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -10,7 +11,7 @@ use kafka_protocol::error::ResponseError;
 
 use crate::machine::Timestamp;
 
-/// Where one record stands; the numbers of the resting states are Kafka's.
+/// The delivery state of one record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum State {
     Available,
@@ -40,13 +41,13 @@ impl Slot {
         }
     }
 
-    /// Gives the record back; after its last delivery it is given up.
+    /// Releases the record, or archives it if it has reached the delivery limit.
     fn free(&mut self, limit: i16) {
         self.state = if self.deliveries >= limit { State::Archived } else { State::Available };
     }
 }
 
-/// Records with the same number of deliveries that a member has got, one after the other.
+/// A range of consecutive acquired records with the same delivery count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Acquired {
     pub(super) first: i64,
@@ -54,25 +55,25 @@ pub(super) struct Acquired {
     pub(super) deliveries: i16,
 }
 
-/// Records that rest in one state, as the log keeps them.
+/// A range of records with the same persisted state, like Kafka's `PersisterStateBatch`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Resting {
     pub(super) first: i64,
     pub(super) last: i64,
-    /// 0 available, 2 acknowledged, 4 archived.
+    /// Kafka's delivery state: 0 for available, 2 for acknowledged and 4 for archived.
     pub(super) state: u8,
     pub(super) deliveries: i16,
 }
 
-/// The kind of verdict that keeps a record for longer (KIP-1222).
+/// The acknowledge type that renews an acquisition lock (KIP-1222).
 pub(super) const RENEW: i8 = 4;
 
-/// What a member says of records that it holds.
+/// A member's acknowledgement of a range of offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Verdict {
     pub(super) first: i64,
     pub(super) last: i64,
-    /// One for all, or one for each: 0 gap, 1 accept, 2 release, 3 reject, 4 renew.
+    /// One acknowledge type for the whole range, or one for each offset: 0 gap, 1 accept, 2 release, 3 reject, 4 renew.
     pub(super) kinds: Vec<i8>,
 }
 
@@ -82,9 +83,12 @@ impl Verdict {
         self.kinds.get(index).copied().unwrap_or(0)
     }
 
+    /// Validates the batch.
+    ///
     /// # Errors
     ///
-    /// `INVALID_REQUEST` for a batch that contradicts itself, and for a renewal that the request does not speak of.
+    /// `INVALID_REQUEST` if the range is empty, if the types are unknown or do not match its length, or if it has a
+    /// renewal without `may_renew`.
     pub(super) fn check(&self, may_renew: bool) -> Result<(), ResponseError> {
         let count = usize::try_from(self.last - self.first + 1).unwrap_or(0);
         let fits = self.kinds.len() == 1 || self.kinds.len() == count;
@@ -93,7 +97,7 @@ impl Verdict {
     }
 }
 
-/// The records of one share-partition.
+/// The in-flight records of one share partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Queue {
     start: i64,
@@ -106,7 +110,7 @@ impl Queue {
         Self { start, end: start, slots: BTreeMap::new() }
     }
 
-    /// As it was stored.
+    /// Restores a queue from its persisted state.
     pub(super) fn restored(start: i64, resting: &[Resting]) -> Self {
         let mut queue = Self::new(start);
         for range in resting {
@@ -124,18 +128,18 @@ impl Queue {
         queue
     }
 
-    /// The first record that is not dealt with.
+    /// Returns the share-partition start offset, which is the first unfinished record.
     pub(super) fn start(&self) -> i64 {
         self.start
     }
 
-    /// The first record that can be acquired; `None` while too many are in flight.
+    /// Returns the first offset that can be acquired, or `None` if the limit of in-flight records is reached.
     pub(super) fn next(&self, most: usize) -> Option<i64> {
         let free = self.slots.iter().find(|(_, slot)| slot.state == State::Available).map(|(offset, _)| *offset);
         free.or_else(|| (self.slots.len() < most).then_some(self.end))
     }
 
-    /// The log begins at `start` now: what was before is gone.
+    /// Drops the records before a new log start offset.
     pub(super) fn trim(&mut self, start: i64) {
         if start > self.start {
             self.slots = self.slots.split_off(&start);
@@ -145,7 +149,7 @@ impl Queue {
         }
     }
 
-    /// Gives up records that nobody may see, such as those of aborted transactions.
+    /// Archives records that must not be delivered, such as those of aborted transactions.
     pub(super) fn archive(&mut self, offsets: Range<i64>) {
         for offset in offsets {
             let slot = self.slots.entry(offset).or_insert(Slot { state: State::Available, deliveries: 0 });
@@ -157,7 +161,7 @@ impl Queue {
         self.advance();
     }
 
-    /// Acquires what is free of these offsets for a member.
+    /// Acquires the available records in an offset range for a member.
     pub(super) fn acquire(&mut self, member: &Arc<str>, until: Timestamp, offsets: Range<i64>) -> Vec<Acquired> {
         let mut acquired: Vec<Acquired> = Vec::new();
         for offset in offsets {
@@ -181,7 +185,7 @@ impl Queue {
         acquired
     }
 
-    /// Where to stop so that at most so many of these offsets are acquired.
+    /// Returns the end of the longest prefix of `offsets` that has at most `max` available records.
     pub(super) fn reach(&self, offsets: Range<i64>, most: usize) -> i64 {
         let is_free = |offset: &i64| {
             *offset >= self.end || self.slots.get(offset).is_some_and(|slot| slot.state == State::Available)
@@ -189,17 +193,17 @@ impl Queue {
         offsets.clone().filter(is_free).nth(most).unwrap_or(offsets.end)
     }
 
-    /// How many records before `end` are not dealt with yet.
+    /// Returns the number of unfinished records before `end`.
     pub(super) fn lag(&self, end: i64) -> i64 {
         let over = self.slots.values().filter(|slot| slot.is_over()).count();
         end - self.start - i64::try_from(over).unwrap_or(i64::MAX)
     }
 
-    /// Does what a member says of its records: all of it, or nothing.
+    /// Applies a member's acknowledgements atomically.
     ///
     /// # Errors
     ///
-    /// `INVALID_RECORD_STATE` where it does not hold one of them.
+    /// `INVALID_RECORD_STATE` if the member has not acquired one of the records.
     pub(super) fn acknowledge(
         &mut self,
         member: &str,
@@ -229,7 +233,7 @@ impl Queue {
         Ok(())
     }
 
-    /// A member's session is over: what it held is free again. Whether it held something.
+    /// Releases all records of a member whose session has closed. Returns whether there were any.
     pub(super) fn release(&mut self, member: &str, limit: i16) -> bool {
         let mut released = false;
         for slot in self.slots.values_mut().filter(|slot| slot.is_held_by(member)) {
@@ -240,7 +244,7 @@ impl Queue {
         released
     }
 
-    /// What was just acquired is not delivered after all: it is free, and this was no delivery.
+    /// Reverts an acquisition whose records were not sent, including its increment of the delivery count.
     pub(super) fn withdraw(&mut self, acquired: &[Acquired]) {
         for range in acquired {
             for (_, slot) in self.slots.range_mut(range.first..=range.last) {
@@ -252,7 +256,7 @@ impl Queue {
         }
     }
 
-    /// Frees what was held too long. Whether there was something.
+    /// Releases the records whose acquisition locks have expired. Returns whether there were any.
     pub(super) fn expire(&mut self, now: Timestamp, limit: i16) -> bool {
         let late = |slot: &&mut Slot| matches!(slot.state, State::Acquired { until, .. } if until <= now);
         let mut expired = false;
@@ -264,7 +268,7 @@ impl Queue {
         expired
     }
 
-    /// When the next hold ends.
+    /// Returns the time at which the next acquisition lock expires.
     pub(super) fn deadline(&self) -> Option<Timestamp> {
         let until = |slot: &Slot| match slot.state {
             State::Acquired { until, .. } => Some(until),
@@ -273,7 +277,7 @@ impl Queue {
         self.slots.values().filter_map(until).min()
     }
 
-    /// What is to be kept; a record that is held is kept as it was before.
+    /// Returns the state to persist. An acquired record is stored as it was before the acquisition.
     pub(super) fn resting(&self) -> Vec<Resting> {
         let mut all: Vec<Resting> = Vec::new();
         for (offset, slot) in &self.slots {

@@ -1,4 +1,5 @@
-//! Share sessions: what a member fetches from one broker, remembered so that requests name only what changes.
+//! Share sessions, which cache the partitions that a member fetches from one broker, so that requests list only the
+//! changes.
 
 use std::collections::BTreeSet;
 
@@ -8,16 +9,16 @@ use super::SessionKey;
 use crate::machine::{ConnectionId, Machine};
 use crate::metadata::TopicPartition;
 
-/// One member's session at one broker.
+/// The session of one member on one broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Session {
     pub(super) connection: ConnectionId,
-    /// The epoch of the next request.
+    /// The epoch that the next request must have.
     pub(super) epoch: i32,
     pub(super) partitions: BTreeSet<TopicPartition>,
 }
 
-/// What a request's epoch asks for.
+/// What a request's session epoch does to the session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
     Open,
@@ -25,11 +26,11 @@ pub(super) enum Phase {
     Close,
 }
 
-/// Opens, continues or ends the session of a request.
+/// Validates a request's session epoch, and opens or advances its session.
 ///
 /// # Errors
 ///
-/// `SHARE_SESSION_NOT_FOUND`, `INVALID_SHARE_SESSION_EPOCH`.
+/// `SHARE_SESSION_NOT_FOUND` or `INVALID_SHARE_SESSION_EPOCH`.
 pub(super) fn enter(
     machine: &mut Machine,
     key: &SessionKey,

@@ -1,4 +1,4 @@
-//! What a share group is configured to: the group's own config, or the broker's.
+//! Reads the configs of a share group. A group config overrides the broker config.
 
 use crate::config::{broker_i64, broker_str};
 use crate::machine::Machine;
@@ -21,22 +21,22 @@ pub(super) fn heartbeat_interval_ms(machine: &Machine, group: &str) -> i32 {
     i32::try_from(number(machine, group, "share.heartbeat.interval.ms")).unwrap_or(i32::MAX)
 }
 
-/// How long a record is held.
+/// Returns the duration of an acquisition lock.
 pub(super) fn lock_ms(machine: &Machine, group: &str) -> i32 {
     i32::try_from(number(machine, group, "share.record.lock.duration.ms")).unwrap_or(i32::MAX)
 }
 
-/// How often a record is delivered at most.
+/// Returns the maximum number of delivery attempts for a record.
 pub(super) fn delivery_limit(machine: &Machine, group: &str) -> i16 {
     i16::try_from(number(machine, group, "share.delivery.count.limit")).unwrap_or(i16::MAX)
 }
 
-/// How many records of a partition are in flight at most.
+/// Returns the maximum number of in-flight records in a share partition.
 pub(super) fn max_locks(machine: &Machine, group: &str) -> usize {
     usize::try_from(number(machine, group, "share.partition.max.record.locks")).unwrap_or(usize::MAX)
 }
 
-/// Whether members may hold records for longer than once.
+/// Whether members may renew acquisition locks.
 pub(super) fn renews(machine: &Machine, group: &str) -> bool {
     own(machine, group, "share.renew.acknowledge.enable") != Some("false")
 }
@@ -45,17 +45,17 @@ pub(super) fn max_size(machine: &Machine) -> usize {
     usize::try_from(broker_i64(machine, "group.share.max.size")).unwrap_or(usize::MAX)
 }
 
-/// Whether members see only what is committed.
+/// Whether the group's isolation level is `read_committed`.
 pub(super) fn reads_committed(machine: &Machine, group: &str) -> bool {
     own(machine, group, "share.isolation.level") == Some("read_committed")
 }
 
-/// Where a group begins: `latest`, `earliest` or `by_duration:…`.
+/// Returns the group's offset reset strategy: `latest`, `earliest` or `by_duration:…`.
 pub(super) fn reset<'a>(machine: &'a Machine, group: &str) -> &'a str {
     own(machine, group, "share.auto.offset.reset").unwrap_or("latest")
 }
 
-/// Whether share groups are on.
+/// Whether share groups are enabled.
 pub(super) fn enabled(machine: &Machine) -> bool {
     machine.metadata.features.get("share.version").is_some_and(|level| *level > 0)
         && !broker_str(machine, "group.share.assignors").is_empty()

@@ -1,4 +1,5 @@
-//! Keeps share-partitions in `__share_group_state`, in Kafka's format: a snapshot for each change, a tombstone at the end.
+//! Persists share partitions in `__share_group_state` in Kafka's format: a snapshot for each change, and a tombstone on
+//! deletion.
 
 use uuid::Uuid;
 
@@ -10,7 +11,7 @@ use crate::machine::Machine;
 use crate::metadata::TopicPartition;
 use crate::records::build::{BatchBuilder, NewRecord};
 
-/// Keeps a share-partition as it is, if it is another than was kept last.
+/// Writes a snapshot of a share partition, if its state has changed since the last one.
 pub(super) fn keep(machine: &mut Machine, key: &PartKey) {
     let Some(part) = machine.shares.parts.get_mut(key) else { return };
     let now = (part.queue.start(), part.queue.resting());
@@ -23,7 +24,7 @@ pub(super) fn keep(machine: &mut Machine, key: &PartKey) {
     write(machine, key, Some(&value));
 }
 
-/// Removes what is kept of a share-partition.
+/// Deletes a share partition, and writes its tombstone.
 pub(super) fn forget(machine: &mut Machine, key: &PartKey) {
     if machine.shares.parts.remove(key).is_some() {
         write(machine, key, None);
@@ -84,7 +85,7 @@ fn unsigned(out: &mut Vec<u8>, mut rest: usize) {
     out.push(u8::try_from(rest).unwrap_or(0));
 }
 
-/// Brings back every share-partition; the last record of one counts.
+/// Loads all share partitions. The last record of each key wins.
 pub(super) fn load(machine: &mut Machine) {
     let topic = machine.metadata.topic(CoordinatorKind::Share.topic());
     let Some((topic, count)) = topic.map(|topic| (topic.id, topic.partitions.len())) else { return };

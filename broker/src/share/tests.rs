@@ -1,4 +1,4 @@
-//! Claims about share groups as clients meet them: requests to a machine in memory, under simulated time.
+//! Tests share groups with requests to an in-memory state machine, in simulated time.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -26,7 +26,7 @@ use crate::records::build::{BatchBuilder, NewRecord};
 
 const TOPIC: Uuid = Uuid::from_u128(7);
 
-/// One broker, a topic of one partition with three records, and a group `g` that begins at the first.
+/// A cluster with one broker, one partition with three records, and a group `g` that starts at the earliest offset.
 struct World {
     machine: Machine,
     now: Timestamp,
@@ -77,7 +77,8 @@ impl World {
         }
     }
 
-    /// A member joins (0), or leaves (−1), over its connection to the coordinator.
+    /// Sends a heartbeat that joins (epoch 0) or leaves (epoch −1) the group, on a separate connection to the
+    /// coordinator.
     fn beat(&mut self, member: &str, epoch: i32) {
         let request = ShareGroupHeartbeatRequest::default()
             .with_group_id(group())
@@ -88,7 +89,7 @@ impl World {
         assert_eq!(response.error_code, 0);
     }
 
-    /// Fetches in a new session over a connection.
+    /// Fetches in a new share session on the given connection.
     fn fetch(&mut self, connection: u64, member: &str) -> ShareFetchResponse {
         let topic = FetchTopic::default().with_topic_id(TOPIC).with_partitions(vec![FetchPartition::default()]);
         let request = ShareFetchRequest::default()
@@ -102,7 +103,7 @@ impl World {
         response
     }
 
-    /// The offsets that a member gets, and how often they were delivered.
+    /// Fetches, and returns the first offset, last offset and delivery count of each acquired range.
     fn take(&mut self, connection: u64, member: &str) -> Vec<(i64, i64, i16)> {
         let response = self.fetch(connection, member);
         let acquired =
@@ -110,7 +111,7 @@ impl World {
         acquired.map(|range| (range.first_offset, range.last_offset, range.delivery_count)).collect()
     }
 
-    /// The last request of a session: it accepts one record.
+    /// Accepts one record in the final request of a session, and returns the error code.
     fn accept(&mut self, connection: u64, member: &str, offset: i64) -> i16 {
         let batch = AcknowledgementBatch::default()
             .with_first_offset(offset)

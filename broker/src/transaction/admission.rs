@@ -1,7 +1,7 @@
-//! Whether a transactional batch may be appended: its partition must belong to the producer's open transaction.
+//! Verifies that the partition of a transactional batch belongs to the producer's open transaction (KIP-890).
 //!
-//! Up to Produce version 11 clients add partitions with AddPartitionsToTxn and the batch is verified; from version 12 on
-//! (KIP-890) the batch itself adds its partition. TxnOffsetCommit does the same from version 5 on.
+//! Up to `Produce` version 11, clients add partitions with `AddPartitionsToTxn`, and the broker verifies each batch.
+//! Since version 12, a batch adds its partition implicitly. `TxnOffsetCommit` does the same since version 5.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +12,14 @@ use super::{coordinator, settings};
 use crate::machine::Machine;
 use crate::metadata::TopicPartition;
 
-/// What a client's version of a request means for its transaction.
+/// The transaction features of a request version, like Kafka's `TransactionSupportedOperation`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Support {
-    /// It must have added the partition, and does not know `TRANSACTION_ABORTABLE`.
+    /// The client must have added the partition, and does not support `TRANSACTION_ABORTABLE`.
     Verify,
-    /// It must have added the partition.
+    /// The client must have added the partition, and supports `TRANSACTION_ABORTABLE`.
     VerifyAbortable,
-    /// Its request adds the partition.
+    /// The request adds the partition implicitly.
     Add,
 }
 
@@ -41,7 +41,7 @@ impl Support {
     }
 }
 
-/// Who writes, under which transactional id, and the first sequence (−1 for a coordinator's batch).
+/// The producer of a transactional batch. `first_sequence` is −1 for a batch that a coordinator writes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Writer<'a> {
     pub(crate) transactional_id: &'a str,
@@ -50,13 +50,14 @@ pub(crate) struct Writer<'a> {
     pub(crate) first_sequence: i32,
 }
 
-/// Admits a transactional batch to a partition, adding the partition to the transaction where the version says so.
+/// Checks that a transactional batch may be appended, and adds its partition to the transaction if the version does
+/// that implicitly.
 ///
 /// # Errors
 ///
-/// As Kafka's leader answers: `INVALID_PRODUCER_EPOCH` for a fenced producer, `TRANSACTION_ABORTABLE` or
+/// The errors of a Kafka leader: `INVALID_PRODUCER_EPOCH` for a fenced producer, `TRANSACTION_ABORTABLE` or
 /// `INVALID_TXN_STATE` for a partition that was not added, `INVALID_PRODUCER_ID_MAPPING`, `CONCURRENT_TRANSACTIONS`,
-/// `COORDINATOR_NOT_AVAILABLE`, and `OUT_OF_ORDER_SEQUENCE_NUMBER` for a new producer that does not begin at 0.
+/// `COORDINATOR_NOT_AVAILABLE`, and `OUT_OF_ORDER_SEQUENCE_NUMBER` for a new producer that does not start at 0.
 pub(crate) fn admit(
     machine: &mut Machine,
     key: TopicPartition,

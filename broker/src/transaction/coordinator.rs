@@ -1,4 +1,5 @@
-//! Keeps transactions: their log, who coordinates them, completing what is prepared, forgetting what is out of use.
+//! Locates the coordinator of a transactional id, persists and loads its state, completes prepared transactions, and
+//! expires idle ids.
 
 use kafka_protocol::error::ResponseError;
 
@@ -11,23 +12,19 @@ use crate::machine::{Machine, Timestamp};
 use crate::metadata::TopicPartition;
 use crate::records::build::{BatchBuilder, NewRecord};
 
-/// How long until markers that could not be written are tried again.
+/// The delay before failed marker writes are retried.
 const RETRY_MS: i64 = 100;
 
-/// The partition that keeps a transactional id, and who leads it.
+/// The partition of `__transaction_state` that stores a transactional id, and its leader.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Seat {
     pub(super) key: TopicPartition,
     pub(super) broker: i32,
-    /// The coordinator's epoch is that of the partition's leader.
+    /// The coordinator epoch, which is the partition's leader epoch.
     pub(super) epoch: i32,
 }
 
-/// Where a transactional id is coordinated.
-///
-/// # Errors
-///
-/// `COORDINATOR_NOT_AVAILABLE` while nobody does.
+/// Locates the coordinator of a transactional id, or fails with `COORDINATOR_NOT_AVAILABLE` if there is none.
 pub(super) fn seat(machine: &Machine, id: &str) -> Result<Seat, ResponseError> {
     let key = known_partition(machine, CoordinatorKind::Transaction, id);
     let found = key.and_then(|key| Some((key, machine.metadata.partition(key)?)));
@@ -38,21 +35,17 @@ pub(super) fn seat(machine: &Machine, id: &str) -> Result<Seat, ResponseError> {
     Ok(Seat { key, broker: partition.leader, epoch: partition.leader_epoch })
 }
 
-/// Whether this broker is the one that coordinates a transactional id.
-///
-/// # Errors
-///
-/// `NOT_COORDINATOR`.
+/// Checks that `broker` coordinates a transactional id, or fails with `NOT_COORDINATOR`.
 pub(super) fn seat_at(machine: &Machine, id: &str, broker: i32) -> Result<Seat, ResponseError> {
     let seat = seat(machine, id).map_err(|_| ResponseError::NotCoordinator)?;
     if seat.broker == broker { Ok(seat) } else { Err(ResponseError::NotCoordinator) }
 }
 
-/// Makes a state durable, and then true.
+/// Writes a new state to the log, and then applies it in memory.
 ///
 /// # Errors
 ///
-/// `COORDINATOR_NOT_AVAILABLE` while the log cannot be written or has too few replicas in sync.
+/// `COORDINATOR_NOT_AVAILABLE` if the log cannot be written or has too few in-sync replicas.
 pub(super) fn store(machine: &mut Machine, id: &str, transaction: Transaction) -> Result<(), ResponseError> {
     let value = record::value(&transaction, settings::transaction_version(machine));
     write(machine, id, Some(&value))?;
@@ -79,18 +72,19 @@ fn write(machine: &mut Machine, id: &str, value: Option<&[u8]>) -> Result<(), Re
     Ok(())
 }
 
-/// Stores a decided transaction, and writes its markers and its completion. What cannot be written now is tried again.
+/// Stores a prepared transaction, and then writes its markers and its complete record. Failures of those later writes
+/// are retried.
 ///
 /// # Errors
 ///
-/// When the decision cannot be stored; then nothing was decided.
+/// Fails if the prepare record cannot be stored, in which case the transaction is unchanged.
 pub(super) fn decide(machine: &mut Machine, id: &str, prepared: Transaction) -> Result<(), ResponseError> {
     store(machine, id, prepared)?;
     finish(machine, id);
     Ok(())
 }
 
-/// Writes what a prepared transaction still lacks.
+/// Writes the missing markers and the complete record of a prepared transaction.
 fn finish(machine: &mut Machine, id: &str) {
     let Some(transaction) = machine.transactions.ids.get(id).filter(|found| found.state.is_prepared()).cloned() else {
         machine.transactions.unfinished.remove(id);
@@ -116,14 +110,14 @@ fn later(machine: &mut Machine, id: &str) {
     machine.wake_at(at);
 }
 
-/// Tries again what could not be finished before.
+/// Retries all prepared transactions that could not be completed earlier.
 pub(super) fn finish_all(machine: &mut Machine) {
     for id in machine.transactions.unfinished.clone() {
         finish(machine, &id);
     }
 }
 
-/// Forgets transactional ids that were out of use for `transactional.id.expiration.ms`.
+/// Removes the transactional ids that have been idle for `transactional.id.expiration.ms`.
 pub(super) fn expire(machine: &mut Machine) {
     if machine.transactions.ids.is_empty() {
         return;
@@ -149,7 +143,7 @@ pub(super) fn expire(machine: &mut Machine) {
     machine.wake_at(now + interval);
 }
 
-/// Reads every partition of the transaction log; the last record of an id says where it stands.
+/// Replays every partition of `__transaction_state`. The last record of each id wins.
 pub(super) fn load(machine: &mut Machine) {
     let topic = machine.metadata.topic(CoordinatorKind::Transaction.topic());
     let Some((topic, count)) = topic.map(|topic| (topic.id, topic.partitions.len())) else { return };
@@ -182,7 +176,7 @@ fn read_partition(machine: &Machine, key: TopicPartition) -> Vec<(String, Option
     found
 }
 
-/// When the next look at timeouts is due.
+/// Returns the time of the next check for timed-out transactions.
 pub(super) fn next_check(machine: &Machine) -> Timestamp {
     machine.transactions.checked + settings::abort_interval_ms(machine)
 }

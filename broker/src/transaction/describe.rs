@@ -1,4 +1,4 @@
-//! DescribeTransactions, ListTransactions and DescribeProducers: what operators look at.
+//! Handles `DescribeTransactions`, `ListTransactions` and `DescribeProducers` (KIP-664).
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use crate::metadata::TopicPartition;
 use crate::security::acl::{Operation, ResourceType};
 use crate::wire::refusal::Refusal;
 
-/// Describes transactions by id.
+/// Handles `DescribeTransactions`.
 pub(crate) fn describe_transactions(
     machine: &mut Machine,
     cx: &Context,
@@ -64,7 +64,7 @@ fn describe(machine: &Machine, cx: &Context, known: &Transaction) -> Transaction
         .with_topics(seen.map(topic).collect())
 }
 
-/// Lists the transactions that this broker coordinates.
+/// Handles `ListTransactions`: lists the transactions that the receiving broker coordinates.
 pub(crate) fn list_transactions(machine: &mut Machine, cx: &Context, request: &ListTransactionsRequest) -> Outcome {
     let response = ListTransactionsResponse::default();
     let pattern = match request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty()) {
@@ -75,7 +75,7 @@ pub(crate) fn list_transactions(machine: &mut Machine, cx: &Context, request: &L
         None => None,
     };
     let state = |name: &str| State::ALL.into_iter().find(|state| state.name() == name);
-    // Two states of Kafka that no transaction rests in: known, but never found.
+    // These two transient states of Kafka are valid filters, but never match here.
     let passing = |name: &str| matches!(name, "Dead" | "PrepareEpochFence");
     let unknown = request.state_filters.iter().filter(|name| state(name).is_none() && !passing(name)).cloned();
     let unknown = unknown.collect();
@@ -101,7 +101,7 @@ pub(crate) fn list_transactions(machine: &mut Machine, cx: &Context, request: &L
     response.with_unknown_state_filters(unknown).with_transaction_states(found).into()
 }
 
-/// Describes the producers that partitions know. Any replica may be asked.
+/// Handles `DescribeProducers`, which any replica of a partition can serve.
 pub(crate) fn describe_producers(machine: &mut Machine, cx: &Context, request: DescribeProducersRequest) -> Outcome {
     let mut topics = Vec::new();
     for topic in request.topics {

@@ -1,4 +1,4 @@
-//! EndTxn, and the ends that the coordinator decides by itself: timeouts and fencing.
+//! Handles `EndTxn`, and the aborts that the coordinator initiates for timeouts and fencing.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{EndTxnRequest, EndTxnResponse, ProducerId};
@@ -8,7 +8,7 @@ use super::{coordinator, init, settings};
 use crate::machine::{Context, Machine, Outcome};
 use crate::security::acl::{Operation, ResourceType};
 
-/// Commits or aborts. Everything is written before the answer.
+/// Handles `EndTxn`. The markers are written before the response is sent.
 pub(crate) fn end_txn(machine: &mut Machine, cx: &Context, request: &EndTxnRequest) -> Outcome {
     let response = EndTxnResponse::default();
     match end(machine, cx, request) {
@@ -23,7 +23,7 @@ pub(crate) fn end_txn(machine: &mut Machine, cx: &Context, request: &EndTxnReque
     }
 }
 
-/// Gives the producer id and epoch to go on with.
+/// Commits or aborts a transaction, and returns the producer id and epoch for the next one.
 fn end(machine: &mut Machine, cx: &Context, request: &EndTxnRequest) -> Result<Producer, ResponseError> {
     let id = request.transactional_id.as_str();
     if !cx.may(machine, Operation::Write, ResourceType::TransactionalId, id) {
@@ -46,11 +46,7 @@ fn end(machine: &mut Machine, cx: &Context, request: &EndTxnRequest) -> Result<P
     }
 }
 
-/// Aborts the open transaction of an id with an epoch that fences its producer.
-///
-/// # Errors
-///
-/// When the decision cannot be stored.
+/// Aborts the open transaction of an id, with an epoch bump that fences its producer.
 pub(super) fn fence(machine: &mut Machine, id: &str) -> Result<(), ResponseError> {
     let known = machine.transactions.ids.get(id).cloned().ok_or(ResponseError::InvalidProducerIdMapping)?;
     let (bumps, now) = (settings::transaction_version(machine) >= 2, machine.now());
@@ -58,7 +54,7 @@ pub(super) fn fence(machine: &mut Machine, id: &str) -> Result<(), ResponseError
     coordinator::decide(machine, id, prepared)
 }
 
-/// Aborts what is open for longer than its timeout; looks every
+/// Aborts the transactions that have exceeded their timeout. Checks every
 /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`.
 pub(super) fn abort_timed_out(machine: &mut Machine) {
     let now = machine.now();

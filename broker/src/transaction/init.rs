@@ -1,4 +1,5 @@
-//! InitProducerId: who a producer is, and that nobody else is it any more.
+//! Handles `InitProducerId`, which assigns a producer id and an epoch, and fences earlier producers with the same
+//! transactional id.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse, ProducerId};
@@ -10,10 +11,10 @@ use crate::metadata::change::Change;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::security::authorizer::allows_any;
 
-/// How many producer ids are taken at once, as Kafka's controller gives them out.
+/// The size of a block of producer ids, as allocated by Kafka's controller.
 const BLOCK: i64 = 1_000;
 
-/// Gives a producer id and an epoch.
+/// Handles `InitProducerId`.
 pub(crate) fn init_producer_id(machine: &mut Machine, cx: &Context, request: &InitProducerIdRequest) -> Outcome {
     let answer = authorize(machine, cx, request).and_then(|()| init(machine, cx, request));
     let (producer, code) = match answer {
@@ -36,7 +37,7 @@ fn authorize(machine: &Machine, cx: &Context, request: &InitProducerIdRequest) -
             cx.may(machine, Operation::Write, ResourceType::TransactionalId, id),
             ResponseError::TransactionalIdAuthorizationFailed,
         ),
-        // KIP-679: who may write to any topic may be idempotent.
+        // `Write` access to any topic also allows idempotence (KIP-679).
         None => (
             cx.may(machine, Operation::IdempotentWrite, ResourceType::Cluster, CLUSTER)
                 || allows_any(machine, cx, Operation::Write, ResourceType::Topic),
@@ -84,12 +85,12 @@ fn init(machine: &mut Machine, cx: &Context, request: &InitProducerIdRequest) ->
     Ok(producer)
 }
 
-/// A producer id that was never given before. A block is made durable before its first id is given; a restart skips the
-/// rest of it.
+/// Allocates a new producer id. Each block is persisted before its first id is used, and a restart skips the rest of
+/// the block.
 ///
 /// # Errors
 ///
-/// `COORDINATOR_LOAD_IN_PROGRESS`, which clients retry, when the next block cannot be made durable.
+/// The retriable `COORDINATOR_LOAD_IN_PROGRESS` if the next block cannot be persisted.
 pub(super) fn next_producer_id(machine: &mut Machine) -> Result<i64, ResponseError> {
     let left = machine.transactions.producer_ids.take().filter(|range| !range.is_empty());
     let mut range = if let Some(range) = left {

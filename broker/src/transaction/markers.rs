@@ -1,4 +1,4 @@
-//! Markers: the control batches that end a transaction in each of its partitions, and WriteTxnMarkers.
+//! Writes the markers that end a transaction in each of its partitions, and handles `WriteTxnMarkers`.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::write_txn_markers_request::WritableTxnMarker;
@@ -15,7 +15,7 @@ use crate::records::build::{BatchBuilder, NewRecord};
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 use crate::{data, group};
 
-/// How a transaction ends.
+/// The content of a transaction marker.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct End {
     pub(super) producer: Producer,
@@ -23,8 +23,9 @@ pub(super) struct End {
     pub(super) coordinator_epoch: i32,
 }
 
-/// Writes the marker to one partition of a transaction. False while the partition has no leader or cannot be written:
-/// then it is to be tried again. A partition that is gone, or where the producer is ahead, needs none.
+/// Writes the marker to one partition of a transaction. Returns `false` if the write must be retried, because the
+/// partition has no leader or cannot be written. A deleted partition needs no marker, nor does one that has a newer
+/// producer epoch.
 pub(super) fn reach(machine: &mut Machine, place: &Place, end: End) -> bool {
     let topic = machine.metadata.topic(&place.0);
     let key = topic.map(|topic| TopicPartition { topic: topic.id, partition: place.1 });
@@ -52,7 +53,8 @@ fn append(machine: &mut Machine, key: TopicPartition, end: End) -> Result<(), Re
     Ok(())
 }
 
-/// A control batch: the key is a version and a type (0 abort, 1 commit), the value a version and the coordinator's epoch.
+/// Builds the control batch. Its key has a version and a type (0 for abort, 1 for commit), and its value has a version
+/// and the coordinator epoch.
 fn batch(end: End, timestamp: i64) -> Vec<u8> {
     let key = [0, 0, 0, u8::from(end.commit)];
     let mut value = vec![0, 0];
@@ -62,7 +64,7 @@ fn batch(end: End, timestamp: i64) -> Vec<u8> {
     batch.finish()
 }
 
-/// WriteTxnMarkers: what a coordinator sends to leaders, and what an operator sends to end a hanging transaction.
+/// Handles `WriteTxnMarkers`, which coordinators send to leaders, and operators send to abort a hanging transaction.
 pub(crate) fn write_txn_markers(machine: &mut Machine, cx: &Context, request: &WriteTxnMarkersRequest) -> Outcome {
     let allowed = cx.may(machine, Operation::Alter, ResourceType::Cluster, CLUSTER)
         || cx.may(machine, Operation::ClusterAction, ResourceType::Cluster, CLUSTER);
@@ -101,14 +103,14 @@ fn write(
     let key = TopicPartition { topic, partition };
     let known = machine.metadata.partition(key).ok_or(ResponseError::UnknownTopicOrPartition)?;
     if known.leader != cx.broker {
-        // A broker that holds no replica does not know the partition at all.
+        // A broker without a replica reports the partition as unknown.
         let replica = known.replicas.contains(&cx.broker);
         let unknown = ResponseError::UnknownTopicOrPartition;
         return Err(if replica { ResponseError::NotLeaderOrFollower } else { unknown });
     }
     let producer = Producer { id: marker.producer_id.0, epoch: marker.producer_epoch };
     if producer.epoch < 0 {
-        // Kafka cannot build a marker without an epoch, and says no more than that.
+        // Kafka cannot build a marker without an epoch, and returns only this generic error.
         return Err(ResponseError::UnknownServerError);
     }
     let (commit, coordinator_epoch) = (marker.transaction_result, marker.coordinator_epoch);

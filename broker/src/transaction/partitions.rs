@@ -1,4 +1,4 @@
-//! AddPartitionsToTxn and AddOffsetsToTxn: what a transaction writes to, known before the first record.
+//! Handles `AddPartitionsToTxn` and `AddOffsetsToTxn`, which register partitions before a transaction writes to them.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,8 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::is_internal;
 use crate::security::acl::{CLUSTER, Operation, ResourceType};
 
-/// Adds partitions: one transaction of a client up to version 3, several of a broker from version 4 on.
+/// Handles `AddPartitionsToTxn`. Up to version 3, a client sends one transaction; since version 4, a broker sends a
+/// batch of them.
 pub(crate) fn add_partitions_to_txn(
     machine: &mut Machine,
     cx: &Context,
@@ -73,7 +74,7 @@ fn add_one(
     all(topics, |_| error)
 }
 
-/// Why a partition cannot be added.
+/// Returns the error that prevents a partition from being added, if any.
 fn refuse(machine: &Machine, cx: &Context, (topic, partition): &Place) -> Option<ResponseError> {
     let writable = !is_internal(topic) && cx.may(machine, Operation::Write, ResourceType::Topic, topic);
     if cx.version < 4 && !writable {
@@ -148,7 +149,7 @@ fn all(
     topics.iter().map(of).collect()
 }
 
-/// Adds the partition of `__consumer_offsets` that keeps a group.
+/// Handles `AddOffsetsToTxn`, which adds the group's partition of `__consumer_offsets` to the transaction.
 pub(crate) fn add_offsets_to_txn(machine: &mut Machine, cx: &Context, request: &AddOffsetsToTxnRequest) -> Outcome {
     let error = add_offsets(machine, cx, request).err();
     let code = match error {

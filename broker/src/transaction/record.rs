@@ -1,26 +1,26 @@
-//! The records of `__transaction_state`, in Kafka's own format, so that Kafka's tools can read the log.
+//! Encodes the records of `__transaction_state` in Kafka's format, so that Kafka's tools can read the log.
 //!
-//! The key is version 0; the value is version 0, or the flexible version 1 from transaction version 1 on.
+//! The key has version 0. The value has version 0, or the flexible version 1 since transaction version 1.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::{Place, Producer, State, Transaction};
 
-/// A transactional id as the key of its records.
+/// Encodes the key of a transactional id.
 pub(super) fn key(id: &str) -> Vec<u8> {
     let mut out = vec![0, 0];
     string(&mut out, id);
     out
 }
 
-/// The transactional id that a key names; `None` for keys that are not known.
+/// Decodes the transactional id of a key. Returns `None` for other types of keys.
 pub(super) fn read_key(bytes: &[u8]) -> Option<String> {
     let mut read = Reader(bytes);
     (read.i16()? == 0).then_some(())?;
     read.string()
 }
 
-/// A transaction as a value: flexible from transaction version 1 on.
+/// Encodes a transaction. The value is flexible since transaction version 1.
 pub(super) fn value(transaction: &Transaction, transaction_version: i16) -> Vec<u8> {
     let flexible = transaction_version >= 1;
     let mut out = vec![0, u8::from(flexible)];
@@ -43,7 +43,7 @@ pub(super) fn value(transaction: &Transaction, transaction_version: i16) -> Vec<
     out
 }
 
-/// A value as a transaction; `None` where it is malformed or of a version that is not known.
+/// Decodes a transaction. Returns `None` if the value is malformed or has an unknown version.
 pub(super) fn read_value(bytes: &[u8]) -> Option<Transaction> {
     let mut read = Reader(bytes);
     let version = read.i16()?;
@@ -108,7 +108,7 @@ fn compact_partitions(out: &mut Vec<u8>, topics: Option<&BTreeMap<&str, Vec<i32>
     }
 }
 
-/// The tagged fields that differ from their defaults, in the order of their tags.
+/// Writes the tagged fields that differ from their defaults, sorted by tag.
 fn tags(out: &mut Vec<u8>, transaction: &Transaction) {
     let mut fields: Vec<(u8, Vec<u8>)> = Vec::new();
     if transaction.previous_id != -1 {
@@ -146,7 +146,7 @@ fn unsigned(out: &mut Vec<u8>, value: usize) {
     out.push(u8::try_from(rest).unwrap_or(0));
 }
 
-/// Reads Kafka's primitive types off the front of bytes.
+/// A cursor that decodes Kafka's primitive types.
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {

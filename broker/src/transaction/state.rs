@@ -1,8 +1,8 @@
-//! One transactional id: where its transaction stands, and what a request makes of it.
+//! The state machine of one transactional id, like Kafka's `TransactionMetadata`.
 //!
-//! Every decision is a pure function from the state that is to the state that shall be, or to the error that Kafka
-//! answers. Nothing here writes: the coordinator makes the new state durable before it is true. There are no pending
-//! transitions, since a request is decided and written in one piece.
+//! Every transition is a pure function from the current state to the next state or to Kafka's error. The coordinator
+//! persists the new state before it applies it. Unlike in Kafka there are no pending transitions, because each request
+//! is decided and written in one step.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use kafka_protocol::error::ResponseError;
 
 use crate::machine::Timestamp;
 
-/// Where a transaction stands; the numbers and names are Kafka's.
+/// The state of a transaction, with Kafka's names and codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum State {
     Empty = 0,
@@ -42,13 +42,13 @@ impl State {
         }
     }
 
-    /// Decided, but not every partition knows yet.
+    /// Whether the outcome is decided, but some markers may be missing.
     pub(super) fn is_prepared(self) -> bool {
         matches!(self, Self::PrepareCommit | Self::PrepareAbort)
     }
 }
 
-/// A topic's name and a partition: transactions know topics by name, as their log does.
+/// A partition, identified by topic name as in the transaction log.
 pub(super) type Place = (String, i32);
 
 /// A producer id with an epoch.
@@ -59,45 +59,45 @@ pub(super) struct Producer {
 }
 
 impl Producer {
-    /// No producer: −1 and −1.
+    /// The sentinel for no producer.
     pub(super) const NONE: Self = Self { id: -1, epoch: -1 };
 }
 
-/// What is known of a transactional id.
+/// The state of a transactional id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Transaction {
     pub(super) producer: Producer,
     /// The producer id before the last completed transition.
     pub(super) previous_id: i64,
-    /// The producer id that follows when this transaction is complete and its epochs are used up; −1 without.
+    /// The producer id to use after this transaction if its epoch is exhausted, or else −1.
     pub(super) next_id: i64,
-    /// The epoch before the last bump, for retries. Not kept across restarts, as in Kafka.
+    /// The epoch before the last bump, to recognize retries. As in Kafka, it is not persisted.
     pub(super) last_epoch: i16,
     pub(super) timeout_ms: i32,
     pub(super) state: State,
     pub(super) partitions: BTreeSet<Place>,
-    /// −1 before the first partition.
+    /// The start time, or −1 before the first partition is added.
     pub(super) started: Timestamp,
     pub(super) updated: Timestamp,
-    /// The transaction version of the client that moved it last.
+    /// The transaction version of the client that caused the last transition.
     pub(super) version: i16,
 }
 
-/// What EndTxn comes to.
+/// The result of `EndTxn`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// It is a retry of what is done.
+    /// The request is a retry, and the transaction is already complete.
     Done,
-    /// The prepared state, to be written and completed.
+    /// The prepared state, which the coordinator must persist and complete.
     Prepared(Transaction),
 }
 
-/// EndTxn's words.
+/// The parameters of `EndTxn`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Ending {
     pub(super) producer: Producer,
     pub(super) commit: bool,
-    /// Whether the client speaks transaction version 2.
+    /// Whether the client uses transaction version 2, in which every `EndTxn` bumps the epoch.
     pub(super) bumps: bool,
 }
 
@@ -117,16 +117,17 @@ impl Transaction {
         }
     }
 
-    /// The last epoch of a producer id is kept for fencing.
+    /// Whether the epoch is exhausted. The highest epoch is reserved for fencing.
     pub(super) fn is_exhausted(&self) -> bool {
         is_exhausted(self.producer.epoch)
     }
 
-    /// InitProducerId where no transaction is open: a new epoch, or with `new_id` a new producer id.
+    /// Applies `InitProducerId` while no transaction is open: bumps the epoch, or calls `new_id` if the epoch is
+    /// exhausted.
     ///
     /// # Errors
     ///
-    /// `PRODUCER_FENCED` for an expected producer that is no longer the one.
+    /// `PRODUCER_FENCED` if the expected producer is no longer the current one.
     pub(super) fn init(
         &self,
         expected: Option<Producer>,
@@ -153,18 +154,18 @@ impl Transaction {
         Ok(next)
     }
 
-    /// Whether an expected producer of InitProducerId (KIP-360) can be this one.
+    /// Whether the producer that `InitProducerId` expects (KIP-360) can be the current one.
     pub(super) fn expects(&self, expected: Producer) -> bool {
         self.producer.epoch == -1
             || expected.id == self.producer.id
             || (expected.id == self.previous_id && is_exhausted(expected.epoch))
     }
 
-    /// Whether a request's producer is the current one, and the transaction may grow.
+    /// Checks that a request comes from the current producer, and that partitions may be added.
     ///
     /// # Errors
     ///
-    /// `INVALID_PRODUCER_ID_MAPPING`, `PRODUCER_FENCED`, `CONCURRENT_TRANSACTIONS`.
+    /// `INVALID_PRODUCER_ID_MAPPING`, `PRODUCER_FENCED` or `CONCURRENT_TRANSACTIONS`.
     pub(super) fn admit(&self, producer: Producer) -> Result<(), ResponseError> {
         if self.producer.id != producer.id {
             Err(ResponseError::InvalidProducerIdMapping)
@@ -177,7 +178,7 @@ impl Transaction {
         }
     }
 
-    /// The transaction with more partitions; `None` where they all belong to it already.
+    /// Returns the state with the partitions added, or `None` if the open transaction already has them all.
     pub(super) fn add(&self, places: &BTreeSet<Place>, version: i16, now: Timestamp) -> Option<Self> {
         if self.state == State::Ongoing && places.is_subset(&self.partitions) {
             return None;
@@ -190,11 +191,11 @@ impl Transaction {
         Some(next)
     }
 
-    /// EndTxn of a client.
+    /// Applies a client's `EndTxn`.
     ///
     /// # Errors
     ///
-    /// As Kafka decides by state, epoch and transaction version.
+    /// Kafka's error for the combination of state, epoch and transaction version.
     pub(super) fn end(
         &self,
         ending: Ending,
@@ -204,7 +205,7 @@ impl Transaction {
         if ending.bumps { self.end_with_bump(ending, now, new_id) } else { self.end_plainly(ending, now) }
     }
 
-    /// Up to transaction version 1: the epoch stays, and a repeated end is told by the state alone.
+    /// Up to transaction version 1, the epoch does not change, so only the state identifies a retry.
     fn end_plainly(&self, ending: Ending, now: Timestamp) -> Result<End, ResponseError> {
         if self.producer.id != ending.producer.id {
             return Err(ResponseError::InvalidProducerIdMapping);
@@ -226,7 +227,7 @@ impl Transaction {
         }
     }
 
-    /// Transaction version 2: every end bumps the epoch, so that a repeated end is told by its epoch.
+    /// In transaction version 2, every `EndTxn` bumps the epoch, so the epoch identifies a retry.
     fn end_with_bump(
         &self,
         ending: Ending,
@@ -260,8 +261,8 @@ impl Transaction {
         }
     }
 
-    /// The decided transaction, with the epoch that its markers carry. A transaction that had no partition begins and
-    /// ends now.
+    /// Returns the prepared state, with the epoch for its markers. A transaction without partitions starts and ends
+    /// now.
     fn prepare(
         &self,
         commit: bool,
@@ -279,11 +280,12 @@ impl Transaction {
         Ok(next)
     }
 
-    /// The abort that the coordinator decides by itself, for a timeout or a new producer: its epoch fences the old one.
+    /// Prepares an abort that the coordinator initiates, after a timeout or for a new producer. The bumped epoch fences
+    /// the old producer.
     ///
     /// # Errors
     ///
-    /// When no producer id can be had.
+    /// Fails if a new producer id is needed and cannot be allocated.
     pub(super) fn fence(
         &self,
         bumps: bool,
@@ -298,7 +300,7 @@ impl Transaction {
         Ok(next)
     }
 
-    /// A prepared transaction whose markers are all written.
+    /// Returns the state after all markers of a prepared transaction are written.
     pub(super) fn complete(&self, now: Timestamp) -> Self {
         let state = if self.state == State::PrepareCommit { State::CompleteCommit } else { State::CompleteAbort };
         let mut next = Self { state, updated: now, previous_id: self.producer.id, next_id: -1, ..self.clone() };

@@ -1,4 +1,4 @@
-//! The coordinator as clients meet it, through requests and under simulated time.
+//! Tests the transaction coordinator with requests, in simulated time.
 
 mod simulation;
 mod world;

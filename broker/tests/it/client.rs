@@ -1,4 +1,4 @@
-//! A client as small as can be: one connection, one request at a time.
+//! A minimal Kafka client with one connection and one request at a time.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
@@ -18,7 +18,7 @@ use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, Str
 use kafka_protocol::records::{Compression, Record, RecordBatchEncoder, RecordEncodeOptions, TimestampType};
 use topology_broker::Cluster;
 
-/// How long a test waits for an answer that is to come.
+/// How long a test waits for an expected response.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 pub(crate) struct Client {
@@ -66,7 +66,7 @@ impl Client {
         Ok(response)
     }
 
-    /// Whether an answer fails to come for so long.
+    /// Whether no response arrives within this time.
     pub(crate) fn is_silent_for(&mut self, time: Duration) -> bool {
         self.stream.set_read_timeout(Some(time)).expect("a socket");
         let silent = match self.stream.peek(&mut [0]) {
@@ -77,7 +77,7 @@ impl Client {
         silent
     }
 
-    /// Makes a topic with one partition on these replicas.
+    /// Creates a topic with one partition on these replicas.
     pub(crate) fn create_topic(&mut self, topic: &str, replicas: &[i32]) {
         let brokers = replicas.iter().copied().map(BrokerId).collect();
         let placed = CreatableReplicaAssignment::default().with_partition_index(0).with_broker_ids(brokers);
@@ -90,14 +90,14 @@ impl Client {
         assert_eq!(response.topics[0].error_code, 0, "{:?}", response.topics[0].error_message);
     }
 
-    /// Partition 0 of a topic, as this broker tells it.
+    /// Returns this broker's metadata for partition 0 of a topic.
     pub(crate) fn partition(&mut self, topic: &str) -> MetadataResponsePartition {
         let asked = MetadataRequestTopic::default().with_name(Some(name(topic)));
         let request = MetadataRequest::default().with_topics(Some(vec![asked]));
         self.ask(12, &request).expect("an answer").topics[0].partitions[0].clone()
     }
 
-    /// Where partition 0 of a topic ends.
+    /// Returns the end offset of partition 0 of a topic.
     pub(crate) fn end(&mut self, topic: &str) -> i64 {
         let asked = ListOffsetsPartition::default().with_timestamp(-1);
         let asked = ListOffsetsTopic::default().with_name(name(topic)).with_partitions(vec![asked]);
@@ -105,7 +105,7 @@ impl Client {
         self.ask(7, &request).expect("an answer").topics[0].partitions[0].offset
     }
 
-    /// Writes a record to partition 0; the error code.
+    /// Produces a record to partition 0, and returns the error code.
     pub(crate) fn produce(&mut self, topic: &str, value: &'static str) -> io::Result<i16> {
         let record = Record {
             transactional: false,

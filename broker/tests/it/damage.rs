@@ -1,4 +1,4 @@
-//! What a disk has spoilt of the cluster's own logs.
+//! Tests recovery from corrupt batches in the internal topics.
 
 use std::fs;
 use std::path::Path;
@@ -28,7 +28,7 @@ fn text(id: &str) -> StrBytes {
     StrBytes::from_string(id.to_owned())
 }
 
-/// Makes the topic that keeps groups (0) or transactions (1).
+/// Creates the internal topic of groups (key type 0) or transactions (key type 1).
 fn find_coordinator(client: &mut Client, kind: i8) {
     let request = FindCoordinatorRequest::default().with_key_type(kind).with_coordinator_keys(vec![text("any")]);
     assert_eq!(client.ask(4, &request).expect("an answer").coordinators[0].error_code, 0);
@@ -55,13 +55,13 @@ fn init_producer(client: &mut Client, id: &str) {
     assert_eq!(response.error_code, 0);
 }
 
-/// The error of describing a transactional id.
+/// Returns the error code of `DescribeTransactions` for an id.
 fn transaction_error(client: &mut Client, id: &str) -> i16 {
     let request = DescribeTransactionsRequest::default().with_transactional_ids(vec![TransactionalId(text(id))]);
     client.ask(0, &request).expect("an answer").transaction_states[0].error_code
 }
 
-/// Changes the last byte of the first batch in partition 0 of a topic.
+/// Corrupts the last byte of the first batch in partition 0 of a topic.
 fn spoil_first_batch(folder: &Path, topic: &str) {
     let log = folder.join(format!("logs/{topic}-0/{:020}.log", 0));
     let mut bytes = fs::read(&log).expect("it was written");

@@ -1,4 +1,4 @@
-//! What clients see of faults.
+//! Tests how injected faults appear to clients.
 
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use topology_broker::{Action, Cluster, Fault, FaultError, Mishap, RequestFault};
 
 use super::client::Client;
 
-/// How long nothing must come for it to count as silence.
+/// How long a test waits to conclude that no response is coming.
 const SILENCE: Duration = Duration::from_millis(200);
 
 fn cluster() -> Cluster {

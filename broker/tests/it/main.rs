@@ -1,4 +1,4 @@
-//! A cluster from outside: through its library, its ports and its control socket.
+//! Tests a cluster through its public API, its listeners and its control socket.
 
 mod client;
 mod damage;

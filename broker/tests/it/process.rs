@@ -1,4 +1,4 @@
-//! A cluster that ends in good order, and one that is controlled from outside.
+//! Tests the startup and shutdown of a cluster, and its control socket.
 
 use std::sync::mpsc;
 use std::thread;

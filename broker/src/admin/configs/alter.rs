@@ -1,5 +1,5 @@
-//! AlterConfigs and IncrementalAlterConfigs: what a resource sets itself is computed anew, checked as a whole, and what
-//! is different is written.
+//! Handles `AlterConfigs` and `IncrementalAlterConfigs`. Computes the new overrides of each resource, validates them as
+//! a whole, and commits the differences.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -22,7 +22,7 @@ use crate::metadata::change::Change;
 use crate::security::acl::Operation;
 use crate::wire::refusal::Refusal;
 
-/// What is done to one config; the numbers are Kafka's.
+/// An operation on one config, like Kafka's `AlterConfigOp`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Step {
     pub(super) name: String,
@@ -37,23 +37,23 @@ impl Step {
     pub(super) const SUBTRACT: i8 = 3;
 }
 
-/// How a request's steps are meant.
+/// What happens to the overrides that a request does not mention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Manner {
-    /// What is not named stays.
+    /// They are retained, as in `IncrementalAlterConfigs`.
     Incremental,
-    /// What is not named is taken away.
+    /// They are removed, as in `AlterConfigs`.
     Whole,
 }
 
-/// One resource of a request.
+/// The requested operations on one resource.
 struct Asked {
     kind: i8,
     name: StrBytes,
     steps: Vec<Step>,
 }
 
-/// Replaces what resources set themselves.
+/// Handles `AlterConfigs`, which replaces all overrides of each resource.
 pub(crate) fn alter_configs(machine: &mut Machine, cx: &Context, request: AlterConfigsRequest) -> Outcome {
     let asked: Vec<Asked> = (request.resources.into_iter())
         .map(|resource| Asked {
@@ -77,7 +77,7 @@ pub(crate) fn alter_configs(machine: &mut Machine, cx: &Context, request: AlterC
     AlterConfigsResponse::default().with_responses(responses).into()
 }
 
-/// Changes single configs of resources.
+/// Handles `IncrementalAlterConfigs`, which changes individual overrides.
 pub(crate) fn incremental_alter_configs(
     machine: &mut Machine,
     cx: &Context,
@@ -184,7 +184,7 @@ fn plan(
     Ok(difference(&resource, &now, &then))
 }
 
-/// What the resource sets once the steps are taken.
+/// Returns the overrides that result from applying the operations.
 fn after(now: &Set, asked: &Asked, manner: Manner) -> Result<Set, Refusal> {
     let mut then = if manner == Manner::Whole { Set::new() } else { now.clone() };
     for step in &asked.steps {
@@ -208,7 +208,7 @@ fn after(now: &Set, asked: &Asked, manner: Manner) -> Result<Set, Refusal> {
     Ok(then)
 }
 
-/// A list with elements put to it or taken from it; one that is not set begins as its default.
+/// Appends elements to a list config, or subtracts them from it. A config without an override starts from its default.
 fn joined(now: Option<&String>, kind: i8, step: &Step) -> Result<String, Refusal> {
     let definition = match kind {
         ConfigResource::TOPIC => definitions(Scope::Topic).get(&step.name),

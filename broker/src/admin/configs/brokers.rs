@@ -1,4 +1,4 @@
-//! What a broker takes while it runs.
+//! Validates dynamic broker configs, like Kafka's `DynamicBrokerConfig`.
 
 use kafka_protocol::error::ResponseError;
 
@@ -9,10 +9,10 @@ use crate::config::validate::Set;
 use crate::machine::{Context, Machine};
 use crate::wire::refusal::Refusal;
 
-/// Listener configs that all brokers may share.
+/// The listener configs that can be set as cluster-wide defaults.
 const OF_ALL_LISTENERS: [&str; 3] = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
 
-/// Pools of threads, which grow to twice their size at most and shrink to half of it.
+/// The thread pool sizes. One update may at most double or halve them.
 const THREADS: [&str; 5] = [
     "num.io.threads",
     "num.network.threads",
@@ -21,11 +21,7 @@ const THREADS: [&str; 5] = [
     "background.threads",
 ];
 
-/// Checks that the broker that was asked is the one that is meant, or all are.
-///
-/// # Errors
-///
-/// When it is another.
+/// Checks that the resource name is the id of the receiving broker, or is empty for the cluster-wide default.
 pub(super) fn check_name(cx: &Context, name: &str) -> Result<(), Refusal> {
     if name.is_empty() {
         return Ok(());
@@ -37,11 +33,7 @@ pub(super) fn check_name(cx: &Context, name: &str) -> Result<(), Refusal> {
     Err(invalid(format!("Unexpected broker id, expected {}, but received {name}", cx.broker)))
 }
 
-/// Checks that only lists are appended to or subtracted from.
-///
-/// # Errors
-///
-/// When a config is not a list.
+/// Checks that `APPEND` and `SUBTRACT` are used only with list configs.
 pub(super) fn check_lists(steps: &[Step]) -> Result<(), Refusal> {
     for step in steps {
         let verb = match step.operation {
@@ -60,11 +52,11 @@ pub(super) fn check_lists(steps: &[Step]) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Checks what a broker would have set: one (`name` is its id) or all (`name` is empty).
+/// Validates the dynamic configs of one broker, or the cluster-wide defaults if `name` is empty.
 ///
 /// # Errors
 ///
-/// What Kafka says to the first thing that is wrong.
+/// Returns Kafka's error for the first check that fails.
 pub(super) fn check(machine: &Machine, broker: i32, name: &str, set: &Set) -> Result<(), Refusal> {
     let table = definitions(Scope::Broker);
     let fixed = |name: &&String| table.get(name).is_some_and(|definition| definition.update == Update::ReadOnly);
@@ -154,7 +146,7 @@ fn check_local_retention(machine: &Machine, broker: i32, set: &Set) -> Result<()
     Ok(())
 }
 
-/// Kafka wraps what its reconfigurable parts say in another of its exceptions.
+/// Kafka wraps the errors of its `Reconfigurable` components in a second `ConfigException`.
 fn nested(words: &str) -> Refusal {
     invalid(format!(
         "Invalid value org.apache.kafka.common.config.ConfigException: {words} for configuration Invalid dynamic \
@@ -162,11 +154,8 @@ fn nested(words: &str) -> Refusal {
     ))
 }
 
-/// With eligible leader replicas, `min.insync.replicas` is one for the whole cluster.
-///
-/// # Errors
-///
-/// When one broker's would be set, or the cluster's taken away.
+/// While eligible leader replicas (KIP-966) are enabled, `min.insync.replicas` must be a cluster-wide value. Rejects a
+/// change of one broker's value, and the removal of the cluster-wide value.
 pub(super) fn check_in_sync(machine: &Machine, name: &str, now: &Set, then: &Set) -> Result<(), Refusal> {
     const IN_SYNC: &str = "min.insync.replicas";
     if machine.metadata.features.get("eligible.leader.replicas.version").is_none_or(|level| *level < 1) {

@@ -1,4 +1,4 @@
-//! DescribeConfigs.
+//! Handles `DescribeConfigs`.
 
 use std::cell::OnceCell;
 
@@ -19,7 +19,7 @@ use crate::metadata::ConfigResource;
 use crate::security::acl::Operation;
 use crate::wire::refusal::Refusal;
 
-/// Tells configs, each resource by itself.
+/// Handles `DescribeConfigs`. Each resource succeeds or fails independently.
 pub(crate) fn describe_configs(machine: &mut Machine, cx: &Context, request: DescribeConfigsRequest) -> Outcome {
     let view = View {
         machine,
@@ -47,7 +47,7 @@ struct View<'a> {
     cx: &'a Context,
     synonyms: bool,
     documentation: bool,
-    /// The same for every topic: made once.
+    /// The default topic configs, computed once for all topics of the request.
     topics: OnceCell<Vec<Entry>>,
 }
 

@@ -1,7 +1,6 @@
-//! Log levels: Kafka treats them as configs of a broker that are forgotten when it ends.
+//! Log levels, which Kafka exposes as broker configs that do not survive a restart (KIP-412).
 //!
-//! Nothing is logged under these names; they are here so that tools which set a level before they look for something
-//! find what they expect.
+//! This broker logs nothing under these names. They exist so that tools which change a log level keep working.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +10,7 @@ use super::alter::Step;
 use crate::machine::{Context, Machine};
 use crate::wire::refusal::Refusal;
 
-/// The loggers that people turn up.
+/// The loggers that operators commonly adjust.
 const LOGGERS: [&str; 8] = [
     "kafka.authorizer.logger",
     "kafka.controller",
@@ -25,21 +24,17 @@ const LOGGERS: [&str; 8] = [
 
 const LEVELS: [&str; 6] = ["DEBUG", "ERROR", "FATAL", "INFO", "TRACE", "WARN"];
 
-/// The levels that were set, by broker and logger.
+/// The overridden levels, by broker and logger.
 pub(crate) type Levels = BTreeMap<(i32, &'static str), &'static str>;
 
-/// Every logger of a broker with its level.
+/// Returns every logger of a broker with its effective level.
 pub(super) fn levels(machine: &Machine, broker: i32) -> Vec<(&'static str, &'static str)> {
     let root = machine.admin.levels.get(&(broker, "root")).copied().unwrap_or("INFO");
     let level = |name: &'static str| (name, machine.admin.levels.get(&(broker, name)).copied().unwrap_or(root));
     LOGGERS.into_iter().map(level).collect()
 }
 
-/// Sets and takes away levels.
-///
-/// # Errors
-///
-/// What Kafka says to the first step that cannot be taken; then none is.
+/// Sets and removes log levels. If any operation is invalid, returns Kafka's error for it and applies none.
 pub(super) fn alter(
     machine: &mut Machine,
     cx: &Context,

@@ -1,4 +1,4 @@
-//! What is told of the cluster: metadata, pages of partitions, features, telemetry.
+//! Tests metadata, partition pagination, feature updates and telemetry.
 
 use kafka_protocol::messages::describe_topic_partitions_request::{Cursor, TopicRequest};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
@@ -16,7 +16,7 @@ use crate::admin::topic_partitions::describe_topic_partitions;
 use crate::metadata::ConfigResource;
 use crate::metadata::change::Change;
 
-/// What Metadata says of a topic: its error, and how many partitions it has.
+/// Requests a topic's metadata, and returns its error code and its number of partitions.
 fn ask(world: &mut World, name: &str) -> (i16, usize) {
     let asked = MetadataRequestTopic::default().with_name(Some(TopicName(text(name))));
     let request = MetadataRequest::default().with_topics(Some(vec![asked])).with_allow_auto_topic_creation(true);

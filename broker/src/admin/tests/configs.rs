@@ -1,4 +1,4 @@
-//! Configs: changing them, and where their values come from.
+//! Tests altering configs, and the sources that `DescribeConfigs` reports.
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
@@ -19,7 +19,7 @@ const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
-/// The error code and the words of one change.
+/// Applies one operation, and returns its error code and message.
 fn alter(world: &mut World, resource: (i8, &str), step: (&str, i8, Option<&str>)) -> (i16, String) {
     let (name, operation, value) = step;
     let config =
@@ -50,7 +50,7 @@ fn describe(world: &mut World, kind: i8, name: &str, key: &str) -> DescribeConfi
     }
 }
 
-/// The value, its source, and every place that has one: `source name=value`.
+/// Returns a config's value, its source, and its synonyms as `source name=value`.
 fn told(config: &DescribeConfigsResourceResult) -> (String, i8, Vec<String>) {
     let place = |synonym: &kafka_protocol::messages::describe_configs_response::DescribeConfigsSynonym| {
         let value = synonym.value.as_deref().unwrap_or("-");
@@ -111,7 +111,7 @@ fn lists_are_appended_to_and_subtracted_from_beginning_with_their_default() {
     assert!(!topic.cleanup_compact && !topic.cleanup_delete);
 }
 
-/// A resource, a step, the error code and the words.
+/// A resource, an operation, and the expected error code and message.
 type Case = ((i8, &'static str), (&'static str, i8, Option<&'static str>), i16, &'static str);
 
 #[test]

@@ -1,4 +1,4 @@
-//! Making and deleting topics.
+//! Tests creating and deleting topics.
 
 use kafka_protocol::messages::delete_topics_request::DeleteTopicState;
 use kafka_protocol::messages::{DeleteTopicsRequest, ResponseKind, TopicName};

@@ -1,4 +1,4 @@
-//! A cluster in memory that the tests of administration ask.
+//! An in-memory cluster for the tests of the admin APIs.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -22,7 +22,7 @@ pub(super) struct World {
 }
 
 impl World {
-    /// Three brokers, each in a rack of its own.
+    /// Creates three brokers in three racks.
     pub(super) fn new() -> Self {
         Self::with_racks(&["az-1", "az-2", "az-3"])
     }
@@ -38,7 +38,7 @@ impl World {
         Self { machine }
     }
 
-    /// The circumstances of a request to broker 1.
+    /// Returns the context of a request to broker 1.
     pub(super) fn cx(version: i16) -> Context {
         Context {
             now: 0,
@@ -53,7 +53,7 @@ impl World {
         }
     }
 
-    /// The error code and the words of one topic's creation.
+    /// Creates one topic, and returns the error code and message.
     pub(super) fn create(&mut self, topic: CreatableTopic) -> (i16, String) {
         let response = self.create_all(vec![topic]);
         let result = &response.topics[0];
@@ -92,7 +92,7 @@ pub(super) fn with_config(key: &str, value: &str) -> CreatableTopic {
     topic("configured", 1, 1).with_configs(vec![config])
 }
 
-/// A topic whose partitions (the first number of each) have these replicas.
+/// Builds a topic with a manual assignment, given as pairs of a partition index and its replicas.
 pub(super) fn assigned(partitions: &[(i32, &[i32])]) -> CreatableTopic {
     let one = |(index, replicas): &(i32, &[i32])| {
         let brokers = replicas.iter().copied().map(BrokerId).collect();

@@ -1,4 +1,4 @@
-//! Makes the internal topics, with the configs that Kafka gives them, when a coordinator is first asked for.
+//! Creates the internal topics with Kafka's configs when a coordinator is first needed.
 
 use uuid::Uuid;
 
@@ -8,11 +8,7 @@ use crate::machine::Machine;
 use crate::metadata::ConfigResource;
 use crate::metadata::change::Change;
 
-/// Makes the topic of a kind of coordinator; its replicas go round the brokers.
-///
-/// # Errors
-///
-/// When the journal cannot be written.
+/// Creates the internal topic of a coordinator type, and assigns its replicas round-robin.
 pub(super) fn create(machine: &mut Machine, kind: CoordinatorKind) -> std::io::Result<()> {
     let brokers: Vec<i32> = machine.metadata.brokers.keys().copied().collect();
     let [count, replicas] = sizes(kind).map(|name| broker_i64(machine, name));
@@ -28,7 +24,7 @@ pub(super) fn create(machine: &mut Machine, kind: CoordinatorKind) -> std::io::R
     machine.commit(changes)
 }
 
-/// The broker configs that say how many partitions and replicas.
+/// Returns the broker configs for the topic's partition count and replication factor.
 fn sizes(kind: CoordinatorKind) -> [&'static str; 2] {
     match kind {
         CoordinatorKind::Group => ["offsets.topic.num.partitions", "offsets.topic.replication.factor"],

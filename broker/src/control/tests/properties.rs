@@ -1,4 +1,4 @@
-//! Whatever happens to brokers and replicas, what clients rely on holds.
+//! Checks the invariants of leaders, epochs and ISRs under random faults, elections and reassignments.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -42,7 +42,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Does a step; what is refused changes nothing, which the properties see.
+/// Performs a step. Errors are ignored, because the invariants must also hold after a rejected step.
 fn take(world: &mut World, step: Step) {
     match step {
         Step::Inject(fault) => drop(inject::inject(&mut world.machine, fault)),

@@ -1,4 +1,4 @@
-//! A cluster of three brokers with one topic `t`, in memory, whose clock stands still.
+//! An in-memory cluster with three brokers, one topic `t`, and a manual clock.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -21,12 +21,12 @@ use crate::metadata::change::Change;
 use crate::metadata::journal::Journal;
 use crate::metadata::{Broker, ConfigResource, Metadata, Partition, TopicPartition};
 
-/// How long a replica copies.
+/// The time that a new replica needs to catch up.
 pub(super) const COPY_MS: Timestamp = 300;
 
 const BEGIN: Timestamp = 1_000_000;
 
-/// A partition with its replicas, those that are added and those that are removed.
+/// A partition index with its replicas, adding replicas and removing replicas.
 pub(super) type Reassignment = (i32, Vec<i32>, Vec<i32>, Vec<i32>);
 
 #[derive(Debug)]
@@ -37,7 +37,7 @@ pub(super) struct World {
 }
 
 impl World {
-    /// The topic's partitions by their replicas.
+    /// Creates the topic with the given replicas for each partition.
     pub(super) fn new(partitions: &[&[i32]]) -> Self {
         let settings = Settings { copy_time: COPY_MS, ..Settings::default() };
         let mut machine = Machine::new(settings, Metadata::default(), Journal::default(), Logs::default(), BEGIN);
@@ -93,7 +93,7 @@ impl World {
         inject::perform(&mut self.machine, action)
     }
 
-    /// Lets time pass, with every tick that the machine asks for on the way.
+    /// Advances the clock, and runs every tick that the state machine requests in that period.
     pub(super) fn pass(&mut self, millis: Timestamp) {
         let end = self.wall + millis;
         while let Some(at) = self.machine.deadline().filter(|at| *at < end) {
@@ -109,7 +109,7 @@ impl World {
         self.change_config(ConfigResource::topic("t"), key, value);
     }
 
-    /// Sets a config of all brokers.
+    /// Sets a cluster-wide broker config.
     pub(super) fn set(&mut self, key: &str, value: &str) {
         self.change_config(ConfigResource { kind: ConfigResource::BROKER, name: String::new() }, key, value);
     }
@@ -129,7 +129,7 @@ impl World {
         }
     }
 
-    /// The leader of partition 0 in a broker's Metadata.
+    /// Returns the leader of partition 0 in a broker's `Metadata` response.
     pub(super) fn leader_as_told_by(&mut self, broker: i32) -> i32 {
         let request = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(true);
         let ResponseKind::Metadata(response) = self.ask(broker, 12, request) else { panic!("another API's answer") };
@@ -172,7 +172,7 @@ impl World {
         response.responses[0].partitions[0].error_code.err()
     }
 
-    /// What is under way.
+    /// Lists the ongoing reassignments.
     pub(super) fn reassignments(&mut self) -> Vec<Reassignment> {
         let answer = self.ask(1, 0, ListPartitionReassignmentsRequest::default().with_topics(None));
         let ResponseKind::ListPartitionReassignments(response) = answer else { panic!("another API's answer") };

@@ -1,4 +1,4 @@
-//! What Fetch answers, and when.
+//! Tests the content and the timing of `Fetch` responses.
 
 use kafka_protocol::error::ResponseError as E;
 

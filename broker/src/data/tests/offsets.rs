@@ -1,4 +1,4 @@
-//! What ListOffsets, OffsetForLeaderEpoch and DeleteRecords answer.
+//! Tests `ListOffsets` and `DeleteRecords`.
 
 use kafka_protocol::error::ResponseError as E;
 use kafka_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};

@@ -1,4 +1,4 @@
-//! What Produce answers.
+//! Tests `Produce`.
 
 use kafka_protocol::error::ResponseError as E;
 

@@ -1,4 +1,4 @@
-//! A client with a session knows what a client without one is told.
+//! Tests that incremental fetches give a client the same information as full fetches.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +12,14 @@ use proptest::{prop_assert_eq, proptest};
 
 use super::world::{TOPIC, World, batch, fetch_request, from, key, name};
 
-/// What a consumer knows of its partitions: position, high watermark, log start.
+/// A consumer with a fetch session, which tracks the position, high watermark and log start offset of its partitions.
 #[derive(Debug, Default)]
 struct Client {
     session: i32,
     epoch: i32,
-    /// Positions of the partitions that it fetches.
+    /// The current fetch positions.
     positions: BTreeMap<i32, i64>,
-    /// What the broker was last told of the positions.
+    /// The positions that were last sent to the broker.
     told: BTreeMap<i32, i64>,
     known: BTreeMap<i32, (i64, i64)>,
     forgotten: Vec<i32>,
@@ -75,7 +75,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     vec(step, 1..60)
 }
 
-/// After a fetch the client knows of each partition what a full fetch says.
+/// Checks that after an incremental fetch, the client knows everything that a full fetch reports.
 fn agrees(world: &mut World, client: &mut Client) -> Result<(), proptest::test_runner::TestCaseError> {
     let asked: BTreeMap<i32, i64> = client.positions.clone();
     let full = fetch_request(asked.iter().map(|(partition, offset)| from(*partition, *offset)).collect());
@@ -113,7 +113,7 @@ proptest! {
                     world.machine.logs.get_mut(key(partition)).expect("there").append(&batch(now, &["a"]), 0).expect("memory");
                 }
                 Step::Trim(partition) => {
-                    // Only what the client has read: beyond that it would have to begin anew.
+                    // Delete only records that the client has read, so that it never needs an offset reset.
                     let to = client.positions.get(&partition).copied().unwrap_or(0);
                     world.machine.logs.get_mut(key(partition)).expect("there").delete_before(to).expect("memory");
                 }

@@ -1,4 +1,4 @@
-//! A machine in memory with three brokers in three racks, and what clients do to it.
+//! An in-memory cluster with three brokers in three racks, and helpers to produce and fetch.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -26,7 +26,7 @@ use crate::records::header::seal;
 pub(crate) const TOPIC: Uuid = Uuid::from_u128(7);
 pub(crate) const NAME: &str = "orders";
 
-/// Partition 0 is led by broker 1, 1 by 2, 2 by 3; each is on all of them.
+/// A cluster with one topic. Broker `n + 1` leads partition `n`, and every broker has a replica of every partition.
 #[derive(Debug)]
 pub(crate) struct World {
     pub(crate) machine: Machine,
@@ -84,14 +84,14 @@ impl World {
         }
     }
 
-    /// Lets time pass and returns the answers that came of it, or of what was done before.
+    /// Advances the clock, and returns all new responses to parked requests.
     pub(crate) fn pass(&mut self, ms: i64) -> Vec<ResponseKind> {
         self.now += ms;
         self.machine.tick(self.now);
         self.answers()
     }
 
-    /// The answers to parked requests so far.
+    /// Takes the new responses to parked requests.
     pub(super) fn answers(&mut self) -> Vec<ResponseKind> {
         let reply = |effect| match effect {
             Effect::Reply(_, response) => Some(*response),
@@ -100,7 +100,7 @@ impl World {
         self.machine.take_effects().into_iter().filter_map(reply).collect()
     }
 
-    /// Produces one batch at the leader, acks=all, and expects an answer for it.
+    /// Produces one batch to the partition's leader with `acks=all`, and returns the partition's response.
     pub(crate) fn produce(&mut self, partition: i32, batch: &[u8]) -> PartitionProduceResponse {
         self.produce_as(partition + 1, 12, -1, partition, batch)
     }
@@ -166,7 +166,7 @@ pub(super) fn from(partition: i32, offset: i64) -> FetchPartition {
         .with_partition_max_bytes(1_000_000)
 }
 
-/// A batch of records with these values.
+/// Builds a batch with one record for each value.
 pub(crate) fn batch(now: Timestamp, values: &[&str]) -> Vec<u8> {
     let mut builder = BatchBuilder::default();
     for value in values {
@@ -180,7 +180,7 @@ pub(crate) fn batch(now: Timestamp, values: &[&str]) -> Vec<u8> {
     builder.finish()
 }
 
-/// A batch of one record of an idempotent producer.
+/// Builds a batch with one record from an idempotent producer.
 pub(super) fn sequenced(now: Timestamp, producer: i64, epoch: i16, sequence: i32) -> Vec<u8> {
     let mut bytes = batch(now, &["v"]);
     bytes[43..51].copy_from_slice(&producer.to_be_bytes());

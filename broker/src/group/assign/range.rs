@@ -1,11 +1,12 @@
-//! `range`: of each topic by itself, every subscriber gets a run of neighbouring partitions.
+//! The `range` assignor, which gives each subscriber a contiguous range of the partitions of each topic.
 
 use std::collections::BTreeMap;
 
 use super::{Input, Partitions};
 use crate::metadata::TopicPartition;
 
-/// Topics with the same number of partitions and the same subscribers are cut alike, so that they can be joined.
+/// Topics with the same partition count and the same subscribers are split identically, which keeps them
+/// co-partitioned.
 pub(crate) fn assign(input: &Input) -> BTreeMap<String, Partitions> {
     let mut out: BTreeMap<String, Partitions> =
         input.subscriptions.keys().map(|member| (member.clone(), Partitions::new())).collect();

@@ -1,4 +1,4 @@
-//! Claims about the assignors.
+//! Tests the assignors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,7 +70,7 @@ fn uniform_moves_no_more_than_a_newcomers_share() {
     }
 }
 
-/// Groups of up to six members with any of four topics.
+/// Generates groups of up to six members that subscribe to any of four topics.
 fn groups() -> impl Strategy<Value = Input> {
     let members = prop::collection::btree_map("[a-f]", prop::collection::btree_set(1..5_u8, 0..5), 1..7);
     let topics = prop::collection::btree_map(1..5_u8, 0..9_i32, 0..5);
@@ -81,7 +81,7 @@ fn groups() -> impl Strategy<Value = Input> {
     })
 }
 
-/// Every partition that somebody reads has one owner, who reads its topic.
+/// Whether every partition of a subscribed topic has exactly one owner, which subscribes to that topic.
 fn is_complete(input: &Input, out: &BTreeMap<String, Partitions>) -> bool {
     let owners = |key: TopicPartition| out.values().filter(|partitions| partitions.contains(&key)).count();
     let read = |topic: &Uuid| input.subscriptions.values().any(|topics| topics.contains(topic));
@@ -124,7 +124,8 @@ proptest! {
         let last = Assignor::Uniform.assign(&of(&named(before)));
         let next = Assignor::Uniform.assign(&Input { last: last.clone(), ..of(&named(after)) });
         let kept: usize = next.iter().map(|(id, now)| last.get(id).map_or(0, |was| now.intersection(was).count())).sum();
-        // Whoever stays keeps all of it up to its new share, and as many shares are rounded up as there are left over.
+        // Each remaining member can retain partitions up to its new quota. The remainder of the division gives some
+        // members one more.
         let (all, members) = (usize::try_from(count).unwrap_or(0), after);
         let (share, mut spare) = (all / members, all % members);
         let mut possible = 0;

@@ -1,4 +1,4 @@
-//! `uniform`: everyone gets as many partitions as everyone else, within one, and keeps what it had where it can.
+//! The `uniform` assignor, which balances partition counts to within one and moves as few partitions as possible.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::{Input, Partitions};
 use crate::metadata::TopicPartition;
 
-/// Keeps what is still valid, gives what is free to whoever has least, and moves what balance asks for.
+/// Retains valid assignments, gives unassigned partitions to the least loaded members, and then evens out the load.
 pub(crate) fn assign(input: &Input) -> BTreeMap<String, Partitions> {
     let mut readers: BTreeMap<Uuid, Vec<&String>> = BTreeMap::new();
     for (member, topics) in &input.subscriptions {
@@ -21,7 +21,7 @@ pub(crate) fn assign(input: &Input) -> BTreeMap<String, Partitions> {
     out
 }
 
-/// What members had and may keep, and the partitions that then have no owner.
+/// Returns the previous assignments that are still valid, and the unassigned partitions.
 fn keep(input: &Input) -> (BTreeMap<String, Partitions>, Vec<TopicPartition>) {
     let mut taken = Partitions::new();
     let mut out = BTreeMap::new();
@@ -41,7 +41,8 @@ fn keep(input: &Input) -> (BTreeMap<String, Partitions>, Vec<TopicPartition>) {
     (out, free)
 }
 
-/// Gives each free partition to the reader of its topic that has least; topics with few readers come first.
+/// Assigns each partition to the least loaded subscriber of its topic, starting with the topics that have the fewest
+/// subscribers.
 fn give(out: &mut BTreeMap<String, Partitions>, mut free: Vec<TopicPartition>, readers: &BTreeMap<Uuid, Vec<&String>>) {
     free.sort_by_key(|key| (readers.get(&key.topic).map_or(0, Vec::len), *key));
     for key in free {
@@ -53,8 +54,8 @@ fn give(out: &mut BTreeMap<String, Partitions>, mut free: Vec<TopicPartition>, r
     }
 }
 
-/// Moves partitions from who has most to who may read them and has at least two fewer. Each move narrows a gap, so
-/// it ends.
+/// Moves partitions from the most loaded members to subscribers that have at least two fewer. Each move reduces the
+/// imbalance, so the loop terminates.
 fn balance(out: &mut BTreeMap<String, Partitions>, readers: &BTreeMap<Uuid, Vec<&String>>) {
     while let Some((from, to, key)) = next_move(out, readers) {
         if let Some(partitions) = out.get_mut(&from) {
@@ -72,7 +73,7 @@ fn next_move(
     let mut loaded: Vec<&String> = out.keys().collect();
     loaded.sort_by_key(|member| std::cmp::Reverse(load(member)));
     for from in loaded {
-        // From the back: what came last goes first, so that low partitions rest.
+        // Move the highest partitions first, so that low partitions keep their owner.
         for key in out.get(from).into_iter().flatten().rev() {
             let to = readers.get(&key.topic).into_iter().flatten().min_by_key(|member| load(member));
             if let Some(to) = to

@@ -1,4 +1,4 @@
-//! The answers of the classic protocol, in the shape that each version wants.
+//! Builds the responses of the classic protocol for each API version.
 
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
@@ -12,7 +12,7 @@ pub(crate) fn text(value: &str) -> StrBytes {
     StrBytes::from_string(value.to_owned())
 }
 
-/// JoinGroup refused.
+/// Builds a `JoinGroup` error response.
 pub(crate) fn join_refused(waiter: Waiter, member: &str, error: ResponseError) -> JoinGroupResponse {
     JoinGroupResponse::default()
         .with_error_code(error.code())
@@ -21,14 +21,14 @@ pub(crate) fn join_refused(waiter: Waiter, member: &str, error: ResponseError) -
         .with_member_id(text(member))
 }
 
-/// Whether a JoinGroup's answer lists the members.
+/// Whether a `JoinGroup` response lists the members, as it does for the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Listing {
     Members,
     Nobody,
 }
 
-/// JoinGroup granted, with the group's current generation.
+/// Builds a successful `JoinGroup` response for the current generation.
 pub(crate) fn joined(group: &Classic, waiter: Waiter, member: &str, listing: Listing) -> JoinGroupResponse {
     let protocol = group.protocol.as_deref();
     let members = group.members.values().filter(|_| listing == Listing::Members).map(|member| {
@@ -46,12 +46,12 @@ pub(crate) fn joined(group: &Classic, waiter: Waiter, member: &str, listing: Lis
         .with_members(members.collect())
 }
 
-/// SyncGroup refused.
+/// Builds a `SyncGroup` error response.
 pub(crate) fn sync_refused(error: ResponseError) -> SyncGroupResponse {
     SyncGroupResponse::default().with_error_code(error.code())
 }
 
-/// SyncGroup answered with a member's assignment.
+/// Builds a `SyncGroup` response with a member's assignment.
 pub(crate) fn synced(group: &Classic, assignment: Bytes) -> SyncGroupResponse {
     SyncGroupResponse::default()
         .with_protocol_type(group.protocol_type.as_deref().map(text))

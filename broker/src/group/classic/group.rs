@@ -1,4 +1,4 @@
-//! One group of the classic protocol: its state, its members, and what follows from them.
+//! The state and the members of one classic group.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,16 +8,16 @@ use kafka_protocol::messages::ResponseKind;
 
 use crate::machine::{Ticket, Timestamp};
 
-/// Where a group stands; the names are what clients are told.
+/// The state of a classic group, named as in `DescribeGroups`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
-    /// Without members; offsets may remain.
+    /// The group has no members, but may have committed offsets.
     Empty,
-    /// Waits for its members to join again.
+    /// The group waits for its members to rejoin.
     PreparingRebalance,
-    /// All have joined; the leader's assignment is awaited.
+    /// All members have joined, and the group waits for the leader's assignment.
     CompletingRebalance,
-    /// Everyone has, or can have, an assignment.
+    /// The assignment is complete, and members can fetch it with `SyncGroup`.
     Stable,
 }
 
@@ -32,7 +32,7 @@ impl State {
     }
 }
 
-/// A parked JoinGroup or SyncGroup, and the version that its answer is written in.
+/// A parked `JoinGroup` or `SyncGroup` request, and its API version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Waiter {
     pub(crate) ticket: Ticket,
@@ -48,12 +48,12 @@ pub(crate) struct Member {
     pub(crate) client_host: String,
     pub(crate) rebalance_timeout: i64,
     pub(crate) session_timeout: i64,
-    /// What it can do, the liked best first: name and metadata.
+    /// The name and metadata of each supported protocol, in order of preference.
     pub(crate) protocols: Vec<(String, Bytes)>,
     pub(crate) assignment: Bytes,
     pub(crate) joining: Option<Waiter>,
     pub(crate) syncing: Option<Waiter>,
-    /// Whether it has not yet been part of a generation.
+    /// Whether the member has not yet been part of a generation.
     pub(crate) is_new: bool,
     pub(crate) expires: Option<Timestamp>,
 }
@@ -65,12 +65,12 @@ impl Member {
     }
 }
 
-/// When the phase of joining ends by itself.
+/// The deadline of the join phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum JoinEnd {
-    /// The first rebalance of an empty group waits for company; `left` is how much longer it may.
+    /// The first rebalance of an empty group waits for more members, and can be extended by up to `left` milliseconds.
     Initial { at: Timestamp, left: i64 },
-    /// Whoever has not joined by then is left behind.
+    /// Members that have not rejoined by this time are removed.
     Final { at: Timestamp },
 }
 
@@ -92,11 +92,11 @@ pub(crate) struct Classic {
     pub(crate) protocol: Option<String>,
     pub(crate) generation: i32,
     pub(crate) leader: Option<String>,
-    /// In the order in which they joined.
+    /// The members in the order in which they joined.
     pub(crate) members: IndexMap<String, Member>,
-    /// Instance id to member id.
+    /// Maps the instance id of each static member to its member id.
     pub(crate) statics: BTreeMap<String, String>,
-    /// Ids that were handed out with `MEMBER_ID_REQUIRED`, and until when they are waited for.
+    /// The pending members, whose ids were returned with `MEMBER_ID_REQUIRED`, and their deadlines for joining.
     pub(crate) pending: BTreeMap<String, Timestamp>,
     pub(crate) unsynced: BTreeSet<String>,
     pub(crate) newcomers: bool,
@@ -104,7 +104,7 @@ pub(crate) struct Classic {
     pub(crate) sync_end: Option<Timestamp>,
 }
 
-/// What one event meets and brings about.
+/// The inputs and outputs of one step of the state machine.
 #[derive(Debug)]
 pub(crate) struct Step {
     pub(crate) now: Timestamp,
@@ -113,7 +113,7 @@ pub(crate) struct Step {
     /// `group.max.size`.
     pub(crate) max_size: usize,
     pub(crate) answers: Vec<(Ticket, ResponseKind)>,
-    /// Whether the group's record is to be written.
+    /// Whether the group's metadata record must be written.
     pub(crate) persist: bool,
 }
 
@@ -153,7 +153,7 @@ impl Classic {
         self.leader.as_deref() == Some(member)
     }
 
-    /// The longest rebalance timeout of its members.
+    /// Returns the largest rebalance timeout of all members.
     pub(crate) fn rebalance_timeout(&self) -> i64 {
         self.members.values().map(|member| member.rebalance_timeout).max().unwrap_or(0)
     }
@@ -166,7 +166,7 @@ impl Classic {
         self.joined() == self.members.len() && self.pending.is_empty()
     }
 
-    /// Whether every member, and a member with these protocols, has one in common.
+    /// Whether a joining member has the group's protocol type, and a protocol that all members support.
     pub(crate) fn supports(&self, protocol_type: &str, protocols: &[(String, Bytes)]) -> bool {
         if self.state == State::Empty {
             return !protocol_type.is_empty() && !protocols.is_empty();
@@ -175,8 +175,8 @@ impl Classic {
         self.protocol_type.as_deref() == Some(protocol_type) && protocols.iter().any(|(name, _)| common(name))
     }
 
-    /// The protocol that most members like best among those that all of them know; a tie goes to the name that
-    /// was first said.
+    /// Selects the protocol with the most votes among those that all members support. A tie goes to the protocol that
+    /// got its first vote earliest.
     pub(crate) fn select_protocol(&self) -> Option<String> {
         let common = |name: &str| self.members.values().all(|member| member.protocols.iter().any(|(n, _)| n == name));
         let mut votes: IndexMap<&str, usize> = IndexMap::new();
@@ -189,7 +189,7 @@ impl Classic {
         votes.iter().find(|(_, count)| **count == most).map(|(name, _)| (*name).to_owned())
     }
 
-    /// Adds a member; the first one leads.
+    /// Adds a member. The first member becomes the leader.
     pub(crate) fn add(&mut self, member: Member, protocol_type: &str) {
         if self.members.is_empty() {
             self.protocol_type = Some(protocol_type.to_owned());
@@ -202,7 +202,7 @@ impl Classic {
         self.members.insert(member.id.clone(), member);
     }
 
-    /// Takes a member out, or an id that was waited for; another one leads if it led.
+    /// Removes a member or a pending member. If it was the leader, the oldest remaining member becomes the leader.
     pub(crate) fn remove(&mut self, id: &str) -> Option<Member> {
         self.pending.remove(id);
         self.unsynced.remove(id);
@@ -216,7 +216,7 @@ impl Classic {
         Some(member)
     }
 
-    /// When something is due next.
+    /// Returns the group's earliest deadline.
     pub(crate) fn deadline(&self) -> Option<Timestamp> {
         let sessions = self.members.values().filter_map(|member| member.expires);
         let own = [self.join_end.map(JoinEnd::at), self.sync_end].into_iter().flatten();

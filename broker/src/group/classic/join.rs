@@ -1,4 +1,5 @@
-//! JoinGroup: newcomers, members that come back, and static members that take the place of their former selves.
+//! Handles `JoinGroup` for new members, rejoining members, and static members that replace their previous member id
+//! (KIP-345).
 
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
@@ -6,16 +7,17 @@ use kafka_protocol::error::ResponseError;
 use super::answer::{Listing, join_refused, joined, sync_refused, text};
 use super::group::{Classic, Member, State, Step, Waiter};
 
-/// How long a newcomer's parked JoinGroup keeps its place: five minutes, since it cannot send heartbeats yet.
+/// How long a new member may stay parked in `JoinGroup`. As in Kafka it is five minutes, because the member cannot send
+/// heartbeats yet.
 const NEWCOMER_TIMEOUT: i64 = 300_000;
 
-/// A JoinGroup that was checked as far as it can be without the group.
+/// A `JoinGroup` request that has passed the checks that do not depend on the group.
 #[derive(Clone, Debug)]
 pub(crate) struct Join {
     pub(crate) waiter: Waiter,
-    /// Empty for who has none yet.
+    /// Empty if the member has no id yet.
     pub(crate) member_id: String,
-    /// The id that a newcomer would get.
+    /// The id to assign if the member is new.
     pub(crate) fresh_id: String,
     pub(crate) instance: Option<String>,
     pub(crate) client_id: String,
@@ -42,7 +44,7 @@ impl Join {
 }
 
 impl Classic {
-    /// A consumer wants to join, or to join again.
+    /// Handles a member that joins or rejoins.
     pub(crate) fn join(&mut self, join: &Join, step: &mut Step) {
         let refuse = |step: &mut Step, id: &str, error| step.answer(join.waiter, join_refused(join.waiter, id, error));
         if !self.has_room(&join.member_id, step.max_size) {
@@ -70,11 +72,11 @@ impl Classic {
         }
     }
 
-    /// Whether this member id, under this instance id, is in the group.
+    /// Checks that the member id, and the instance id if there is one, identify a member of the group.
     ///
     /// # Errors
     ///
-    /// `UnknownMemberId`, or `FencedInstanceId` when another member has taken the instance's place.
+    /// `UNKNOWN_MEMBER_ID`, or `FENCED_INSTANCE_ID` if another member now has the instance id.
     pub(crate) fn check_member(&self, id: &str, instance: Option<&str>) -> Result<(), ResponseError> {
         match instance {
             None if self.members.contains_key(id) => Ok(()),
@@ -99,7 +101,7 @@ impl Classic {
         }
     }
 
-    /// Adds a member.
+    /// Adds a member and triggers a rebalance.
     fn admit(&mut self, join: &Join, id: String, step: &mut Step) {
         if self.state == State::PreparingRebalance && self.previous == State::Empty {
             self.newcomers = true;
@@ -136,7 +138,8 @@ impl Classic {
         member.joining = Some(join.waiter);
     }
 
-    /// A static member has come back without its id: it takes its own place, and others need not know.
+    /// Replaces the member id of a static member that has restarted. This needs no rebalance if the group is stable and
+    /// its protocol stays the same.
     fn replace(&mut self, join: &Join, instance: &str, step: &mut Step) {
         let old_id = self.statics.get(instance).cloned().unwrap_or_default();
         let old_leader = self.leader.clone().unwrap_or_default();
@@ -161,7 +164,7 @@ impl Classic {
         if knows_skipping {
             response.skip_assignment = leads;
         } else {
-            // It must not think that it leads: it would compute an assignment that nobody asked for.
+            // An older client cannot be told to skip the assignment, so it must not learn that it is the leader.
             response.leader = text(old_leader);
         }
         step.answer(join.waiter, response);

@@ -1,4 +1,4 @@
-//! From one generation to the next: begin to rebalance, end joining, end syncing.
+//! The phases of a rebalance: its start, the end of the join phase, and the end of the sync phase.
 
 use kafka_protocol::error::ResponseError;
 
@@ -6,8 +6,8 @@ use super::answer::{Listing, join_refused, joined, sync_refused};
 use super::group::{Classic, JoinEnd, State, Step};
 
 impl Classic {
-    /// The group was just read back, or was of the other protocol a moment ago. Where nobody leads, or nobody was given
-    /// anything, its members are on their way from one assignment to the next: they join again.
+    /// Resumes a group that was just loaded or downgraded. If it has no leader or no assignments, a rebalance was in
+    /// progress, so its members must rejoin.
     pub(crate) fn resume(&mut self, step: &mut Step) {
         let is_open = self.leader.is_none() || self.members.values().all(|member| member.assignment.is_empty());
         if self.state == State::Stable && self.protocol_type.as_deref() == Some("consumer") && is_open {
@@ -15,7 +15,7 @@ impl Classic {
         }
     }
 
-    /// A member has come, gone or changed: begins a rebalance, or sees whether the one under way can end.
+    /// Reacts to a change of the members: starts a rebalance, or tries to complete the current join phase.
     pub(crate) fn rebalance(&mut self, step: &mut Step) {
         if self.state == State::PreparingRebalance {
             self.maybe_end_joining(step);
@@ -24,7 +24,7 @@ impl Classic {
         }
     }
 
-    /// Begins a rebalance.
+    /// Starts a rebalance.
     pub(crate) fn prepare(&mut self, step: &mut Step) {
         if self.state == State::CompletingRebalance {
             self.drop_assignments(step, ResponseError::RebalanceInProgress);
@@ -47,7 +47,7 @@ impl Classic {
         }
     }
 
-    /// Ends joining as soon as everybody is there; the first rebalance of a group ends by time alone.
+    /// Completes the join phase if all members have joined. The initial rebalance always waits for its delay.
     pub(crate) fn maybe_end_joining(&mut self, step: &mut Step) {
         let initial = matches!(self.join_end, Some(JoinEnd::Initial { .. }));
         if self.state == State::PreparingRebalance && !initial && self.all_have_joined() {
@@ -55,7 +55,7 @@ impl Classic {
         }
     }
 
-    /// The time of joining is over: once more if newcomers came to a new group, else for good.
+    /// Handles the deadline of the join phase. The initial delay is extended if new members have joined during it.
     pub(crate) fn join_time_is_over(&mut self, step: &mut Step) {
         match self.join_end {
             Some(JoinEnd::Initial { left, .. }) if self.newcomers && left > 0 => {
@@ -75,7 +75,7 @@ impl Classic {
             self.remove(&id);
         }
         if !self.elect_leader() && !self.members.is_empty() {
-            // Only static members are left and none has come back: their sessions decide.
+            // Only static members remain, and none has rejoined. Wait until they rejoin or their sessions expire.
             self.join_end = Some(JoinEnd::Final { at: step.now + self.rebalance_timeout() });
             return;
         }
@@ -109,7 +109,8 @@ impl Classic {
         self.sync_end = Some(step.now + self.rebalance_timeout());
     }
 
-    /// Keeps the leader if it has joined, else takes the first that has. Whether there is one.
+    /// Retains the leader if it has rejoined, or else elects the first member that has. Returns whether the group has
+    /// such a leader.
     fn elect_leader(&mut self) -> bool {
         let here = |id: &String| self.members.get(id).is_some_and(|member| member.joining.is_some());
         if self.leader.as_ref().is_some_and(here) {
@@ -124,7 +125,7 @@ impl Classic {
         }
     }
 
-    /// Members that joined a generation but never asked for their assignment hold it up no longer.
+    /// Removes the members that joined but did not send `SyncGroup` in time, and starts a new rebalance.
     pub(crate) fn sync_time_is_over(&mut self, step: &mut Step) {
         self.sync_end = None;
         let late = std::mem::take(&mut self.unsynced);
@@ -137,7 +138,7 @@ impl Classic {
         self.prepare(step);
     }
 
-    /// Takes every assignment back and tells who waits for one.
+    /// Clears all assignments, and fails the parked `SyncGroup` requests.
     pub(crate) fn drop_assignments(&mut self, step: &mut Step, error: ResponseError) {
         for member in self.members.values_mut() {
             member.assignment = bytes::Bytes::new();
@@ -148,7 +149,7 @@ impl Classic {
         }
     }
 
-    /// A member is gone for good: whoever still waits in its name is told, and the others rebalance.
+    /// Removes a member, fails its parked requests, and rebalances the remaining members.
     pub(crate) fn expel(&mut self, id: &str, step: &mut Step) {
         let Some(member) = self.remove(id) else { return };
         if let Some(waiter) = member.joining {

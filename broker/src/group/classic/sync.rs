@@ -1,4 +1,4 @@
-//! SyncGroup, Heartbeat and LeaveGroup, and members whose time is over.
+//! Handles `SyncGroup`, `Heartbeat` and `LeaveGroup`, expires sessions, and validates offset commits.
 
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
@@ -7,7 +7,7 @@ use super::answer::{join_refused, sync_refused, synced};
 use super::group::{Classic, State, Step, Waiter};
 use crate::group::offsets::commit::Committer;
 
-/// A SyncGroup.
+/// A `SyncGroup` request.
 #[derive(Clone, Debug)]
 pub(crate) struct Sync {
     pub(crate) waiter: Waiter,
@@ -16,12 +16,12 @@ pub(crate) struct Sync {
     pub(crate) generation: i32,
     pub(crate) protocol_type: Option<String>,
     pub(crate) protocol: Option<String>,
-    /// The leader's decision: member id and assignment.
+    /// The assignment of each member id. Only the leader sends these.
     pub(crate) assignments: Vec<(String, Bytes)>,
 }
 
 impl Classic {
-    /// A member asks for its assignment; the leader brings everyone's.
+    /// Handles a member's request for its assignment. The leader's request provides the assignments of all members.
     pub(crate) fn sync(&mut self, sync: Sync, step: &mut Step) {
         if let Err(error) = self.check_sync(&sync) {
             return step.answer(sync.waiter, sync_refused(error));
@@ -80,11 +80,11 @@ impl Classic {
         }
     }
 
-    /// A member says that it lives.
+    /// Renews a member's session.
     ///
     /// # Errors
     ///
-    /// Kafka's reasons to join again.
+    /// Every error tells the member to rejoin.
     pub(crate) fn heartbeat(
         &mut self,
         id: &str,
@@ -104,19 +104,15 @@ impl Classic {
         }
     }
 
-    /// Gives a member another session.
+    /// Restarts a member's session timeout.
     pub(crate) fn touch(&mut self, id: &str, step: &Step) {
         if let Some(member) = self.members.get_mut(id) {
             member.expires = Some(step.now + member.session_timeout);
         }
     }
 
-    /// Takes one member out, by its id, or by its instance id alone. The rebalance is the caller's, through
-    /// [`Classic::after_removal`], once all that leave together are out.
-    ///
-    /// # Errors
-    ///
-    /// When there is no such member.
+    /// Removes a member, identified by its member id or only by its instance id. After removing all members of a
+    /// request, the caller must start the rebalance with [`ClassicGroup::after_removal`].
     pub(crate) fn leave(&mut self, id: &str, instance: Option<&str>, step: &mut Step) -> Result<Left, ResponseError> {
         if self.pending.contains_key(id) {
             self.remove(id);
@@ -139,7 +135,7 @@ impl Classic {
         Ok(Left::Member)
     }
 
-    /// Acts on everything that is due.
+    /// Processes the expired timers.
     pub(crate) fn tick(&mut self, step: &mut Step) {
         let due: Vec<String> =
             self.pending.iter().filter(|(_, until)| **until <= step.now).map(|(id, _)| id.clone()).collect();
@@ -159,7 +155,8 @@ impl Classic {
         }
     }
 
-    /// Who waits for the others cannot send heartbeats and is spared, but not a newcomer.
+    /// Handles an expired session. A member with a parked request cannot send heartbeats, so it is retained unless it
+    /// is new.
     fn session_is_over(&mut self, id: &str, step: &mut Step) {
         let Some(member) = self.members.get_mut(id) else { return };
         member.expires = None;
@@ -170,20 +167,21 @@ impl Classic {
     }
 }
 
-/// What left.
+/// The kind of member that left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Left {
     Member,
-    /// An id that was never used.
+    /// A pending member, which got an id but never joined with it.
     Pending,
 }
 
 impl Classic {
-    /// Whether this committer may commit offsets now.
+    /// Checks that a client may commit offsets now.
     ///
     /// # Errors
     ///
-    /// When the group has members and the committer is none of this generation, or assignments are still to come.
+    /// Fails if the group has members and the client is not a member of the current generation, or if the group is
+    /// waiting for the leader's assignment.
     pub(crate) fn check_commit(&self, committer: Committer<'_>) -> Result<(), ResponseError> {
         let Committer { member, instance, generation, transactional, .. } = committer;
         if generation < 0 && self.state == State::Empty {

@@ -1,4 +1,4 @@
-//! Claims about the classic protocol, one group at a time, under simulated time.
+//! Tests the state machine of one classic group in simulated time.
 
 mod property;
 
@@ -15,7 +15,7 @@ use crate::machine::{Ticket, Timestamp};
 const SESSION: i64 = 10_000;
 const REBALANCE: i64 = 60_000;
 
-/// A group with its clock, and the answers that it has given.
+/// A group with a manual clock, and the responses that it has produced.
 struct World {
     group: Classic,
     now: Timestamp,
@@ -77,7 +77,7 @@ impl World {
         self.join_with(&join)
     }
 
-    /// A newcomer gets its id and joins with it.
+    /// Obtains a member id, and joins with it.
     fn enter(&mut self) -> (String, Ticket) {
         let ticket = self.join("");
         let id = self.joined(ticket).member_id.to_string();
@@ -120,7 +120,7 @@ impl World {
         self.step(|group, step| group.heartbeat(id, None, generation, step))
     }
 
-    /// Goes to a later time, stopping at whatever is due on the way.
+    /// Advances the clock, and processes each deadline in that period.
     fn pass(&mut self, milliseconds: i64) {
         let end = self.now + milliseconds;
         while let Some(at) = self.group.deadline().filter(|at| *at <= end) {
@@ -130,7 +130,7 @@ impl World {
         self.now = end;
     }
 
-    /// A group of two members at rest: the leader, the follower.
+    /// Creates a stable group of two members, and returns the ids of the leader and the follower.
     fn two() -> (Self, String, String) {
         let mut world = Self::new();
         let (leader, ticket) = world.enter();
@@ -380,7 +380,7 @@ fn who_leaves_makes_the_others_join_again_and_the_last_one_leaves_the_group_empt
     assert_eq!(world.group.protocol, None);
 }
 
-/// A static member alone in a stable group: its world and its id.
+/// Creates a stable group with a single static member, and returns that member's id.
 fn settled(instance: &str) -> (World, String) {
     let mut world = World::new();
     let ticket = world.join_static("", instance);

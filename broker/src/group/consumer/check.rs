@@ -1,4 +1,4 @@
-//! What a ConsumerGroupHeartbeat, a commit and a fetch must be before a consumer group looks at them.
+//! Validates the heartbeats, offset commits and offset fetches of a consumer group.
 
 use std::collections::BTreeSet;
 
@@ -16,11 +16,7 @@ use crate::machine::{Context, Machine};
 use crate::metadata::{Metadata, TopicPartition};
 use crate::security::acl::{Operation, ResourceType};
 
-/// Checks a request by itself.
-///
-/// # Errors
-///
-/// In Kafka's order and words.
+/// Validates a heartbeat without looking at the group. The order of the checks and the messages are Kafka's.
 pub(super) fn heartbeat(
     machine: &Machine,
     cx: &Context,
@@ -102,12 +98,12 @@ fn assignor(machine: &Machine, request: &ConsumerGroupHeartbeatRequest) -> Resul
     Err(Refusal::new(ResponseError::UnsupportedAssignor, message))
 }
 
-/// Finds the topics that the member's regex matches, among those that it may see. A regex has to match the whole name,
-/// as RE2J's `matches` has it.
+/// Resolves the member's regex to the topics that its principal may describe. As with RE2J's `matches`, the regex must
+/// match the whole name.
 ///
 /// # Errors
 ///
-/// When the text is no regular expression.
+/// Fails if the regex is invalid.
 pub(super) fn subscription(machine: &Machine, cx: &Context, beat: Heartbeat) -> Result<Heartbeat, Refusal> {
     let known = match machine.groups.kind(&beat.group) {
         Some(Kind::Consumer(group)) => group.members.get(&beat.member).and_then(|member| member.regex.as_deref()),
@@ -129,7 +125,7 @@ pub(super) fn subscription(machine: &Machine, cx: &Context, beat: Heartbeat) -> 
     Ok(Heartbeat { matched, ..beat })
 }
 
-/// RE2J's words for the mistakes that people make.
+/// Translates common regex errors to the messages of RE2J, which Kafka uses.
 fn in_kafkas_words(error: &str) -> &str {
     let words = [
         ("character class has no", "missing closing ]"),
@@ -147,13 +143,13 @@ fn in_kafkas_words(error: &str) -> &str {
 }
 
 fn compile(text: &str) -> Result<Regex, regex_lite::Error> {
-    // By itself first: `a)(b` would be whole inside of what is put around it.
+    // Compile the regex alone first, because the wrapping group would make `a)(b` valid.
     Regex::new(text)?;
     Regex::new(&format!("^(?:{text})$"))
 }
 
 impl Consumer {
-    /// Finds again what its members' regular expressions match.
+    /// Resolves the members' regular expressions against the current topics.
     pub(super) fn match_again(&mut self, metadata: &Metadata) {
         for member in self.members.values_mut() {
             let Some(Ok(regex)) = member.regex.as_deref().map(compile) else { continue };
@@ -162,11 +158,11 @@ impl Consumer {
         }
     }
 
-    /// Whether this committer may commit offsets now.
+    /// Checks that a client may commit offsets now.
     ///
     /// # Errors
     ///
-    /// `UnknownMemberId`, or `StaleMemberEpoch` for an epoch that is not the member's.
+    /// `UNKNOWN_MEMBER_ID`, or `STALE_MEMBER_EPOCH` if the epoch is not the member's current epoch.
     pub(crate) fn check_commit(&self, committer: Committer<'_>) -> Result<(), ResponseError> {
         let Committer { member, instance, generation, transactional, version } = committer;
         let nobody = generation < 0 && member.is_empty() && instance.is_none();
@@ -183,11 +179,11 @@ impl Consumer {
         }
     }
 
-    /// Whether who says that it is this member may fetch offsets; who says nothing may.
+    /// Checks that a client may fetch offsets. A request without a member id and epoch is always allowed.
     ///
     /// # Errors
     ///
-    /// As [`check_commit`](Self::check_commit).
+    /// The same as for [`check_commit`](Self::check_commit).
     pub(crate) fn check_fetch(&self, member: Option<&str>, epoch: i32) -> Result<(), ResponseError> {
         if member.is_none() && epoch < 0 {
             return Ok(());
@@ -197,7 +193,7 @@ impl Consumer {
     }
 }
 
-/// Whether this is the member's epoch; to who speaks the classic protocol it is a generation.
+/// Checks a member's epoch. For a classic member, the epoch is its generation.
 fn check_epoch(member: &Member, epoch: i32) -> Result<(), ResponseError> {
     match &member.classic {
         _ if member.epoch == epoch => Ok(()),

@@ -1,8 +1,8 @@
-//! Members of a consumer group that speak the classic protocol, while a live group moves from one to the other.
+//! Supports classic members in a consumer group during an online migration.
 //!
-//! The coordinator assigns for them as for everyone else. What the new protocol says in one heartbeat, they hear in three
-//! answers: a failing Heartbeat tells them to join again, JoinGroup tells them their epoch as a generation, and SyncGroup
-//! their partitions. None of them leads, and none waits for the others.
+//! The coordinator assigns their partitions like those of any other member, but needs three classic requests for what
+//! one heartbeat does. A failed `Heartbeat` tells the member to rejoin, `JoinGroup` returns its epoch as the
+//! generation, and `SyncGroup` returns its partitions. There is no leader, and no member waits for the others.
 
 pub(crate) mod answer;
 
@@ -20,12 +20,12 @@ use crate::group::subscription::{Assignment, Details, Subscription};
 use crate::metadata::{Metadata, TopicPartition};
 
 impl Consumer {
-    /// A classic member joins, or joins again to hear of another epoch.
+    /// Handles a classic member that joins, or rejoins to get a new epoch.
     ///
     /// # Errors
     ///
-    /// Kafka's: among them `MemberIdRequired` for a newcomer, who has to come back with the id that it is given, and
-    /// `UnknownServerError` for a subscription that ends too early.
+    /// Kafka's errors, including `MEMBER_ID_REQUIRED` for a new member, which must rejoin with the returned id, and
+    /// `UNKNOWN_SERVER_ERROR` for a truncated subscription.
     pub(crate) fn join_classic(&mut self, join: &Join, facts: &Facts<'_>) -> Result<Beat, ResponseError> {
         let newcomer = join.member_id.is_empty();
         let member = if newcomer { &join.fresh_id } else { &join.member_id };
@@ -48,7 +48,7 @@ impl Consumer {
         Ok(beat)
     }
 
-    /// The first protocol of who joins, if one of them is known to every classic member.
+    /// Returns the joining member's first protocol, provided that all classic members support one of its protocols.
     fn common_protocol<'a>(&self, join: &'a Join) -> Option<&'a (String, Bytes)> {
         let classic = self.members.values().filter_map(|member| member.classic.as_ref());
         let common = |name: &str| classic.clone().all(|member| member.protocols.iter().any(|(known, _)| known == name));
@@ -56,18 +56,18 @@ impl Consumer {
         join.protocols.first().filter(|_| fits)
     }
 
-    /// The member of this id, and, where it is said, of this instance.
+    /// Looks up a member by its id, and by its instance id if there is one.
     ///
     /// # Errors
     ///
-    /// `UnknownMemberId`, or `FencedInstanceId` when another member has taken the instance's place.
+    /// `UNKNOWN_MEMBER_ID`, or `FENCED_INSTANCE_ID` if another member now has the instance id.
     fn known(&self, id: &str, instance: Option<&str>) -> Result<&Member, ResponseError> {
         let Some(instance) = instance else { return self.members.get(id).ok_or(ResponseError::UnknownMemberId) };
         let member = self.static_member(instance).ok_or(ResponseError::UnknownMemberId)?;
         if member.id == id { Ok(member) } else { Err(ResponseError::FencedInstanceId) }
     }
 
-    /// A classic member of this generation, with what it said as it joined.
+    /// Looks up a classic member and checks its generation. Also returns its classic metadata.
     fn of_generation(
         &self,
         id: &str,
@@ -79,11 +79,11 @@ impl Consumer {
         if member.epoch == generation { Ok((member, classic)) } else { Err(ResponseError::IllegalGeneration) }
     }
 
-    /// A classic member that has joined asks for its partitions.
+    /// Returns the assignment of a classic member that has joined.
     ///
     /// # Errors
     ///
-    /// `RebalanceInProgress` where there is a newer target: the member has to join again.
+    /// `REBALANCE_IN_PROGRESS` if there is a newer target assignment, for which the member must rejoin.
     pub(crate) fn sync_classic(&mut self, sync: &Sync, facts: &Facts<'_>) -> Result<Bytes, ResponseError> {
         let (member, classic) = self.of_generation(&sync.member_id, sync.instance.as_deref(), sync.generation)?;
         let (name, subscription) = classic.protocols.first().ok_or(ResponseError::UnknownServerError)?;
@@ -101,11 +101,11 @@ impl Consumer {
         Ok(assignment)
     }
 
-    /// A classic member says that it lives.
+    /// Renews the session of a classic member.
     ///
     /// # Errors
     ///
-    /// `RebalanceInProgress` where it has to give partitions up, or can have more.
+    /// `REBALANCE_IN_PROGRESS` if the member must revoke partitions or can get new ones.
     pub(crate) fn heartbeat_classic(
         &mut self,
         id: &str,
@@ -115,7 +115,7 @@ impl Consumer {
     ) -> Result<(), ResponseError> {
         let (_, classic) = self.of_generation(id, instance, generation)?;
         let session = facts.now + classic.session_timeout;
-        // Nobody else may be there to notice new partitions.
+        // The group may have no other members whose heartbeats would detect new partitions.
         self.refresh(false, facts);
         self.maybe_assign(facts);
         self.timers.entry(id.to_owned()).or_default().session = session;
@@ -140,18 +140,18 @@ impl Consumer {
             }
     }
 
-    /// From now on the member's time to join again runs.
+    /// Starts the timeout within which the member must rejoin.
     fn call_back(&mut self, id: &str, facts: &Facts<'_>) {
         let Some(member) = self.members.get(id) else { return };
         let until = facts.now + member.rebalance_timeout;
         self.timers.entry(id.to_owned()).or_default().joining.get_or_insert(until);
     }
 
-    /// The member that a LeaveGroup means: an instance may be named without its member's id.
+    /// Resolves the member of a `LeaveGroup` request, which may identify a static member only by its instance id.
     ///
     /// # Errors
     ///
-    /// `UnknownMemberId`, `FencedInstanceId`.
+    /// `UNKNOWN_MEMBER_ID` or `FENCED_INSTANCE_ID`.
     pub(crate) fn leaving(&self, id: &str, instance: Option<&str>) -> Result<String, ResponseError> {
         let known = match instance {
             Some(instance) if id.is_empty() => self.static_member(instance).ok_or(ResponseError::UnknownMemberId)?,
@@ -161,7 +161,8 @@ impl Consumer {
     }
 }
 
-/// A JoinGroup in the words of the new protocol. Who says nothing of what it owns has given everything up.
+/// Translates a `JoinGroup` request to a heartbeat. A subscription without owned partitions means that the member has
+/// revoked all of them.
 fn heartbeat(
     join: &Join,
     member: &str,
@@ -186,7 +187,7 @@ fn heartbeat(
     }
 }
 
-/// Partitions that classic members name, as far as their topics are there.
+/// Resolves partitions from topic names to topic ids, and skips unknown topics.
 pub(crate) fn by_id(partitions: &[(String, i32)], metadata: &Metadata) -> Partitions {
     let key = |(topic, partition): &(String, i32)| {
         let topic = metadata.topic(topic)?.id;
@@ -195,7 +196,7 @@ pub(crate) fn by_id(partitions: &[(String, i32)], metadata: &Metadata) -> Partit
     partitions.iter().filter_map(key).collect()
 }
 
-/// Partitions as a classic member reads them that subscribed like this.
+/// Encodes an assignment for a classic member, in the version of its subscription.
 pub(crate) fn written(partitions: &Partitions, subscription: &[u8], metadata: &Metadata) -> Bytes {
     let named = |key: &TopicPartition| Some((metadata.topic_by_id(key.topic)?.name.clone(), key.partition));
     let partitions = partitions.iter().filter_map(named).collect();

@@ -1,4 +1,4 @@
-//! ConsumerGroupDescribe.
+//! Handles `ConsumerGroupDescribe`.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::consumer_group_describe_response::{
@@ -18,7 +18,7 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::security::acl::{Operation, ResourceType};
 use crate::security::authorizer::authorized_operations;
 
-/// Answers ConsumerGroupDescribe.
+/// Handles `ConsumerGroupDescribe`.
 pub(crate) fn describe(machine: &mut Machine, cx: &Context, request: &ConsumerGroupDescribeRequest) -> Outcome {
     let machine = &*machine;
     let groups = invalid_first(&request.group_ids).map(|id| {
@@ -73,7 +73,7 @@ fn described(machine: &Machine, cx: &Context, group: DescribedGroup, known: &Con
 fn described_member(machine: &Machine, group: &Consumer, member: &Member) -> DescribedMember {
     let none = Partitions::new();
     let target = group.target.get(&member.id).unwrap_or(&none);
-    // What it was told to give up it still reads until it says that it does not.
+    // A member owns the partitions that it must revoke until it confirms the revocation.
     let held = member.assigned.union(&member.revoking).copied().collect();
     DescribedMember::default()
         .with_member_id(text(&member.id))

@@ -1,4 +1,4 @@
-//! One group of the consumer protocol: its epochs, its members and what they hold.
+//! The state of one consumer group: its epochs, its members and their assignments.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,9 +9,9 @@ use crate::group::assign::{Assignor, Partitions};
 use crate::machine::Timestamp;
 use crate::metadata::{Metadata, TopicPartition};
 
-/// The epoch of a member that leaves.
+/// The member epoch with which a member leaves the group.
 pub(crate) const LEAVE: i32 = -1;
-/// The epoch of a static member that leaves and will be back.
+/// The member epoch with which a static member leaves temporarily.
 pub(crate) const LEAVE_FOR_NOW: i32 = -2;
 
 /// A refusal in Kafka's words.
@@ -27,7 +27,7 @@ impl Refusal {
     }
 }
 
-/// Where a group stands; the names are what clients are told.
+/// The state of a consumer group, named as in `ConsumerGroupDescribe`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
     Empty,
@@ -47,22 +47,22 @@ impl State {
     }
 }
 
-/// How far a member is on its way to its target; the numbers are those of Kafka's records.
+/// The reconciliation state of a member. The discriminants are those of Kafka's records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum MemberState {
     #[default]
     Stable = 0,
-    /// It was told to give partitions up, and has not said that it did.
+    /// The member must revoke partitions, and has not yet confirmed the revocation.
     Unrevoked = 1,
-    /// It waits for partitions that others have not given up.
+    /// The member waits for partitions that other members have not yet revoked.
     Unreleased = 2,
 }
 
-/// What a member said as it joined that speaks the classic protocol still.
+/// The `JoinGroup` data of a member that uses the classic protocol.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ClassicMember {
     pub(crate) session_timeout: i64,
-    /// What it can do, the liked best first: name and subscription.
+    /// The name and subscription of each supported protocol, in order of preference.
     pub(crate) protocols: Vec<(String, Bytes)>,
 }
 
@@ -76,7 +76,7 @@ pub(crate) struct Member {
     pub(crate) client_host: String,
     pub(crate) topics: BTreeSet<String>,
     pub(crate) regex: Option<String>,
-    /// The topics that the regex matched when the member last spoke.
+    /// The topics that the regex matched at the member's last heartbeat.
     pub(crate) matched: BTreeSet<String>,
     pub(crate) assignor: Option<String>,
     pub(crate) rebalance_timeout: i64,
@@ -85,37 +85,37 @@ pub(crate) struct Member {
     pub(crate) state: MemberState,
     pub(crate) assigned: Partitions,
     pub(crate) revoking: Partitions,
-    /// Only while it speaks the classic protocol.
+    /// Set only while the member uses the classic protocol.
     pub(crate) classic: Option<ClassicMember>,
 }
 
 impl Member {
-    /// Every topic that it wants, whether there is one of that name or not.
+    /// Iterates over the subscribed topic names, including those of topics that do not exist.
     pub(crate) fn wants(&self) -> impl Iterator<Item = &String> {
         self.topics.union(&self.matched)
     }
 
-    /// Whether these are its topics and its regular expression. An empty expression is none.
+    /// Whether both members have the same topic names and regex. An empty regex counts as none.
     pub(super) fn subscribes_as(&self, other: &Self) -> bool {
         let regex = |member: &Self| member.regex.clone().filter(|regex| !regex.is_empty());
         self.topics == other.topics && regex(self) == regex(other)
     }
 }
 
-/// When a member's time is over. Not part of what is kept: a coordinator that takes over starts them anew.
+/// The deadlines of a member. They are not persisted, so a new coordinator restarts them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Timers {
     pub(crate) session: Timestamp,
-    /// Until when what it was told to give up has to be given up.
+    /// The deadline for confirming a revocation.
     pub(crate) revocation: Option<Timestamp>,
-    /// Until when a classic member has to join again that was told to.
+    /// The deadline for a classic member to rejoin.
     pub(crate) joining: Option<Timestamp>,
-    /// Until when a classic member has to ask for its partitions that has joined.
+    /// The deadline for a classic member to send `SyncGroup` after it has joined.
     pub(crate) syncing: Option<Timestamp>,
 }
 
 impl Timers {
-    /// When the first of them is over.
+    /// Returns the earliest deadline.
     pub(crate) fn first(&self) -> Timestamp {
         [self.revocation, self.joining, self.syncing].into_iter().flatten().fold(self.session, Timestamp::min)
     }
@@ -129,15 +129,15 @@ pub(crate) struct Consumer {
     pub(crate) assigned_at: Timestamp,
     pub(crate) members: BTreeMap<String, Member>,
     pub(crate) target: BTreeMap<String, Partitions>,
-    /// The topics of all subscriptions with their partition counts, as the current epoch knows them.
+    /// The partition count of each subscribed topic, as of the current group epoch.
     pub(crate) topics: BTreeMap<uuid::Uuid, i32>,
     pub(crate) timers: BTreeMap<String, Timers>,
-    /// When a target that had to wait is made.
+    /// The time of a target assignment that `consumer.assignment.interval.ms` has postponed.
     pub(crate) assign_at: Option<Timestamp>,
 }
 
 impl Default for Consumer {
-    /// Epochs of a group begin at 1, where nobody has a subscription and nothing is assigned.
+    /// A new group starts at epoch 1, without subscriptions or assignments.
     fn default() -> Self {
         Self {
             epoch: 1,
@@ -152,7 +152,7 @@ impl Default for Consumer {
     }
 }
 
-/// What one event meets.
+/// The inputs of one step of the state machine.
 #[derive(Clone, Debug)]
 pub(crate) struct Facts<'a> {
     pub(crate) now: Timestamp,
@@ -160,7 +160,7 @@ pub(crate) struct Facts<'a> {
     pub(crate) session_timeout: i64,
     pub(crate) assignment_interval: i64,
     pub(crate) max_size: usize,
-    /// The assignors that are allowed, the default first.
+    /// The configured assignors. The first is the default.
     pub(crate) assignors: &'a [Assignor],
 }
 
@@ -182,18 +182,18 @@ impl Consumer {
         self.members.values().any(|member| member.topics.contains(topic) || member.matched.contains(topic))
     }
 
-    /// The member with this instance id.
+    /// Returns the member with this instance id.
     pub(crate) fn static_member(&self, instance: &str) -> Option<&Member> {
         self.members.values().find(|member| member.instance.as_deref() == Some(instance))
     }
 
-    /// Whether someone holds the partition, also who was told to give it up and has not yet.
+    /// Whether a member other than `except` owns the partition, even if that member is revoking it.
     pub(crate) fn is_held(&self, key: &TopicPartition, except: &str) -> bool {
         let holds = |member: &Member| member.assigned.contains(key) || member.revoking.contains(key);
         self.members.values().any(|member| member.id != except && holds(member))
     }
 
-    /// The assignor that most members ask for, else the default.
+    /// Returns the assignor that most members request, or else the default.
     pub(crate) fn assignor(&self, allowed: &[Assignor]) -> Assignor {
         let votes = |assignor: &Assignor| {
             self.members.values().filter(|member| member.assignor.as_deref() == Some(assignor.name())).count()
@@ -203,16 +203,12 @@ impl Consumer {
         if most == 0 { default } else { allowed.iter().copied().find(|one| votes(one) == most).unwrap_or(default) }
     }
 
-    /// When something is due next.
+    /// Returns the group's earliest deadline.
     pub(crate) fn deadline(&self) -> Option<Timestamp> {
         self.timers.values().map(Timers::first).chain(self.assign_at).min()
     }
 
-    /// The member of this id.
-    ///
-    /// # Errors
-    ///
-    /// `UnknownMemberId`.
+    /// Looks up a member, or fails with `UNKNOWN_MEMBER_ID`.
     pub(crate) fn member(&self, id: &str, group: &str) -> Result<&Member, Refusal> {
         let unknown =
             || Refusal::new(ResponseError::UnknownMemberId, format!("Member {id} is not a member of group {group}."));

@@ -1,4 +1,4 @@
-//! ConsumerGroupHeartbeat: join, stay, leave.
+//! Processes `ConsumerGroupHeartbeat`, with which members join, stay in and leave a group.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use kafka_protocol::error::ResponseError;
 use super::group::{ClassicMember, Consumer, Facts, LEAVE_FOR_NOW, Member, MemberState, Refusal, Timers};
 use crate::group::assign::Partitions;
 
-/// A heartbeat that was checked as far as it can be without the group.
+/// A heartbeat that has passed the checks that do not depend on the group.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Heartbeat {
     pub(crate) group: String,
@@ -17,42 +17,42 @@ pub(crate) struct Heartbeat {
     pub(crate) rack: Option<String>,
     pub(crate) client_id: String,
     pub(crate) client_host: String,
-    /// Only when it has changed, as all that follows.
+    /// `None` if unchanged since the last heartbeat, like the optional fields below.
     pub(crate) rebalance_timeout: Option<i64>,
     pub(crate) topics: Option<BTreeSet<String>>,
-    /// Empty to have none any more.
+    /// An empty string removes the regex.
     pub(crate) regex: Option<String>,
-    /// The topics that the member's regex matches now.
+    /// The topics that the member's regex currently matches.
     pub(crate) matched: BTreeSet<String>,
     pub(crate) assignor: Option<String>,
     pub(crate) owned: Option<Partitions>,
-    /// Only of who speaks the classic protocol: its JoinGroup is taken as a heartbeat.
+    /// Set if this heartbeat was translated from the `JoinGroup` of a classic member.
     pub(crate) classic: Option<ClassicMember>,
 }
 
 impl Heartbeat {
-    /// Whether it says everything, as after a lost connection: then the answer does as well.
+    /// Whether the heartbeat has all fields, as after a reconnect. The response must then be complete too.
     fn is_full(&self) -> bool {
         let subscribes = self.topics.is_some() || self.regex.is_some();
         self.epoch == 0 || (self.rebalance_timeout.is_some() && subscribes && self.owned.is_some())
     }
 }
 
-/// What a heartbeat is answered with.
+/// The result of a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Beat {
     pub(crate) member: String,
     pub(crate) epoch: i32,
-    /// Only when the member does not know it yet.
+    /// `None` if the member already knows its assignment.
     pub(crate) assignment: Option<Partitions>,
 }
 
 impl Consumer {
-    /// A member joins or says that it lives, and what it holds.
+    /// Processes the heartbeat of a member that joins or stays, and reconciles its assignment.
     ///
     /// # Errors
     ///
-    /// When the member is not known, was fenced, or does not fit.
+    /// Fails if the member is unknown or fenced, or the group is full.
     pub(crate) fn beat(&mut self, beat: &Heartbeat, facts: &Facts<'_>) -> Result<Beat, Refusal> {
         if beat.epoch == 0 {
             self.check_room(&beat.member, facts.max_size)?;
@@ -70,16 +70,12 @@ impl Consumer {
         Ok(Beat { member: member.id.clone(), epoch: member.epoch, assignment })
     }
 
-    /// Whether the group takes this member.
-    ///
-    /// # Errors
-    ///
-    /// `GroupMaxSizeReached`.
+    /// Checks that the group has room for this member, or fails with `GROUP_MAX_SIZE_REACHED`.
     pub(super) fn check_room(&self, member: &str, max_size: usize) -> Result<(), Refusal> {
         if self.members.contains_key(member) || self.members.len() < max_size { Ok(()) } else { Err(full(max_size)) }
     }
 
-    /// The member as it was, or a new one.
+    /// Validates the member's id and epoch, and returns the existing member or a new one.
     fn subscribe(&mut self, beat: &Heartbeat) -> Result<Member, Refusal> {
         let Some(instance) = &beat.instance else {
             if let (0, None) = (beat.epoch, self.members.get(&beat.member)) {
@@ -97,7 +93,8 @@ impl Consumer {
             }
             None => Err(unknown_instance(instance)),
             Some(known) if beat.epoch == 0 => {
-                // From one protocol to the other an instance goes without a farewell: classic static members send none.
+                // Classic static members never send a leave request, so a change of protocol may take over the instance
+                // id without one.
                 let moves = known.classic.is_some() || beat.classic.is_some();
                 if known.epoch != LEAVE_FOR_NOW && !moves {
                     return Err(unreleased(beat, instance, &known.id));
@@ -112,7 +109,7 @@ impl Consumer {
         }
     }
 
-    /// A static member is back, under another id: it finds its target again.
+    /// Replaces the member id of a static member that has rejoined. The member retains its target assignment.
     fn replace(&mut self, known: &Member, beat: &Heartbeat) -> Member {
         self.members.remove(&known.id);
         self.timers.remove(&known.id);
@@ -124,7 +121,7 @@ impl Consumer {
         Member { id: beat.member.clone(), epoch, previous_epoch, assigned, revoking, ..known.clone() }
     }
 
-    /// Takes over what the member says about itself. Whether its subscription is another one now.
+    /// Applies the fields of a heartbeat to the member. Returns whether its subscription has changed.
     fn update(&mut self, known: &Member, beat: &Heartbeat) -> bool {
         let mut member = known.clone();
         member.client_id.clone_from(&beat.client_id);
@@ -145,7 +142,7 @@ impl Consumer {
         changed
     }
 
-    /// Another session, and the time that the member has for giving up what it was told to.
+    /// Restarts a member's session timeout, and starts its revocation timeout if it must revoke partitions.
     fn restart_timers(&mut self, id: &str, facts: &Facts<'_>) {
         let Some(member) = self.members.get(id) else { return };
         let before = self.timers.get(id).and_then(|timers| timers.revocation);
@@ -157,11 +154,7 @@ impl Consumer {
         self.timers.insert(id.to_owned(), timers);
     }
 
-    /// A member leaves: for good, or, if it is static, for now.
-    ///
-    /// # Errors
-    ///
-    /// When there is no such member.
+    /// Handles a member that leaves the group. A static member can leave temporarily.
     pub(crate) fn leave(&mut self, beat: &Heartbeat, facts: &Facts<'_>) -> Result<Beat, Refusal> {
         let id = match &beat.instance {
             None => self.member(&beat.member, &beat.group)?.id.clone(),
@@ -186,7 +179,7 @@ impl Consumer {
         Ok(Beat { member: beat.member.clone(), epoch: beat.epoch, assignment: None })
     }
 
-    /// Takes members out; what they held is free at once.
+    /// Removes members, which releases their partitions immediately.
     pub(crate) fn fence(&mut self, ids: &[String], facts: &Facts<'_>) {
         for id in ids {
             self.members.remove(id);
@@ -198,7 +191,7 @@ impl Consumer {
         }
     }
 
-    /// A coordinator takes over: it knows members and epochs from records, and starts their time anew.
+    /// Resumes a group that was loaded from the log: resolves its subscriptions, and restarts its members' timers.
     pub(crate) fn resume(&mut self, facts: &Facts<'_>) {
         self.match_again(facts.metadata);
         self.topics = self.subscribed(facts.metadata);
@@ -207,7 +200,7 @@ impl Consumer {
         }
     }
 
-    /// Acts on everything that is due.
+    /// Processes the expired timers.
     pub(crate) fn tick(&mut self, facts: &Facts<'_>) {
         let due: Vec<String> =
             self.timers.iter().filter(|(_, timers)| timers.first() <= facts.now).map(|(id, _)| id.clone()).collect();
@@ -218,7 +211,7 @@ impl Consumer {
     }
 }
 
-/// The group takes nobody else.
+/// Returns the error for a group that has reached its maximum size.
 pub(crate) fn full(max_size: usize) -> Refusal {
     let message = format!("The consumer group has reached its maximum capacity of {max_size} members.");
     Refusal::new(ResponseError::GroupMaxSizeReached, message)
@@ -241,7 +234,8 @@ fn check_epoch(member: &Member, beat: &Heartbeat) -> Result<(), Refusal> {
     if beat.epoch > member.epoch {
         return Err(fenced("greater"));
     }
-    // The answer with the newer epoch may have been lost: then the member holds no more than it was given.
+    // The previous epoch is valid if the response with the new epoch was lost. The member must then own only partitions
+    // that are assigned to it.
     let holds_its_own = beat.owned.as_ref().is_some_and(|owned| owned.is_subset(&member.assigned));
     if beat.epoch == member.previous_epoch && holds_its_own { Ok(()) } else { Err(fenced("smaller")) }
 }

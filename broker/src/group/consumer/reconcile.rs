@@ -1,6 +1,6 @@
-//! From a changed group to what each member holds: epochs, the target assignment, and the way there.
+//! Bumps the group epoch, computes the target assignment, and reconciles each member with it.
 //!
-//! A member first gives up what it must, then gets what others have given up; so a partition never has two owners.
+//! A member must revoke a partition before another member gets it, so a partition never has two owners.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::group::assign::{Input, Partitions};
 use crate::metadata::Metadata;
 
 impl Consumer {
-    /// Begins an epoch when members, subscriptions or their topics are not what they were.
+    /// Bumps the group epoch if `bump` is set or the subscribed topics have changed.
     pub(crate) fn refresh(&mut self, bump: bool, facts: &Facts<'_>) {
         let topics = self.subscribed(facts.metadata);
         if bump || topics != self.topics {
@@ -20,13 +20,14 @@ impl Consumer {
         }
     }
 
-    /// Every topic that some member wants and that exists, with its number of partitions.
+    /// Returns the partition count of every subscribed topic that exists.
     pub(crate) fn subscribed(&self, metadata: &Metadata) -> BTreeMap<Uuid, i32> {
         let topics = self.members.values().flat_map(Member::wants).filter_map(|name| metadata.topic(name));
         topics.map(|topic| (topic.id, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect()
     }
 
-    /// Makes the target of the current epoch, unless the last one was made too short a time ago.
+    /// Computes the target assignment for the current epoch, or postpones that until the assignment interval has
+    /// passed.
     pub(crate) fn maybe_assign(&mut self, facts: &Facts<'_>) {
         self.assign_at = None;
         if self.epoch <= self.assignment_epoch || self.members.is_empty() {
@@ -51,7 +52,7 @@ impl Consumer {
         self.assigned_at = facts.now;
     }
 
-    /// Takes a member one step towards its target. `owned` is what it says that it holds.
+    /// Moves a member one step towards its target assignment. `owned` are the partitions that its heartbeat reports.
     pub(crate) fn reconcile(&mut self, id: &str, owned: Option<&Partitions>) {
         let Some(member) = self.members.get(id) else { return };
         let still_holds = |partitions: &Partitions| owned.is_none_or(|owned| !owned.is_disjoint(partitions));

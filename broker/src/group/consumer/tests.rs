@@ -1,4 +1,4 @@
-//! Claims about the consumer protocol, one group at a time, under simulated time.
+//! Tests the state machine of one consumer group in simulated time.
 
 mod property;
 
@@ -21,7 +21,7 @@ use crate::metadata::{Metadata, TopicPartition};
 const SESSION: i64 = 45_000;
 const REBALANCE: i64 = 60_000;
 
-/// A group with its clock and the topics that there are.
+/// A group with a manual clock and cluster metadata.
 struct World {
     group: Consumer,
     metadata: Metadata,
@@ -29,7 +29,7 @@ struct World {
     interval: i64,
     max_size: usize,
     assignors: Vec<Assignor>,
-    /// What was written, replayed.
+    /// A copy of the group that is rebuilt from its records.
     replayed: Consumer,
 }
 
@@ -90,7 +90,7 @@ impl World {
         self.beat(&Self::joining(member)).expect("it may join")
     }
 
-    /// A heartbeat that says no more than that the member lives, and what it holds where that is asked.
+    /// Builds a minimal heartbeat, optionally with the owned partitions.
     fn alive(member: &str, epoch: i32, owned: Option<Partitions>) -> Heartbeat {
         Heartbeat { group: "g".to_owned(), member: member.to_owned(), epoch, owned, ..Heartbeat::default() }
     }
@@ -320,7 +320,7 @@ fn only_the_members_own_epoch_commits_and_fetches() {
     assert_eq!(world.group.check_fetch(Some("x"), 1), Err(ResponseError::UnknownMemberId));
 }
 
-/// A JoinGroup of version 3, which needs no id that was given before.
+/// Builds a `JoinGroup` v3 request, which does not require a member id.
 fn classic(member: &str) -> Join {
     Join {
         waiter: Waiter { ticket: Ticket(1), version: 3 },

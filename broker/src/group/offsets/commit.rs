@@ -1,4 +1,4 @@
-//! OffsetCommit.
+//! Handles `OffsetCommit`.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -14,18 +14,18 @@ use crate::machine::{Context, Machine, Outcome, Timestamp};
 use crate::metadata::TopicPartition;
 use crate::security::acl::{Operation, ResourceType};
 
-/// Who commits, as far as the group's protocol has a say.
+/// The identity of the client that commits, which the group validates.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Committer<'a> {
     pub(crate) member: &'a str,
     pub(crate) instance: Option<&'a str>,
-    /// −1 for who is no member.
+    /// The generation or member epoch, or −1 if the client is not a member.
     pub(crate) generation: i32,
     pub(crate) transactional: bool,
     pub(crate) version: i16,
 }
 
-/// Answers OffsetCommit, partition by partition.
+/// Handles `OffsetCommit`, with a result for each partition.
 pub(crate) fn offset_commit(machine: &mut Machine, cx: &Context, request: &OffsetCommitRequest) -> Outcome {
     let group = request.group_id.to_string();
     let committer = Committer {
@@ -68,7 +68,7 @@ pub(crate) fn offset_commit(machine: &mut Machine, cx: &Context, request: &Offse
     OffsetCommitResponse::default().with_topics(topics).into()
 }
 
-/// Whether a partition was refused before the group was asked: Kafka's answers list these first.
+/// Whether Kafka detects this error before the request reaches the group. Its responses list such partitions first.
 pub(super) fn is_refused_early(code: i16) -> bool {
     let early = [
         ResponseError::TopicAuthorizationFailed,
@@ -93,7 +93,7 @@ fn judge_topic(
         .with_partitions(partitions.collect())
 }
 
-/// What one partition's commit comes to, apart from the group.
+/// Validates the commit of one partition, independently of the group.
 fn check(
     machine: &Machine,
     cx: &Context,
@@ -116,7 +116,7 @@ fn check(
     Ok(((topic.to_owned(), partition.partition_index), committed))
 }
 
-/// The id of a topic that the principal may read and that has this partition.
+/// Checks that the principal may read the topic and that the partition exists, and returns the topic's id.
 pub(super) fn readable(machine: &Machine, cx: &Context, topic: &str, partition: i32) -> Result<Uuid, ResponseError> {
     if !cx.may(machine, Operation::Read, ResourceType::Topic, topic) {
         return Err(ResponseError::TopicAuthorizationFailed);
@@ -126,14 +126,15 @@ pub(super) fn readable(machine: &Machine, cx: &Context, topic: &str, partition: 
     known.map(|_| id).ok_or(ResponseError::UnknownTopicOrPartition)
 }
 
-/// Whether a commit's metadata is short enough to keep.
+/// Checks a commit's metadata against `offset.metadata.max.bytes`.
 pub(super) fn check_metadata(machine: &Machine, metadata: &str) -> Result<(), ResponseError> {
     let limit = broker_i64(machine, "offset.metadata.max.bytes");
     let length = i64::try_from(metadata.len()).unwrap_or(i64::MAX);
     if length > limit { Err(ResponseError::OffsetMetadataTooLarge) } else { Ok(()) }
 }
 
-/// Whether the group lets this committer commit; a simple consumer's group is made on the spot.
+/// Checks that the group accepts a commit from this client. Creates the group for a consumer that assigns its own
+/// partitions.
 pub(super) fn admit(
     machine: &mut Machine,
     key: TopicPartition,
@@ -175,7 +176,7 @@ fn write(
     Ok(())
 }
 
-/// The records of these commits, in order.
+/// Returns the records of these commits, in order.
 pub(super) fn entries(group: &str, accepted: &[(Place, Committed)]) -> Vec<Entry> {
     let entry = |((topic, partition), committed): &(Place, Committed)| Entry {
         key: record::key(group, topic, *partition),

@@ -1,4 +1,4 @@
-//! OffsetDelete, and offsets of topics that are gone.
+//! Handles `OffsetDelete`, and deletes the offsets of deleted topics.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
@@ -12,7 +12,7 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::TopicPartition;
 use crate::security::acl::Operation;
 
-/// Answers OffsetDelete: what nobody in the group reads any more can be forgotten.
+/// Handles `OffsetDelete`, which deletes offsets only for topics that the group is not subscribed to.
 pub(crate) fn offset_delete(machine: &mut Machine, cx: &Context, request: &OffsetDeleteRequest) -> Outcome {
     let group = request.group_id.to_string();
     let key = match access::group(machine, cx, &group, Operation::Delete).and_then(|key| {
@@ -59,11 +59,7 @@ fn check(machine: &Machine, group: &str) -> Result<(), ResponseError> {
     }
 }
 
-/// Takes offsets away, in the log and in memory.
-///
-/// # Errors
-///
-/// When the log cannot be written.
+/// Writes tombstones for offsets, and removes them from memory.
 pub(crate) fn forget(
     machine: &mut Machine,
     key: TopicPartition,
@@ -83,7 +79,7 @@ pub(crate) fn forget(
     Ok(())
 }
 
-/// A topic is gone: so are the offsets that groups have committed of it.
+/// Deletes all committed and pending offsets of a deleted topic.
 pub(crate) fn topic_deleted(machine: &mut Machine, name: &str) {
     for group in machine.groups.all.keys().cloned().collect::<Vec<_>>() {
         let places: Vec<Place> = machine

@@ -1,4 +1,4 @@
-//! Offsets that nobody needs any more, and groups that nothing is left of.
+//! Expires old offsets and empty groups (KIP-211).
 
 use super::{Committed, Offsets, Place, delete::forget};
 use crate::config::broker_i64;
@@ -7,7 +7,7 @@ use crate::group::classic::group::{Classic, State};
 use crate::group::{Group, Kind, admin};
 use crate::machine::{Machine, Timestamp};
 
-/// Forgets what is older than `offsets.retention.minutes`, and groups without members and offsets.
+/// Deletes the offsets that are older than `offsets.retention.minutes`, and the groups without members and offsets.
 pub(crate) fn expire(machine: &mut Machine) {
     let (now, retention) = (machine.now(), broker_i64(machine, "offsets.retention.minutes").saturating_mul(60_000));
     for id in machine.groups.all.keys().cloned().collect::<Vec<_>>() {
@@ -22,7 +22,7 @@ pub(crate) fn expire(machine: &mut Machine) {
     }
 }
 
-/// The offsets of a group that are too old to keep.
+/// Returns the partitions whose offsets have expired.
 pub(crate) fn expired(group: &Group, now: Timestamp, retention: i64) -> Vec<Place> {
     let too_old = |committed: &Committed, base: Timestamp| match committed.expires {
         Some(at) => now >= at,
@@ -44,11 +44,11 @@ pub(crate) fn expired(group: &Group, now: Timestamp, retention: i64) -> Vec<Plac
     }
 }
 
-/// From when on an offset's age counts.
+/// The time from which the retention of an offset is measured.
 enum Base {
     Never,
     Commit,
-    /// Since the group has no members any more.
+    /// The time at which the group became empty.
     Since(Timestamp),
 }
 

@@ -1,4 +1,4 @@
-//! OffsetFetch: one group before version 8, any number from there on.
+//! Handles `OffsetFetch`, which has a single group before version 8 and a batch of groups since then.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
@@ -14,7 +14,7 @@ use crate::group::{Kind, access};
 use crate::machine::{Context, Machine, Outcome};
 use crate::security::acl::{Operation, ResourceType};
 
-/// Answers OffsetFetch.
+/// Handles `OffsetFetch`.
 pub(crate) fn offset_fetch(machine: &mut Machine, cx: &Context, request: OffsetFetchRequest) -> Outcome {
     if cx.version >= 8 {
         let groups = request.groups.iter().map(|group| answer(machine, cx, group, request.require_stable)).collect();
@@ -31,7 +31,7 @@ pub(crate) fn offset_fetch(machine: &mut Machine, cx: &Context, request: OffsetF
     single(cx.version, &group, answer(machine, cx, &group, request.require_stable)).into()
 }
 
-/// A group's answer in the shape of the versions that knew one group only.
+/// Converts a group's result to the response of the versions before 8.
 fn single(version: i16, asked: &OffsetFetchRequestGroup, answer: OffsetFetchResponseGroup) -> OffsetFetchResponse {
     let error = answer.error_code;
     let answer = if error != 0 && version < 2 { refused_everywhere(asked, error) } else { answer };
@@ -49,7 +49,7 @@ fn single(version: i16, asked: &OffsetFetchRequestGroup, answer: OffsetFetchResp
     OffsetFetchResponse::default().with_error_code(error).with_topics(topics.collect())
 }
 
-/// Version 1 has no place for a group's error but its partitions.
+/// Version 1 has no top-level error code, so the group's error is repeated for each partition.
 fn refused_everywhere(asked: &OffsetFetchRequestGroup, error: i16) -> OffsetFetchResponseGroup {
     let topics = asked.topics.iter().flatten().map(|topic| {
         let partitions = topic.partition_indexes.iter().map(|partition| nothing(*partition, error)).collect();
@@ -106,12 +106,12 @@ fn named(
         .with_partitions(partitions.collect())
 }
 
-/// Every offset of the group, of the topics that the principal may see.
+/// Returns all offsets of a group, for the topics that the principal may describe.
 fn all(machine: &Machine, cx: &Context, group: &str, require_stable: bool) -> Vec<OffsetFetchResponseTopics> {
     let mut topics: Vec<OffsetFetchResponseTopics> = Vec::new();
     for (topic, partition) in machine.groups.offsets(group).into_iter().flat_map(|offsets| offsets.keys()) {
         let id = machine.metadata.topic(topic).map(|topic| topic.id);
-        // An answer with ids has no place for a topic that is gone.
+        // A response that identifies topics by id cannot include a deleted topic.
         if id.is_none() && cx.version >= 10 || !cx.may(machine, Operation::Describe, ResourceType::Topic, topic) {
             continue;
         }

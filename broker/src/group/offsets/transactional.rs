@@ -1,4 +1,4 @@
-//! TxnOffsetCommit: offsets that count once their transaction commits.
+//! Handles `TxnOffsetCommit`, whose offsets take effect when their transaction commits.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::txn_offset_commit_request::{
@@ -16,7 +16,7 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::security::acl::{Operation, ResourceType};
 use crate::transaction::admission::{self, Support, Writer};
 
-/// Answers TxnOffsetCommit, partition by partition.
+/// Handles `TxnOffsetCommit`, with a result for each partition.
 pub(crate) fn txn_offset_commit(machine: &mut Machine, cx: &Context, request: &TxnOffsetCommitRequest) -> Outcome {
     let judged = allowed(machine, cx, request);
     let (mut accepted, mut topics) = (Vec::new(), Vec::new());

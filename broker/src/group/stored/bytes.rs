@@ -1,8 +1,9 @@
-//! Reads and writes the primitive types of Kafka's records: big-endian numbers, strings in both encodings, tags.
+//! Reads and writes the primitive types of Kafka's records: big-endian integers, classic and compact strings, and
+//! tagged fields.
 
 use uuid::Uuid;
 
-/// Bytes to read from the front; every read is `None` when they do not suffice.
+/// A cursor over bytes. Each method returns `None` if the input is truncated or invalid.
 #[derive(Debug)]
 pub(crate) struct Reader<'a>(pub(crate) &'a [u8]);
 
@@ -38,7 +39,7 @@ impl<'a> Reader<'a> {
         self.array().map(Uuid::from_bytes)
     }
 
-    /// A string with a length of two bytes; −1 is none.
+    /// Reads a string with a two-byte length, where −1 means null.
     pub(crate) fn nullable(&mut self) -> Option<Option<String>> {
         match self.i16()? {
             -1 => Some(None),
@@ -50,17 +51,17 @@ impl<'a> Reader<'a> {
         self.nullable()?
     }
 
-    /// How many entries follow, in four bytes. It is what somebody said: room is to be made for each as it comes.
+    /// Reads a four-byte array length. The length is untrusted, so callers must not preallocate for it.
     pub(crate) fn count(&mut self) -> Option<i32> {
         self.i32().filter(|count| *count >= 0)
     }
 
-    /// Bytes with a length of four bytes.
+    /// Reads bytes with a four-byte length.
     pub(crate) fn blob(&mut self) -> Option<Vec<u8>> {
         self.nullable_blob()?
     }
 
-    /// Bytes with a length of four bytes; −1 is none.
+    /// Reads bytes with a four-byte length, where −1 means null.
     pub(crate) fn nullable_blob(&mut self) -> Option<Option<Vec<u8>>> {
         match self.i32()? {
             -1 => Some(None),
@@ -80,7 +81,7 @@ impl<'a> Reader<'a> {
         None
     }
 
-    /// A compact string: its length plus one as a varint; 0 is none.
+    /// Reads a compact string, whose varint prefix is its length plus one, or 0 for null.
     pub(crate) fn compact(&mut self) -> Option<Option<String>> {
         match self.varint()? {
             0 => Some(None),
@@ -88,13 +89,13 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Compact bytes: their length plus one as a varint.
+    /// Reads compact bytes, whose varint prefix is their length plus one.
     pub(crate) fn compact_blob(&mut self) -> Option<Vec<u8>> {
         let length = self.varint()?.checked_sub(1)?;
         self.take(usize::try_from(length).ok()?).map(<[u8]>::to_vec)
     }
 
-    /// The tagged fields at the end of a struct: each tag with its bytes.
+    /// Reads the tagged fields at the end of a struct, as pairs of a tag and its bytes.
     pub(crate) fn tags(&mut self) -> Option<Vec<(u32, &'a [u8])>> {
         let mut tags = Vec::new();
         for _ in 0..self.varint()? {
@@ -109,12 +110,12 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Bytes being written.
+/// Builds an encoded key or value.
 #[derive(Debug, Default)]
 pub(crate) struct Writer(pub(crate) Vec<u8>);
 
 impl Writer {
-    /// Begins with the version that keys and values begin with.
+    /// Starts a key with its record type, or a value with its version.
     pub(crate) fn versioned(version: i16) -> Self {
         Self(version.to_be_bytes().to_vec())
     }
@@ -163,7 +164,7 @@ impl Writer {
         out
     }
 
-    /// How many entries follow, in four bytes.
+    /// Writes a four-byte array length.
     pub(crate) fn count(self, value: usize) -> Self {
         self.i32(i32::try_from(value).unwrap_or(i32::MAX))
     }
@@ -191,7 +192,7 @@ impl Writer {
         out
     }
 
-    /// One tagged field, and no other.
+    /// Writes a section of tagged fields with exactly one field.
     pub(crate) fn tagged(self, tag: usize, value: &[u8]) -> Self {
         let mut out = self.varint(1).varint(tag).varint(value.len());
         out.0.extend(value);

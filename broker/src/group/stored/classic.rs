@@ -1,4 +1,5 @@
-//! A classic group: `GroupMetadataKey` (kind 2) and `GroupMetadataValue` (versions 0 to 3; 3 is written).
+//! The record of a classic group: `GroupMetadataKey` (type 2) and `GroupMetadataValue`. Reads versions 0 to 3, and
+//! writes version 3.
 
 use bytes::Bytes;
 
@@ -6,7 +7,7 @@ use super::bytes::{Reader, Writer};
 use crate::group::classic::group::{Classic, Member, State};
 use crate::machine::Timestamp;
 
-/// The kind of a classic group's key.
+/// The record type of a classic group.
 pub(crate) const KIND: i16 = 2;
 
 pub(crate) fn key(group: &str) -> Vec<u8> {
@@ -42,7 +43,7 @@ pub(crate) fn value(group: &Classic) -> Vec<u8> {
     out.0
 }
 
-/// A group as it was written; its members get a new session from `now` on.
+/// Decodes a group. The sessions of its members start at `now`.
 pub(crate) fn read_value(value: &[u8], now: Timestamp) -> Option<Classic> {
     let mut reader = Reader(value);
     let version = reader.i16().filter(|version| *version <= 3)?;

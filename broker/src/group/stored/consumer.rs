@@ -1,7 +1,7 @@
-//! A consumer group: `ConsumerGroup*` records, kinds 3 and 5 to 8. What a step changed is written, and nothing else.
+//! The `ConsumerGroup*` records of a consumer group, types 3 and 5 to 8. Each step writes only what it has changed.
 //!
-//! A member's regular expression is kept with the member; what it matched is found anew when the member next speaks, so
-//! kind 16 is not written, nor the partition metadata of kind 4, which Kafka itself no longer writes.
+//! A member's regex is stored with the member, and is resolved again at its next heartbeat, so type 16 is not written.
+//! Nor is the partition metadata of type 4, which Kafka no longer writes either.
 
 use uuid::Uuid;
 
@@ -18,26 +18,26 @@ const TARGET: i16 = 6;
 const TARGET_MEMBER: i16 = 7;
 const CURRENT: i16 = 8;
 
-/// What one record says.
+/// The content of one record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
-    /// The group is no more.
+    /// The group was deleted.
     Gone,
     Epoch(i32),
     Target {
         epoch: i32,
         at: i64,
     },
-    /// What a member said about itself.
+    /// The metadata and the subscription of a member.
     Member(Box<Member>),
     MemberGone(String),
     TargetOf(String, Option<Partitions>),
-    /// Only its epochs, its state and its partitions count.
+    /// The current assignment of a member. Only its epochs, state and partitions are set.
     Current(Box<Member>),
     CurrentGone(String),
 }
 
-/// The records that take a group from one state to another, in the order in which Kafka writes them.
+/// Returns the records that turn `before` into `after`, in the order in which Kafka writes them.
 pub(crate) fn changes(id: &str, before: &Consumer, after: &Consumer) -> Vec<Entry> {
     let mut out = Vec::new();
     for (member, known) in &after.members {
@@ -71,12 +71,12 @@ pub(crate) fn changes(id: &str, before: &Consumer, after: &Consumer) -> Vec<Entr
     out
 }
 
-/// The records of a group of which nothing is stored.
+/// Returns all records of a group that has not been stored yet.
 pub(crate) fn whole(id: &str, group: &Consumer) -> Vec<Entry> {
     changes(id, &Consumer { epoch: 0, assignment_epoch: 0, ..Consumer::default() }, group)
 }
 
-/// The records that remove a group.
+/// Returns the tombstones that delete a group.
 pub(crate) fn tombstones(id: &str, group: &Consumer) -> Vec<Entry> {
     let gone = Consumer { epoch: group.epoch, assignment_epoch: group.assignment_epoch, ..Consumer::default() };
     let mut out = changes(id, group, &gone);
@@ -89,7 +89,7 @@ fn key(kind: i16, id: &str, member: Option<&str>) -> Vec<u8> {
     member.map_or_else(|| Writer(out.0.clone()), |member| Writer(out.0.clone()).string(member)).0
 }
 
-/// `ConsumerGroupMemberMetadataValue`.
+/// Encodes a `ConsumerGroupMemberMetadataValue`.
 fn about(member: &Member) -> Vec<u8> {
     let mut out = Writer::versioned(0)
         .compact(member.instance.as_deref())
@@ -105,7 +105,8 @@ fn about(member: &Member) -> Vec<u8> {
     out.tagged(0, &classic(member.classic.as_ref())).0
 }
 
-/// `ClassicMemberMetadata`. It is there for every member: Kafka takes one without it for a classic one.
+/// Encodes a nullable `ClassicMemberMetadata`. The tag is written for every member, because Kafka treats a member
+/// without the tag as classic.
 fn classic(member: Option<&ClassicMember>) -> Vec<u8> {
     let Some(member) = member else { return Writer::default().varint(0).0 };
     let timeout = i32::try_from(member.session_timeout).unwrap_or(i32::MAX);
@@ -144,12 +145,12 @@ fn read_about(id: String, value: &[u8]) -> Option<Member> {
     Some(member)
 }
 
-/// `ConsumerGroupTargetAssignmentMetadataValue`; the timestamp is a tagged field.
+/// Encodes a `ConsumerGroupTargetAssignmentMetadataValue`, whose timestamp is a tagged field.
 fn target(epoch: i32, at: i64) -> Vec<u8> {
     Writer::versioned(0).i32(epoch).varint(1).varint(0).varint(8).i64(at).0
 }
 
-/// `ConsumerGroupCurrentMemberAssignmentValue`.
+/// Encodes a `ConsumerGroupCurrentMemberAssignmentValue`.
 fn current(member: &Member) -> Vec<u8> {
     let state = match member.state {
         MemberState::Stable => 0,
@@ -198,7 +199,7 @@ fn read_partitions(reader: &mut Reader<'_>) -> Option<Partitions> {
     Some(out)
 }
 
-/// Which group a record is about, and what it says.
+/// Decodes a record into its group id and its content.
 pub(crate) fn read(key: &[u8], value: Option<&[u8]>) -> Option<(String, Change)> {
     let mut reader = Reader(key);
     let (kind, id) = (reader.i16()?, reader.string()?);
@@ -226,7 +227,7 @@ fn read_target(value: &[u8]) -> Option<Change> {
     Some(Change::Target { epoch, at: at.unwrap_or(0) })
 }
 
-/// Makes a change that was read true.
+/// Applies a decoded record to a group.
 pub(crate) fn apply(group: &mut Consumer, change: Change) {
     match change {
         Change::Gone => *group = Consumer::default(),

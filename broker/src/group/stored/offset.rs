@@ -1,14 +1,15 @@
-//! A committed offset: `OffsetCommitKey` (kind 1) and `OffsetCommitValue` (versions 0 to 4; 4 is written).
+//! The record of a committed offset: `OffsetCommitKey` (type 1) and `OffsetCommitValue`. Reads versions 0 to 4, and
+//! writes version 4.
 
 use uuid::Uuid;
 
 use super::bytes::{Reader, Writer};
 use crate::group::offsets::Committed;
 
-/// The kind of an offset's key; 0 is the same from before Kafka 0.9.
+/// The record type of an offset. Type 0 is the same key from before Kafka 0.9.
 pub(crate) const KIND: i16 = 1;
 
-/// Whose offset of what.
+/// Encodes an `OffsetCommitKey`.
 pub(crate) fn key(group: &str, topic: &str, partition: i32) -> Vec<u8> {
     Writer::versioned(KIND).string(group).string(topic).i32(partition).0
 }

@@ -1,4 +1,4 @@
-//! Claims about a live group that moves from one protocol to the other, member by member, under simulated time.
+//! Tests the online migration of a group between the two protocols, in simulated time.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, ResponseKind, TopicName};
@@ -15,7 +15,7 @@ impl Party {
         self.world.machine.groups.kind("g").map_or("none", Kind::name)
     }
 
-    /// Every client ends, one after the other, and comes back speaking otherwise.
+    /// Performs a rolling restart in which each client switches to the protocol `to`.
     fn roll(&mut self, to: Speech, instances: &[Option<&str>]) {
         for instance in instances {
             self.leave(0);
@@ -108,7 +108,7 @@ fn a_cluster_that_is_killed_during_the_move_goes_on_where_it_was() {
     }
 }
 
-/// The group's type once `second` has tried to join `first`, and the error that it got.
+/// Lets `second` try to join the group of `first`. Returns the group's type afterwards, and the error code.
 fn tried(policy: &str, first: Speech, second: Speech) -> (&'static str, i16) {
     let mut party = Party::new(&[("group.consumer.migration.policy", policy)]);
     party.enter(first, None);
@@ -142,7 +142,7 @@ fn a_group_stays_of_the_new_protocol_where_it_may_not_go_back() {
     assert_eq!(party.kind(), "consumer");
 }
 
-/// What a new member is told by a group whose only member subscribed with these bytes.
+/// Returns the upgrade error of a classic group whose only member has this encoded subscription.
 fn refused(subscription: &'static [u8]) -> String {
     let mut world = World::new();
     let member = world.join_with("g", subscription);
@@ -163,11 +163,11 @@ fn refused(subscription: &'static [u8]) -> String {
 fn a_group_whose_members_cannot_be_understood_stays_as_it_is_and_says_why() {
     let why = "Cannot upgrade classic group g to consumer group because the embedded consumer protocol is malformed.";
     assert_eq!(refused(b"x"), why);
-    // As Kafka has it, also where only what came after version 0 is missing.
+    // As in Kafka, the upgrade also fails if only the fields after version 0 are missing.
     assert_eq!(refused(b"\0\x01\0\0\0\x01\0\x01t\xff\xff\xff\xff"), why);
 }
 
-/// What happens to the group.
+/// A random event in the simulation.
 #[derive(Clone, Copy, Debug)]
 enum Event {
     Enter(bool),

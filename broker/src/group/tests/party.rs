@@ -1,4 +1,5 @@
-//! Simulated consumers of one group: each speaks one of the protocols as real clients do, and knows what it reads.
+//! Simulates the consumers of one group. Each uses one of the protocols as a real client does, and tracks the
+//! partitions that it reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,11 +20,12 @@ use crate::group::subscription::{Assignment, Subscription};
 use crate::machine::{Effect, Outcome, Ticket};
 use crate::metadata::change::Change;
 
-/// The topic that everybody reads.
+/// The topic that all consumers subscribe to.
 const ORDERS: Uuid = Uuid::from_u128(8);
 pub(super) const PARTITIONS: i32 = 6;
 
-/// How a client speaks. The classic ones differ in when they give partitions up: before they join, or once they are told.
+/// The protocol of a client. An eager client revokes all partitions before it rejoins; a cooperative client revokes
+/// them only when they are reassigned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Speech {
     Eager,
@@ -40,7 +42,7 @@ impl Speech {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Stage {
     Joining,
-    /// With the assignments that it makes, if it leads.
+    /// Holds the assignments to send, if the client is the leader.
     Syncing(Vec<(String, Bytes)>),
     Member,
 }
@@ -51,13 +53,13 @@ pub(super) struct Client {
     pub(super) instance: Option<String>,
     id: String,
     epoch: i32,
-    /// What it reads at this moment.
+    /// The partitions that the client currently reads.
     pub(super) owned: BTreeSet<i32>,
     stage: Stage,
     waits: Option<Ticket>,
 }
 
-/// A cluster and the clients of its group `g`.
+/// A cluster and the consumers of its group `g`.
 pub(super) struct Party {
     pub(super) world: World,
     pub(super) clients: Vec<Client>,
@@ -87,7 +89,8 @@ impl Party {
         }
     }
 
-    /// The client ends as clients do: static classic ones say nothing, static new ones that they will be back.
+    /// Closes a client. A static classic member sends no request, and a static member of the consumer protocol leaves
+    /// temporarily.
     pub(super) fn leave(&mut self, index: usize) {
         let client = self.clients.remove(index);
         let request: RequestKind = match (client.speech, &client.instance) {
@@ -104,7 +107,7 @@ impl Party {
         self.hear();
     }
 
-    /// The client does what is next for it.
+    /// Lets a client send its next request.
     pub(super) fn act(&mut self, index: usize) {
         let client = &mut self.clients[index];
         if client.waits.is_some() {
@@ -120,7 +123,7 @@ impl Party {
         self.hear();
     }
 
-    /// Hands late answers to who waits for them.
+    /// Delivers the responses to parked requests.
     fn hear(&mut self) {
         for effect in self.world.machine.take_effects() {
             let Effect::Reply(ticket, response) = effect else { continue };
@@ -131,7 +134,7 @@ impl Party {
         }
     }
 
-    /// Time goes on, and everyone acts once.
+    /// Advances the clock, and lets every client act once.
     pub(super) fn pass(&mut self, milliseconds: i64) {
         self.world.pass(milliseconds);
         self.hear();
@@ -140,7 +143,7 @@ impl Party {
         }
     }
 
-    /// The cluster was killed and is back: connections are gone, and with them who waited for an answer.
+    /// Simulates a crash of the cluster, which drops all connections and their parked requests.
     pub(super) fn restart(&mut self) {
         self.world.restart();
         for client in &mut self.clients {
@@ -150,14 +153,14 @@ impl Party {
         }
     }
 
-    /// The partitions that two clients read at once.
+    /// Returns the partitions that more than one client reads.
     pub(super) fn shared(&self) -> Vec<i32> {
         let mut owners: BTreeMap<i32, usize> = BTreeMap::new();
         self.clients.iter().flat_map(|client| &client.owned).for_each(|key| *owners.entry(*key).or_default() += 1);
         owners.into_iter().filter(|(_, count)| *count > 1).map(|(key, _)| key).collect()
     }
 
-    /// Whether everything is read, everyone reads, and nobody much more than another.
+    /// Whether all partitions are assigned, all clients are stable members, and their loads differ by at most one.
     fn is_settled(&self) -> bool {
         let sizes: Vec<usize> = self.clients.iter().map(|client| client.owned.len()).collect();
         let (most, least) = (sizes.iter().max().copied().unwrap_or(0), sizes.iter().min().copied().unwrap_or(0));
@@ -166,7 +169,8 @@ impl Party {
             && self.clients.iter().all(|client| client.stage == Stage::Member)
     }
 
-    /// Lets time pass until all partitions are shared out. It takes at most the longest session and a rebalance.
+    /// Advances the clock until the group has stabilized, which takes at most the longest session timeout plus a
+    /// rebalance.
     pub(super) fn settle(&mut self) {
         for _ in 0..200 {
             self.pass(500);
@@ -253,7 +257,7 @@ impl Client {
         }
     }
 
-    /// Version 1: the topics, no user data, and what the member did not give up.
+    /// Encodes a version 1 subscription: the topics, no user data, and the owned partitions.
     fn subscription(&self) -> Bytes {
         let out =
             Writer::versioned(1).count(1).string("orders").i32(-1).count(1).string("orders").count(self.owned.len());
@@ -294,7 +298,8 @@ impl Client {
         }
     }
 
-    /// Whoever hears that a new assignment is made keeps its partitions until it joins; anyone else has lost them.
+    /// Prepares to rejoin. After `REBALANCE_IN_PROGRESS` the client retains its partitions until then; any other error
+    /// means that it has lost them.
     fn has_to_join(&mut self, code: i16) {
         self.stage = Stage::Joining;
         if code != ResponseError::RebalanceInProgress.code() {
@@ -317,7 +322,7 @@ impl Client {
     }
 }
 
-/// What a leader decides: member by member in turn, but nothing that another one still has.
+/// Computes the leader's assignment: round-robin, but without the partitions that another member still owns.
 fn shared_out(members: &BTreeMap<String, BTreeSet<i32>>) -> Vec<(String, Bytes)> {
     let ids: Vec<&String> = members.keys().collect();
     let share = |(index, id): (usize, &&String)| {

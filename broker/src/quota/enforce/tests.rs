@@ -1,4 +1,4 @@
-//! What use comes to, under simulated time.
+//! Tests throttling in simulated time.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
@@ -51,7 +51,7 @@ fn produce(bytes: usize) -> RequestKind {
     ProduceRequest::default().with_topic_data(vec![topic]).into()
 }
 
-/// The throttle time of a reply to a request, in milliseconds.
+/// Runs a request and its response through the quotas, and returns the throttle time in milliseconds.
 fn ask(machine: &mut Machine, cx: &Context, mut body: RequestKind, reply: impl Into<ResponseKind>) -> u128 {
     let mut outcome = Outcome::Reply(Box::new(reply.into()));
     let pending = begin(machine, cx, &mut body, 0).unwrap();

@@ -1,4 +1,4 @@
-//! Windows and buckets under simulated time.
+//! Tests rates and token buckets in simulated time.
 
 use std::collections::BTreeMap;
 
@@ -60,8 +60,8 @@ fn a_bucket_lends_once_and_is_paid_back_over_time() {
 }
 
 proptest! {
-    /// A client that waits as it is told uses, over a long time, about its limit besides what it saved up and one request;
-    /// somewhat more with large requests, because use is forgotten by whole windows.
+    /// A client that obeys its throttle times uses about its limit in the long run, plus the initial burst and one
+    /// request. Large requests can use somewhat more, because samples expire in whole windows.
     #[test]
     fn who_waits_as_told_keeps_near_the_limit(amounts in prop::collection::vec(1.0f64..5_000.0, 50..200)) {
         let (mut rate, mut now, mut used) = (Rate::default(), 0, 0.0);

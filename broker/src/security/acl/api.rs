@@ -1,4 +1,4 @@
-//! DescribeAcls, CreateAcls and DeleteAcls.
+//! Handles `DescribeAcls`, `CreateAcls` and `DeleteAcls`.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::create_acls_request::AclCreation;
@@ -17,7 +17,7 @@ use crate::machine::{Context, Machine, Outcome};
 use crate::metadata::change::Change;
 use crate::wire::refusal::Refusal;
 
-/// Why ACLs can be neither listed nor changed by this request.
+/// Returns an error if the principal is not authorized, or if no authorizer is configured.
 fn refusal(machine: &Machine, cx: &Context, operation: Operation, disabled: &str) -> Option<Refusal> {
     if !cx.may(machine, operation, ResourceType::Cluster, CLUSTER) {
         return Some(ResponseError::ClusterAuthorizationFailed.into());
@@ -26,7 +26,7 @@ fn refusal(machine: &Machine, cx: &Context, operation: Operation, disabled: &str
     (!enabled).then(|| Refusal::new(ResponseError::SecurityDisabled, disabled))
 }
 
-/// Lists what a filter means, resource by resource.
+/// Handles `DescribeAcls`: lists the ACLs that match a filter, grouped by resource pattern.
 pub(crate) fn describe_acls(machine: &mut Machine, cx: &Context, request: DescribeAclsRequest) -> Outcome {
     let Ok(filter) = Filter::describe(request) else { return Outcome::Close };
     let disabled = "No Authorizer is configured on the broker";
@@ -59,7 +59,7 @@ pub(crate) fn describe_acls(machine: &mut Machine, cx: &Context, request: Descri
     DescribeAclsResponse::default().with_resources(resources).into()
 }
 
-/// Adds ACLs, each on its own: one that is wrong does not keep the others out.
+/// Handles `CreateAcls`. Each ACL is validated independently.
 pub(crate) fn create_acls(machine: &mut Machine, cx: &Context, request: &CreateAclsRequest) -> Outcome {
     if request.creations.iter().any(has_unknown) {
         return Outcome::Close;
@@ -82,13 +82,13 @@ pub(crate) fn create_acls(machine: &mut Machine, cx: &Context, request: &CreateA
     CreateAclsResponse::default().with_results(bindings.into_iter().map(result).collect()).into()
 }
 
-/// Where one of the ACLs is a filter, Kafka adds none, and knows no words for it.
+/// If any creation has a filter-only value, Kafka creates no ACL, and returns `UNKNOWN_SERVER_ERROR` without a message.
 fn not_an_acl(count: usize) -> CreateAclsResponse {
     let result = AclCreationResult::default().with_error_code(ResponseError::UnknownServerError.code());
     CreateAclsResponse::default().with_results(vec![result.with_error_message(None); count])
 }
 
-/// Removes what filters mean, and says what that was.
+/// Handles `DeleteAcls`: deletes the ACLs that match each filter, and returns them.
 pub(crate) fn delete_acls(machine: &mut Machine, cx: &Context, request: DeleteAclsRequest) -> Outcome {
     let Ok(filters) = request.filters.into_iter().map(Filter::delete).collect::<Result<Vec<_>, _>>() else {
         return Outcome::Close;
@@ -128,18 +128,18 @@ fn text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
 }
 
-/// Whether a creation has the code 0, which stands for what is unknown: Kafka closes the connection over it.
+/// Whether a creation has the code 0 (`UNKNOWN`), for which Kafka closes the connection.
 fn has_unknown(creation: &AclCreation) -> bool {
     [creation.resource_type, creation.resource_pattern_type, creation.operation, creation.permission_type].contains(&0)
 }
 
-/// Whether a creation has a code that only a filter may have.
+/// Whether a creation has a code that is valid only in filters, such as `ANY`.
 fn is_filter(creation: &AclCreation) -> bool {
     [creation.resource_type, creation.operation, creation.permission_type].contains(&1)
         || [1, 2].contains(&creation.resource_pattern_type)
 }
 
-/// The ACL that a creation asks for, or why it is none.
+/// Validates a creation, and returns its ACL.
 fn binding(creation: &AclCreation) -> Result<AclBinding, Refusal> {
     let wrong = |message: String| Err(Refusal::new(ResponseError::InvalidRequest, message));
     if creation.resource_type == ResourceType::Cluster as i8 && *creation.resource_name != *CLUSTER {

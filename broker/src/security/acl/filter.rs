@@ -1,17 +1,17 @@
-//! Which ACLs a filter of DescribeAcls or DeleteAcls means.
+//! Matches ACLs against the filters of `DescribeAcls` and `DeleteAcls`.
 
 use kafka_protocol::messages::DescribeAclsRequest;
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 
 use super::{AclBinding, PREFIXED, WILDCARD};
 
-/// The code that stands for every value.
+/// The code that matches every value.
 const ANY: i8 = 1;
-/// The pattern type of a filter that means every pattern which the name falls under.
+/// The pattern type that matches every ACL that applies to the name: literal, prefixed or wildcard.
 const MATCH: i8 = 2;
 
-/// What an ACL must be like: a code, or a text. `ANY` and `None` stand where anything will do; a code that nothing has
-/// means nothing.
+/// An ACL filter, like Kafka's `AclBindingFilter`. `ANY` and `None` match everything, and an unassigned code matches
+/// nothing.
 #[derive(Debug)]
 pub(super) struct Filter {
     resource_type: i8,
@@ -24,7 +24,7 @@ pub(super) struct Filter {
 }
 
 impl Filter {
-    /// Kafka does not answer a request with the code 0, which stands for what is unknown.
+    /// Parses the filter of a `DescribeAcls` request.
     pub(super) fn describe(request: DescribeAclsRequest) -> Result<Self, UnknownCode> {
         Ok(Self {
             resource_type: code(request.resource_type_filter)?,
@@ -37,7 +37,7 @@ impl Filter {
         })
     }
 
-    /// Kafka does not answer a request with the code 0, which stands for what is unknown.
+    /// Parses one filter of a `DeleteAcls` request.
     pub(super) fn delete(filter: DeleteAclsFilter) -> Result<Self, UnknownCode> {
         Ok(Self {
             resource_type: code(filter.resource_type_filter)?,
@@ -50,7 +50,7 @@ impl Filter {
         })
     }
 
-    /// Whether it means this ACL.
+    /// Whether the filter matches an ACL.
     pub(super) fn means(&self, acl: &AclBinding) -> bool {
         self.means_resource(acl)
             && self.principal.as_ref().is_none_or(|principal| *principal == acl.principal)
@@ -76,7 +76,7 @@ impl Filter {
     }
 }
 
-/// The code 0.
+/// A filter has the code 0 (`UNKNOWN`), for which Kafka closes the connection without a response.
 #[derive(Debug)]
 pub(super) struct UnknownCode;
 

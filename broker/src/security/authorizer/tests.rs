@@ -1,4 +1,4 @@
-//! What the authorizer decides.
+//! Tests the decisions of the authorizer.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -116,7 +116,7 @@ fn any_topic_is_found_unless_all_that_allows_is_outweighed() {
     assert!(any(&[write(LITERAL, "*", ALLOW), write(LITERAL, "t", DENY)]));
 }
 
-/// The rules as the documentation tells them, over every ACL there is.
+/// A reference implementation of the documented rules, which scans all ACLs.
 fn naive(all: &[AclBinding], user: &str, operation: Operation, name: &str, if_none: bool) -> bool {
     let about: Vec<_> = all
         .iter()

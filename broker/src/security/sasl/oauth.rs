@@ -1,4 +1,4 @@
-//! OAUTHBEARER (RFC 7628) with unsecured tokens: claims that nobody signed, for development only.
+//! SASL/OAUTHBEARER (RFC 7628) with unsecured, unsigned tokens. For development only.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use super::{Refused, Step};
 use crate::machine::Timestamp;
 
-/// How tokens are judged: the `unsecuredValidator…` options of the listener's JAAS config.
+/// Validates tokens according to the `unsecuredValidator…` options of the listener's JAAS config.
 #[derive(Clone, Debug)]
 pub(crate) struct Validator {
     principal_claim: String,
@@ -19,7 +19,7 @@ pub(crate) struct Validator {
 }
 
 impl Validator {
-    /// Takes what JAAS options say, and Kafka's defaults for the rest.
+    /// Reads the JAAS options, and uses Kafka's defaults for those that are missing.
     pub(crate) fn new(options: &BTreeMap<String, String>) -> Self {
         let option = |name: &str| options.get(&format!("unsecuredValidator{name}")).map_or("", |text| text.trim());
         let or = |text: &str, default: &str| if text.is_empty() { default } else { text }.to_owned();
@@ -31,7 +31,7 @@ impl Validator {
         }
     }
 
-    /// The principal's name and when the token ends; or what is wrong with it, as the status of RFC 7628 and its scope.
+    /// Validates a token, and returns its principal name and its expiry time.
     fn judge(&self, token: &str, now: Timestamp) -> Result<(String, Timestamp), Fault> {
         let claims = claims(token).ok_or(Fault::Token)?;
         let Some(Value::String(name)) = claims.get(&self.principal_claim) else { return Err(Fault::Token) };
@@ -57,10 +57,10 @@ enum Fault {
     Scope(String),
 }
 
-/// The server's side of an exchange.
+/// The server side of an OAUTHBEARER exchange.
 #[derive(Debug, Default)]
 pub(super) struct OauthServer {
-    /// What the client was told is wrong; it acknowledges it with one byte, and is then refused.
+    /// The error that was sent as a challenge. Authentication fails after the client has acknowledged it with one byte.
     error: Option<String>,
 }
 
@@ -93,7 +93,7 @@ impl OauthServer {
     }
 }
 
-/// The authorization id and the token of `n,[a=id],^Aauth=Bearer token^A[key=value^A…]^A`.
+/// Parses the authorization id and the token from `n,[a=id],^Aauth=Bearer token^A[key=value^A…]^A`.
 fn initial_response(message: &[u8]) -> Option<(String, String)> {
     let text = std::str::from_utf8(message).ok()?;
     let (id, pairs) = text.strip_prefix("n,")?.split_once(",\x01")?;
@@ -109,7 +109,7 @@ fn initial_response(message: &[u8]) -> Option<(String, String)> {
     (!token.is_empty()).then(|| (id, token.to_owned()))
 }
 
-/// The claims of an unsecured JWS: `base64(header).base64(claims).`, its algorithm `none`.
+/// Parses the claims of an unsecured JWS, which is `base64(header).base64(claims).` with the algorithm `none`.
 fn claims(token: &str) -> Option<Map<String, Value>> {
     let parts: Vec<&str> = token.split('.').collect();
     let [header, claims, ""] = parts[..] else { return None };
@@ -121,7 +121,7 @@ fn claims(token: &str) -> Option<Map<String, Value>> {
     (header.get("alg")? == "none").then(|| object(claims)).flatten()
 }
 
-/// Seconds as milliseconds, where the claim is there.
+/// Converts an optional claim from seconds to milliseconds.
 fn millis(claim: Option<&Value>) -> Result<Option<Timestamp>, Fault> {
     let Some(claim) = claim else { return Ok(None) };
     let seconds = claim.as_f64().ok_or(Fault::Token)?;
@@ -130,7 +130,7 @@ fn millis(claim: Option<&Value>) -> Result<Option<Timestamp>, Fault> {
     Ok(Some(millis))
 }
 
-/// A scope claim is one text of words, or a list of texts.
+/// Parses a scope claim, which is a space-separated string or an array of strings.
 fn scope(claim: Option<&Value>) -> BTreeSet<String> {
     match claim {
         Some(Value::String(text)) => text.split_whitespace().map(str::to_owned).collect(),

@@ -1,17 +1,17 @@
-//! PLAIN (RFC 4616): name and password in one message.
+//! SASL/PLAIN (RFC 4616), which sends the username and the password in one message.
 
 use std::collections::BTreeMap;
 
 use super::{Refused, Step};
 use crate::security::secret::Secret;
 
-/// Checks `[authorization id] NUL name NUL password`.
+/// Verifies a token of the form `[authorization id] NUL username NUL password`.
 pub(super) fn evaluate(users: &BTreeMap<String, Secret>, token: &[u8]) -> Result<Step, Refused> {
     let refused = |why: &str| Err(Refused::Told(format!("Authentication failed: {why}")));
     let text = String::from_utf8_lossy(token);
     let parts: Vec<&str> = text.split('\0').collect();
     let [authorization_id, name, password] = parts[..] else {
-        // Kafka does not count beyond one too many.
+        // Kafka's message reports at most four tokens.
         let got = parts.len().min(4);
         return Err(Refused::Told(format!("Invalid SASL/PLAIN response: expected 3 tokens, got {got}")));
     };

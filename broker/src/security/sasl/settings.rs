@@ -1,5 +1,5 @@
-//! What the static configs say about one listener's SASL, by Kafka's names: those that begin with
-//! `listener.name.<listener>.` outweigh the plain ones.
+//! Reads the SASL settings of one listener from the static configs. Configs with the prefix `listener.name.<listener>.`
+//! override those without it.
 
 use std::collections::BTreeMap;
 
@@ -9,19 +9,19 @@ use crate::machine::Timestamp;
 use crate::security::jaas;
 use crate::security::secret::Secret;
 
-/// How clients of one listener say who they are.
+/// The SASL settings of one listener.
 #[derive(Debug)]
 pub(crate) struct SaslSettings {
     pub(super) mechanisms: Vec<Mechanism>,
-    /// Who may come in with PLAIN.
+    /// The users and passwords for PLAIN.
     pub(super) users: BTreeMap<String, Secret>,
     pub(super) validator: Validator,
-    /// For each enabled mechanism how long a session may last (`connections.max.reauth.ms`), where it has an end.
+    /// The maximum session lifetime (`connections.max.reauth.ms`) of each enabled mechanism that has one.
     longest_session: Vec<(Mechanism, Timestamp)>,
 }
 
 impl SaslSettings {
-    /// Reads a listener's settings. `users` are known to PLAIN besides those of its JAAS config.
+    /// Reads a listener's settings. PLAIN accepts `users` in addition to the users in its JAAS config.
     pub(crate) fn new(configs: &BTreeMap<String, String>, listener: &str, users: &BTreeMap<String, Secret>) -> Self {
         let listener = listener.to_lowercase();
         let find = |mechanism: Option<Mechanism>, key: &str| {
@@ -51,7 +51,7 @@ impl SaslSettings {
         Self { mechanisms, users, validator: Validator::new(&options(Mechanism::OauthBearer)), longest_session }
     }
 
-    /// How long a session may last, in milliseconds, where it has an end.
+    /// Returns the maximum session lifetime in milliseconds, if there is one.
     pub(super) fn longest_session(&self, mechanism: Mechanism) -> Option<Timestamp> {
         self.longest_session.iter().find(|(known, _)| *known == mechanism).map(|(_, limit)| *limit)
     }

@@ -1,4 +1,4 @@
-//! Whole exchanges against a machine, under simulated time.
+//! Tests complete SASL exchanges with a state machine, in simulated time.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -21,7 +21,7 @@ use crate::metadata::Metadata;
 use crate::metadata::journal::Journal;
 use crate::security::secret::Secret;
 
-/// How long an answer waits that is the last.
+/// The delay of a response after which the connection is closed.
 type Delay = Option<Duration>;
 
 const LISTENER: &str = "SASL_PLAINTEXT";

@@ -1,5 +1,5 @@
-//! The server's side of a SCRAM exchange (RFC 5802, RFC 7677), with Kafka's ways: no channel binding, extensions are
-//! carried but mean nothing, and a delegation token is never known.
+//! The server side of a SCRAM exchange (RFC 5802, RFC 7677). As in Kafka, there is no channel binding. Extensions are
+//! parsed but ignored, and delegation tokens are always rejected.
 
 #[cfg(test)]
 mod tests;
@@ -13,23 +13,23 @@ use super::hash::Hash;
 use super::{MIN_ITERATIONS, ScramCredential};
 use crate::security::sasl::{Mechanism, Refused, Step};
 
-/// Where the exchange stands.
+/// The server state of a SCRAM exchange.
 #[derive(Debug)]
 pub(crate) struct ScramServer {
     hash: Hash,
-    /// This side's half of the nonce.
+    /// The server's part of the nonce.
     nonce: String,
     begun: Option<Begun>,
 }
 
-/// What the first messages agreed on.
+/// The state after the server-first message.
 #[derive(Debug)]
 struct Begun {
     user: String,
     credential: ScramCredential,
-    /// Both halves.
+    /// The combined nonce of the client and the server.
     nonce: String,
-    /// The first two messages, as they are signed.
+    /// The client-first and server-first messages, which start the signed `AuthMessage`.
     messages: String,
 }
 
@@ -39,7 +39,7 @@ impl ScramServer {
         Self { hash, nonce: uuid::Uuid::new_v4().simple().to_string(), begun: None }
     }
 
-    /// Takes a client's message.
+    /// Evaluates the client's next message.
     pub(crate) fn evaluate(
         &mut self,
         users: &BTreeMap<(String, i8), ScramCredential>,
@@ -97,13 +97,13 @@ impl ScramServer {
     }
 }
 
-/// A client's first message: `n,[a=id],n=name,r=nonce[,key=value…]`.
+/// The client-first message: `n,[a=id],n=name,r=nonce[,key=value…]`.
 struct First<'a> {
     authorization_id: String,
     user: String,
     nonce: &'a str,
     extensions: Vec<(&'a str, &'a str)>,
-    /// Without the part that names the channel binding and the authorization id.
+    /// The message without its GS2 header, which has the channel binding flag and the authorization id.
     bare: &'a str,
 }
 
@@ -128,7 +128,7 @@ impl<'a> First<'a> {
     }
 }
 
-/// A name as it was before `,` and `=` were escaped; `None` where it is no such name.
+/// Unescapes `,` and `=` in a `saslname`. Returns `None` if the name is invalid.
 fn sasl_name(text: &str) -> Option<String> {
     let plain = text.replace("=2C", "").replace("=3D", "");
     let is_name = !text.is_empty() && plain.bytes().all(|byte| (0x01..=0x7f).contains(&byte) && byte != b'=');

@@ -3,7 +3,7 @@
 use hmac::{Hmac, Mac};
 use sha2::{Digest, Sha256, Sha512};
 
-/// One of SCRAM's hash functions; the numbers are those of the admin API.
+/// A hash function of SCRAM. The discriminants are the mechanism codes of the admin API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Hash {
     Sha256 = 1,
@@ -38,7 +38,7 @@ impl Hash {
         }
     }
 
-    /// RFC 5802's `Hi`: PBKDF2 with this hash.
+    /// Computes `Hi` of RFC 5802, which is PBKDF2 with this hash.
     pub(super) fn salted_password(self, password: &[u8], salt: &[u8], iterations: i32) -> Vec<u8> {
         let rounds = iterations.unsigned_abs();
         match self {

@@ -1,4 +1,4 @@
-//! Claims about a share-partition: holding, verdicts, limits.
+//! Tests acquisitions, acknowledgements and limits in one share partition.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! The format is Kafka's: the bytes are those that Kafka's own serializer gives.
+//! Tests the encoding of transaction records.
 
 use super::*;
 

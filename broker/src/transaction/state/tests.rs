@@ -1,4 +1,4 @@
-//! Kafka's table of ends, and what InitProducerId makes of epochs.
+//! Tests Kafka's transition table for `EndTxn`, and the epochs of `InitProducerId`.
 
 use super::*;
 

@@ -1,8 +1,8 @@
-//! Random interleavings of producers, timeouts, crashes and fencing, each from a seed that a failure names.
+//! Simulates random interleavings of producers, timeouts, crashes and fencing. A failure reports its seed, and
+//! `TRANSACTION_SEED=n` runs only that seed.
 //!
-//! After every step, `read_committed` shows exactly the records of committed transactions below the last stable offset,
-//! in order; the last stable offset never moves back; and in the end no transaction is open. Run one seed alone with
-//! `TRANSACTION_SEED=n`.
+//! After every step, `read_committed` must return exactly the committed records below the last stable offset, in order,
+//! and the last stable offset must not decrease. At the end, no transaction may be open.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::transaction::state::{Producer, State};
 
 const IDS: [&str; 3] = ["a", "b", "c"];
 
-/// `SplitMix64`.
+/// A `SplitMix64` random number generator.
 struct Random(u64);
 
 impl Random {
@@ -30,14 +30,14 @@ impl Random {
     }
 }
 
-/// A process that produces: two of them share each transactional id.
+/// A producer process. Two of them compete for each transactional id.
 #[derive(Default)]
 struct Client {
     producer: Option<Producer>,
     sequences: BTreeMap<i32, i32>,
 }
 
-/// A record that was acknowledged: its partition, offset and value.
+/// The partition, offset and value of an acknowledged record.
 type Written = (i32, i64, String);
 
 struct Run {
@@ -138,7 +138,7 @@ impl Run {
         }
     }
 
-    /// Timeouts abort without a client's doing.
+    /// Drops the transactions that the coordinator has aborted on its own, after a timeout.
     fn forget_aborted(&mut self) {
         let ids = &self.world.machine.transactions.ids;
         self.open.retain(|id, _| ids.get(*id).is_some_and(|known| known.state == State::Ongoing));

@@ -1,4 +1,4 @@
-//! A machine in memory with three brokers and one topic, and what clients do to it.
+//! An in-memory cluster with three brokers and one topic, and helpers for transactional clients.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -38,7 +38,7 @@ fn key(partition: i32) -> TopicPartition {
     TopicPartition { topic: TOPIC, partition }
 }
 
-/// Every partition's batches, as bytes.
+/// The encoded batches of every partition.
 type Contents = BTreeMap<TopicPartition, Vec<Bytes>>;
 
 #[derive(Debug)]
@@ -107,7 +107,7 @@ impl World {
         response.error_code.err().map_or(Ok(producer), Err)
     }
 
-    /// As Produce of version 12: admitted, checked, appended. Gives the offset.
+    /// Verifies and appends a batch as `Produce` v12 does, and returns its offset.
     pub(super) fn produce(
         &mut self,
         id: &str,
@@ -136,7 +136,7 @@ impl World {
         }
     }
 
-    /// Lets time pass, with every tick that the machine asked for.
+    /// Advances the clock, and runs every tick that the state machine requests in that period.
     pub(super) fn pass(&mut self, milliseconds: i64) {
         let until = self.now + milliseconds;
         while let Some(at) = self.machine.deadline().filter(|at| *at <= until) {
@@ -164,7 +164,7 @@ impl World {
         self.machine.logs.get(key(partition)).expect("the topic is there").last_stable_offset()
     }
 
-    /// What a client with `read_committed` sees, as such clients work it out.
+    /// Returns the values that a `read_committed` consumer sees, using the client's algorithm.
     pub(super) fn visible(&self, partition: i32) -> Vec<String> {
         let log = self.machine.logs.get(key(partition)).expect("the topic is there");
         let stable = log.last_stable_offset();
@@ -187,7 +187,7 @@ impl World {
         seen
     }
 
-    /// Every state that was stored for an id.
+    /// Returns every state that was persisted for an id.
     pub(super) fn history(&self, id: &str) -> Vec<Transaction> {
         let key = known_partition(&self.machine, CoordinatorKind::Transaction, id).expect("the topic is there");
         let log = self.machine.logs.get(key).expect("the topic is there");
@@ -197,13 +197,14 @@ impl World {
         own.filter_map(|found| record::read_value(found.value.as_deref()?)).collect()
     }
 
-    /// Ends the process and starts it again.
+    /// Simulates a restart.
     pub(super) fn restart(&mut self) {
         let contents = self.contents();
         self.rebuild(&contents);
     }
 
-    /// Ends the process while it handles EndTxn, after so many of its writes: the decision, the markers, the completion.
+    /// Simulates a crash during `EndTxn` after `writes` of its writes, which are the prepare record, the markers and
+    /// the complete record.
     pub(super) fn crash_in_end(&mut self, id: &str, producer: Producer, commit: bool, writes: usize) -> bool {
         let before = self.contents();
         let decided = self.end(id, producer, commit).is_ok();
@@ -259,7 +260,7 @@ impl World {
     }
 }
 
-/// A log's batches below an offset. One read ends with its segment.
+/// Returns a log's batches below an offset. This needs a loop, because one read stops at the end of a segment.
 fn batches(log: &Log, end: i64) -> Vec<Bytes> {
     let (mut all, mut at) = (Vec::new(), log.start_offset());
     while at < end {

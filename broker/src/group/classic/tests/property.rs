@@ -1,4 +1,4 @@
-//! Whatever members do, and in whatever order: when they have come to rest, every partition has exactly one owner.
+//! Checks that after any sequence of events, the group stabilizes with exactly one owner for each partition.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::machine::Ticket;
 
 const PARTITIONS: u8 = 7;
 
-/// What a simulated consumer is about to do.
+/// The phase of a simulated consumer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Phase {
     Join,
@@ -30,14 +30,14 @@ struct Client {
     owned: Vec<u8>,
 }
 
-/// What happens to the group.
+/// A random event in the simulation.
 #[derive(Clone, Debug)]
 enum Event {
     Enter,
     EnterStatic(u8),
-    /// A client does what it would do next.
+    /// A client takes its next step.
     Act(u8),
-    /// A client stops without a word.
+    /// A client crashes without leaving the group.
     Die(u8),
     Leave(u8),
     Pass(u16),
@@ -107,7 +107,7 @@ impl Party {
         Client { id, phase: Phase::Syncing(ticket), ..client }
     }
 
-    /// The leader deals the partitions out in turn.
+    /// Sends `SyncGroup`. The leader assigns the partitions round-robin.
     fn sync(&mut self, id: &str, generation: i32, members: &[String]) -> Ticket {
         let mut shares: BTreeMap<String, Vec<u8>> = members.iter().map(|id| (id.clone(), Vec::new())).collect();
         for (partition, member) in (0..PARTITIONS).zip(members.iter().cycle()) {
@@ -150,7 +150,7 @@ impl Party {
         }
     }
 
-    /// Lets everyone who is alive do its part for long enough that the dead are found.
+    /// Runs all live clients long enough for the sessions of crashed clients to expire.
     fn settle(&mut self) {
         for _ in 0..400 {
             for index in 0..self.clients.len() {

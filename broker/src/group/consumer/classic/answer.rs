@@ -1,4 +1,4 @@
-//! JoinGroup, SyncGroup, Heartbeat and LeaveGroup, answered by a consumer group.
+//! Handles `JoinGroup`, `SyncGroup`, `Heartbeat` and `LeaveGroup` for the classic members of a consumer group.
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{HeartbeatRequest, JoinGroupResponse, SyncGroupResponse};
@@ -12,7 +12,7 @@ use crate::group::migration::Policy;
 use crate::machine::Machine;
 use crate::metadata::TopicPartition;
 
-/// Answers JoinGroup. There is no leader, and so nobody is told of the other members.
+/// Handles `JoinGroup`. There is no leader, so the response never lists the members.
 pub(crate) fn join(machine: &mut Machine, key: TopicPartition, id: &str, join: &Join) -> JoinGroupResponse {
     if Policy::of(machine) == Policy::Disabled {
         return join_refused(join.waiter, "", ResponseError::InconsistentGroupProtocol);
@@ -32,7 +32,7 @@ pub(crate) fn join(machine: &mut Machine, key: TopicPartition, id: &str, join: &
     }
 }
 
-/// Answers SyncGroup.
+/// Handles `SyncGroup`.
 pub(crate) fn sync(machine: &mut Machine, key: TopicPartition, id: &str, sync: &Sync) -> SyncGroupResponse {
     let synced = step(machine, key, id, |group, facts| group.sync_classic(sync, facts));
     match synced.unwrap_or(Err(ResponseError::UnknownMemberId)) {
@@ -44,11 +44,7 @@ pub(crate) fn sync(machine: &mut Machine, key: TopicPartition, id: &str, sync: &
     }
 }
 
-/// Hears a Heartbeat.
-///
-/// # Errors
-///
-/// What it is answered with.
+/// Handles `Heartbeat`, and returns the error for its response.
 pub(crate) fn heartbeat(
     machine: &mut Machine,
     key: TopicPartition,
@@ -61,7 +57,7 @@ pub(crate) fn heartbeat(
     beat.unwrap_or(Err(ResponseError::UnknownMemberId))
 }
 
-/// Lets members go that are there, whichever protocol they speak; what comes of each, in order.
+/// Handles `LeaveGroup` for members of either protocol, and returns a result for each member in order.
 pub(crate) fn leave(
     machine: &mut Machine,
     key: TopicPartition,

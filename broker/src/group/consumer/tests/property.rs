@@ -1,4 +1,4 @@
-//! Whatever members do, and in whatever order: no partition has two owners, and in the end each has one.
+//! Checks that under any sequence of events, no partition ever has two owners, and each partition eventually has one.
 
 use std::collections::BTreeMap;
 
@@ -9,33 +9,33 @@ use crate::group::assign::Partitions;
 use crate::group::stored::consumer as record;
 use crate::metadata::change::Change;
 
-/// A simulated consumer: what it believes that it holds is what it reads from.
+/// A simulated consumer, which reads the partitions that it believes it owns.
 #[derive(Clone, Debug)]
 struct Client {
     id: String,
     instance: Option<String>,
-    /// 0 until it has joined.
+    /// 0 until the consumer has joined.
     epoch: i32,
     owned: Partitions,
-    /// Whether it still has to tell the coordinator what it holds.
+    /// Whether the consumer must report its owned partitions in the next heartbeat.
     to_tell: bool,
-    /// Whether its last heartbeat had no answer: then it says everything again, as clients do.
+    /// Whether the last response was lost. Like a real client, the consumer then sends a full heartbeat.
     in_doubt: bool,
 }
 
-/// What happens to the group.
+/// A random event in the simulation.
 #[derive(Clone, Debug)]
 enum Event {
     Enter,
     EnterStatic(u8),
     Beat(u8),
-    /// The coordinator hears, but its answer is lost.
+    /// The coordinator processes a heartbeat, but its response is lost.
     LoseAnswer(u8),
     Die(u8),
     Leave(u8),
     AddPartitions(u8),
     Pass(u16),
-    /// The coordinator moves: what it knows is what was written.
+    /// The coordinator fails over, and reloads the group from its records.
     Move,
 }
 
@@ -150,7 +150,7 @@ impl Party {
         self.world.step(super::Consumer::resume);
     }
 
-    /// Time goes on; who was fenced for its silence has stopped reading by then, as clients do.
+    /// Advances the clock. Like a real client, a consumer whose session has expired stops reading.
     fn pass(&mut self, milliseconds: i64) {
         self.world.pass(milliseconds);
         for client in &mut self.clients {
@@ -160,7 +160,7 @@ impl Party {
         }
     }
 
-    /// The partitions that two clients read at the same time.
+    /// Returns the partitions that more than one client reads.
     fn shared(&self) -> Vec<crate::metadata::TopicPartition> {
         let mut owners: BTreeMap<_, usize> = BTreeMap::new();
         for key in self.clients.iter().flat_map(|client| &client.owned) {

@@ -1,4 +1,4 @@
-//! The exchange against the vectors of RFC 7677, and against itself.
+//! Tests the exchange with the vectors of RFC 7677 and with a minimal client.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +45,7 @@ fn follows_the_example_of_rfc_7677() {
     }
 }
 
-/// What a client answers to a challenge.
+/// Computes the client-final message for a challenge.
 fn proof(hash: Hash, password: &str, bare: &str, challenge: &str) -> String {
     let mut parts = challenge.split(',').map(|part| &part[2..]);
     let (nonce, salt) = (parts.next().unwrap(), BASE64.decode(parts.next().unwrap()).unwrap());
