@@ -3,8 +3,6 @@
 use std::io;
 use std::path::PathBuf;
 
-use crate::net::tls::TlsError;
-
 /// An error in starting a cluster.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -135,4 +133,31 @@ pub enum FaultError {
         /// The message of the underlying I/O error.
         reason: String,
     },
+}
+
+/// An error in setting up TLS.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum TlsError {
+    /// A certificate cannot be generated.
+    #[error("cannot generate a certificate")]
+    Make(#[source] rcgen::Error),
+    /// The PEM text has no valid certificate or key.
+    #[error("cannot read the {what} from PEM")]
+    Pem {
+        /// The expected item: `certificate` or `key`.
+        what: &'static str,
+        /// The parse error.
+        #[source]
+        source: rustls::pki_types::pem::Error,
+    },
+    /// The certificate and the key do not match, or are not supported.
+    #[error("cannot use the certificate and its key")]
+    Use(#[source] rustls::Error),
+    /// The CA certificates for client authentication cannot be used.
+    #[error("cannot use the CA certificates for client authentication")]
+    Clients(#[source] rustls::server::VerifierBuilderError),
+    /// Client certificates can be issued only by the CA of [`Tls::development`](crate::Tls::development).
+    #[error("there is no development CA to issue a certificate")]
+    NoAuthority,
 }

@@ -1,59 +1,29 @@
-//! An embedded Kafka cluster for development and tests: one process that answers as N brokers, without a JVM.
+//! An embedded Kafka cluster for development and tests: one process that acts as N brokers, without a JVM.
 //!
-//! Never for production: there is one store, and replication is logical. What a client can observe follows Apache
-//! Kafka 4.3. In reading order:
+//! Never use it in production: all brokers share one store, and replication is only simulated. Everything that a client
+//! can observe follows Apache Kafka 4.3. Start with [`Cluster`], or with [`serve`] for a separate process.
 //!
-//! - `cluster`: the door: builds, starts and stops a cluster
-//! - `wire`: frames, and what is served of Kafka's protocol
-//! - `machine`: the pure state machine: a request in, a reply and effects out, time as a parameter
-//! - `metadata`: brokers, topics, partitions, and the journal that keeps them
-//! - `folder`: where a cluster's data is: whose, in use by whom, left how
-//! - `config`: the settings of Kafka 4.3: types, defaults, ranges
-//! - `records`: record batches
-//! - `log`: segments, recovery, retention, compaction
-//! - `data`: Produce, Fetch, ListOffsets and what belongs to them
-//! - `contract`: records held to the schemas of a registry
-//! - `group`: consumer groups, classic and KIP-848, and committed offsets
-//! - `share`: share groups (KIP-932)
-//! - `transaction`: the transaction coordinator
-//! - `admin`: topics, configs, log directories, and the cluster's description
-//! - `control`: leaders, replicas, reassignments, elections
-//! - `quota`: client quotas, described, altered and enforced
-//! - `security`: SASL, SCRAM users, ACLs
-//! - `fault`: what can be made to fail on demand
-//! - `net`: sockets, TLS, and the clock that drives the machine
-//! - `status`: how a cluster is
-//! - `remote`: a cluster that runs as a process, and how it is asked and told from outside
-
-mod wire;
-mod machine;
-mod metadata;
-mod folder;
-mod config;
-mod records;
-mod log;
-mod data;
-mod contract;
-mod group;
-mod share;
-mod transaction;
-mod admin;
-mod control;
-mod quota;
-mod security;
-mod fault;
-mod net;
+//! The crate has four layers, and each imports only those before it:
+//!
+//! - `protocol`: the Kafka wire protocol and record batches
+//! - `storage`: partition logs, cluster metadata, configs and the data directory
+//! - `api`: the request handlers, and the state machine that they share
+//! - `server`: sockets, TLS, the clock, and the public handles of a cluster
 
 mod error;
-mod status;
-pub mod remote;
-mod cluster;
+mod protocol;
+mod storage;
+mod api;
+mod server;
+mod aliases;
 
-pub use cluster::{BrokerHandle, Builder, Cluster, Listener, Protocol, Started};
-pub use error::{Error, FaultError};
-pub use fault::{Action, Coordinator, Fault, FaultInForce, Mishap, RequestFault};
-pub use folder::Recovery;
-pub use log::recovery::Truncated;
-pub use net::tls::{ClientCertificates, Tls, TlsError};
-pub use remote::serve;
-pub use status::{BrokerState, BrokerStatus, Status};
+#[doc(hidden)]
+pub use aliases::*;
+pub use api::fault::{Action, Coordinator, Fault, FaultEffect, FaultInForce, RequestFault};
+pub use api::status::{BrokerState, BrokerStatus, Status};
+pub use error::{Error, FaultError, TlsError};
+pub use server::cluster::{BrokerHandle, Builder, Cluster, Listener, Protocol, Started};
+pub use server::net::tls::{ClientCertificates, Tls};
+pub use server::remote::{self, serve};
+pub use storage::data_dir::Recovery;
+pub use storage::log::recovery::Truncated;

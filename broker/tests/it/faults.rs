@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::MetadataRequest;
-use topology_broker::{Action, Cluster, Fault, FaultError, Mishap, RequestFault};
+use topology_broker::{Action, Cluster, Fault, FaultEffect, FaultError, RequestFault};
 
 use super::client::Client;
 
@@ -83,7 +83,7 @@ fn an_isolated_broker_believes_that_it_leads() {
 #[test]
 fn chosen_requests_fail_as_often_as_was_said() {
     let cluster = cluster();
-    let fails = Mishap::Fail { error: "NOT_ENOUGH_REPLICAS".to_owned() };
+    let fails = FaultEffect::Fail { error: "NOT_ENOUGH_REPLICAS".to_owned() };
     cluster.inject(Fault::Requests(RequestFault::api("Produce", fails).times(2))).expect("both names are known");
     let mut client = Client::connect(&cluster, 1).expect("it listens");
     let codes: Vec<i16> = (0..3).map(|_| client.produce("t", "a").expect("an answer")).collect();
@@ -94,7 +94,7 @@ fn chosen_requests_fail_as_often_as_was_said() {
 #[test]
 fn chosen_requests_wait_or_lose_their_connection() {
     let cluster = cluster();
-    let delay = Mishap::Delay { millis: 150 };
+    let delay = FaultEffect::Delay { millis: 150 };
     let delayed = cluster.inject(Fault::Requests(RequestFault::api("Metadata", delay))).expect("it is known");
     let mut client = Client::connect(&cluster, 1).expect("it listens");
     let before = Instant::now();
@@ -103,7 +103,7 @@ fn chosen_requests_wait_or_lose_their_connection() {
     assert_eq!(cluster.faults()[0].hits, 1);
     assert_eq!(cluster.faults()[0].id, delayed);
     cluster.lift_all().expect("it is in memory");
-    cluster.inject(Fault::Requests(RequestFault::any(Mishap::Disconnect).times(1))).expect("nothing to know");
+    cluster.inject(Fault::Requests(RequestFault::any(FaultEffect::Disconnect).times(1))).expect("nothing to know");
     assert!(client.produce("t", "a").is_err());
 }
 
@@ -111,7 +111,9 @@ fn chosen_requests_wait_or_lose_their_connection() {
 fn an_answer_can_be_lost_to_what_was_done() {
     let cluster = cluster();
     let mut client = Client::connect(&cluster, 1).expect("it listens");
-    cluster.inject(Fault::Requests(RequestFault::api("Produce", Mishap::LoseAnswer).times(1))).expect("it is known");
+    cluster
+        .inject(Fault::Requests(RequestFault::api("Produce", FaultEffect::LoseAnswer).times(1)))
+        .expect("it is known");
     assert!(client.produce("t", "a").is_err());
     assert_eq!(Client::connect(&cluster, 1).expect("it listens").end("t"), 1);
 }
@@ -134,9 +136,9 @@ fn a_full_disk_refuses_at_its_leader_only() {
 fn faults_that_name_what_does_not_exist_are_refused() {
     let cluster = cluster();
     assert_eq!(cluster.broker(9).stop(), Err(FaultError::UnknownBroker { broker: 9 }));
-    let api = RequestFault::api("Teleport", Mishap::Disconnect);
+    let api = RequestFault::api("Teleport", FaultEffect::Disconnect);
     assert_eq!(cluster.inject(Fault::Requests(api)), Err(FaultError::UnknownApi { api: "Teleport".to_owned() }));
-    let code = RequestFault::any(Mishap::Fail { error: "NOT_TODAY".to_owned() });
+    let code = RequestFault::any(FaultEffect::Fail { error: "NOT_TODAY".to_owned() });
     let unknown = FaultError::UnknownErrorCode { code: "NOT_TODAY".to_owned() };
     assert_eq!(cluster.inject(Fault::Requests(code)), Err(unknown));
     assert_eq!(cluster.broker(1).start(), Err(FaultError::NotInForce));

@@ -1,6 +1,6 @@
 //! Tests a cluster through its public API, its listeners and its control socket.
 
 mod client;
-mod damage;
+mod corruption;
 mod faults;
 mod process;

@@ -1,5 +1,6 @@
 //! The layers of the large crates: each top-level module imports only lower layers, so a crate has no import cycle.
 
+mod broker;
 mod runtime;
 
 use std::fs;
@@ -9,6 +10,7 @@ use crate::shell;
 
 const CRATES: &[&Layered] = &[
     // Each has its table in a module of its own.
+    &broker::CRATE,
     &runtime::CRATE,
 ];
 

@@ -1,0 +1,263 @@
+//! Processes `ConsumerGroupHeartbeat`, with which members join, stay in and leave a group.
+
+use std::collections::BTreeSet;
+
+use kafka_protocol::error::ResponseError;
+
+use super::group::{ClassicMember, Consumer, Facts, LEAVE_FOR_NOW, Member, MemberState, Timers};
+use crate::api::group::assign::Partitions;
+use crate::protocol::api_error::Refusal;
+
+/// A heartbeat that has passed the checks that do not depend on the group.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Heartbeat {
+    pub(crate) group: String,
+    pub(crate) member: String,
+    pub(crate) epoch: i32,
+    pub(crate) instance: Option<String>,
+    pub(crate) rack: Option<String>,
+    pub(crate) client_id: String,
+    pub(crate) client_host: String,
+    /// `None` if unchanged since the last heartbeat, like the optional fields below.
+    pub(crate) rebalance_timeout: Option<i64>,
+    pub(crate) topics: Option<BTreeSet<String>>,
+    /// An empty string removes the regex.
+    pub(crate) regex: Option<String>,
+    /// The topics that the member's regex currently matches.
+    pub(crate) matched: BTreeSet<String>,
+    pub(crate) assignor: Option<String>,
+    pub(crate) owned: Option<Partitions>,
+    /// Set if this heartbeat was translated from the `JoinGroup` of a classic member.
+    pub(crate) classic: Option<ClassicMember>,
+}
+
+impl Heartbeat {
+    /// Whether the heartbeat has all fields, as after a reconnect. The response must then be complete too.
+    fn is_full(&self) -> bool {
+        let subscribes = self.topics.is_some() || self.regex.is_some();
+        self.epoch == 0 || (self.rebalance_timeout.is_some() && subscribes && self.owned.is_some())
+    }
+}
+
+/// The result of a heartbeat.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Beat {
+    pub(crate) member: String,
+    pub(crate) epoch: i32,
+    /// `None` if the member already knows its assignment.
+    pub(crate) assignment: Option<Partitions>,
+}
+
+impl Consumer {
+    /// Processes the heartbeat of a member that joins or stays, and reconciles its assignment.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the member is unknown or fenced, or the group is full.
+    pub(crate) fn beat(&mut self, beat: &Heartbeat, facts: &Facts<'_>) -> Result<Beat, Refusal> {
+        if beat.epoch == 0 {
+            self.check_room(&beat.member, facts.max_size)?;
+        }
+        let known = self.subscribe(beat)?;
+        let before = known.assigned.clone();
+        let bump = self.update(&known, beat);
+        self.refresh(bump, facts);
+        self.maybe_assign(facts);
+        self.reconcile(&beat.member, beat.owned.as_ref());
+        self.restart_timers(&beat.member, facts);
+        let member = self.member(&beat.member, &beat.group)?;
+        let changed = beat.is_full() || member.assigned != before;
+        let assignment = changed.then(|| member.assigned.clone());
+        Ok(Beat { member: member.id.clone(), epoch: member.epoch, assignment })
+    }
+
+    /// Checks that the group has room for this member, or fails with `GROUP_MAX_SIZE_REACHED`.
+    pub(super) fn check_room(&self, member: &str, max_size: usize) -> Result<(), Refusal> {
+        if self.members.contains_key(member) || self.members.len() < max_size { Ok(()) } else { Err(full(max_size)) }
+    }
+
+    /// Validates the member's id and epoch, and returns the existing member or a new one.
+    fn subscribe(&mut self, beat: &Heartbeat) -> Result<Member, Refusal> {
+        let Some(instance) = &beat.instance else {
+            if let (0, None) = (beat.epoch, self.members.get(&beat.member)) {
+                return Ok(Member { id: beat.member.clone(), ..Member::default() });
+            }
+            let member = self.member(&beat.member, &beat.group)?;
+            check_epoch(member, beat)?;
+            return Ok(member.clone());
+        };
+        let known = self.static_member(instance).cloned();
+        match known {
+            None if beat.epoch == 0 => {
+                let (id, instance) = (beat.member.clone(), Some(instance.clone()));
+                Ok(Member { id, instance, ..Member::default() })
+            }
+            None => Err(unknown_instance(instance)),
+            Some(known) if beat.epoch == 0 => {
+                // Classic static members never send a leave request, so a change of protocol may take over the instance
+                // id without one.
+                let moves = known.classic.is_some() || beat.classic.is_some();
+                if known.epoch != LEAVE_FOR_NOW && !moves {
+                    return Err(unreleased(beat, instance, &known.id));
+                }
+                Ok(self.replace(&known, beat))
+            }
+            Some(known) => {
+                check_instance(&known, &beat.member, instance)?;
+                check_epoch(&known, beat)?;
+                Ok(known)
+            }
+        }
+    }
+
+    /// Replaces the member id of a static member that has rejoined. The member retains its target assignment.
+    fn replace(&mut self, known: &Member, beat: &Heartbeat) -> Member {
+        self.members.remove(&known.id);
+        self.timers.remove(&known.id);
+        if let Some(target) = self.target.remove(&known.id) {
+            self.target.insert(beat.member.clone(), target);
+        }
+        let (epoch, previous_epoch) = (0, 0);
+        let (assigned, revoking) = (Partitions::new(), Partitions::new());
+        Member { id: beat.member.clone(), epoch, previous_epoch, assigned, revoking, ..known.clone() }
+    }
+
+    /// Applies the fields of a heartbeat to the member. Returns whether its subscription has changed.
+    fn update(&mut self, known: &Member, beat: &Heartbeat) -> bool {
+        let mut member = known.clone();
+        member.client_id.clone_from(&beat.client_id);
+        member.client_host.clone_from(&beat.client_host);
+        member.rack = beat.rack.clone().or(member.rack);
+        member.rebalance_timeout = beat.rebalance_timeout.unwrap_or(member.rebalance_timeout);
+        member.assignor = beat.assignor.clone().or(member.assignor);
+        if let Some(topics) = &beat.topics {
+            member.topics.clone_from(topics);
+        }
+        if let Some(regex) = &beat.regex {
+            member.regex = Some(regex.clone());
+        }
+        member.matched.clone_from(&beat.matched);
+        member.classic.clone_from(&beat.classic);
+        let changed = !member.subscribes_as(known);
+        self.members.insert(member.id.clone(), member);
+        changed
+    }
+
+    /// Restarts a member's session timeout, and starts its revocation timeout if it must revoke partitions.
+    fn restart_timers(&mut self, id: &str, facts: &Facts<'_>) {
+        let Some(member) = self.members.get(id) else { return };
+        let before = self.timers.get(id).and_then(|timers| timers.revocation);
+        let fresh = facts.now + member.rebalance_timeout;
+        let revokes = member.state == MemberState::Unrevoked && member.classic.is_none();
+        let revocation = revokes.then(|| before.unwrap_or(fresh));
+        let session = member.classic.as_ref().map_or(facts.session_timeout, |classic| classic.session_timeout);
+        let timers = Timers { session: facts.now + session, revocation, ..Timers::default() };
+        self.timers.insert(id.to_owned(), timers);
+    }
+
+    /// Handles a member that leaves the group. A static member can leave temporarily.
+    pub(crate) fn leave(&mut self, beat: &Heartbeat, facts: &Facts<'_>) -> Result<Beat, Refusal> {
+        let id = match &beat.instance {
+            None => self.member(&beat.member, &beat.group)?.id.clone(),
+            Some(instance) => {
+                let member = self.static_member(instance).ok_or_else(|| unknown_instance(instance))?;
+                check_instance(member, &beat.member, instance)?;
+                member.id.clone()
+            }
+        };
+        if beat.epoch == LEAVE_FOR_NOW {
+            if let Some(member) = self.members.get_mut(&id) {
+                member.epoch = LEAVE_FOR_NOW;
+                member.state = MemberState::Stable;
+                member.revoking.clear();
+            }
+            if let Some(timers) = self.timers.get_mut(&id) {
+                timers.revocation = None;
+            }
+        } else {
+            self.fence(&[id], facts);
+        }
+        Ok(Beat { member: beat.member.clone(), epoch: beat.epoch, assignment: None })
+    }
+
+    /// Removes members, which releases their partitions immediately.
+    pub(crate) fn fence(&mut self, ids: &[String], facts: &Facts<'_>) {
+        for id in ids {
+            self.members.remove(id);
+            self.timers.remove(id);
+            self.target.remove(id);
+        }
+        if !ids.is_empty() {
+            self.refresh(true, facts);
+        }
+    }
+
+    /// Resumes a group that was loaded from the log: resolves its subscriptions, and restarts its members' timers.
+    pub(crate) fn resume(&mut self, facts: &Facts<'_>) {
+        self.match_again(facts.metadata);
+        self.topics = self.subscribed(facts.metadata);
+        for id in self.members.keys().cloned().collect::<Vec<_>>() {
+            self.restart_timers(&id, facts);
+        }
+    }
+
+    /// Processes the expired timers.
+    pub(crate) fn tick(&mut self, facts: &Facts<'_>) {
+        let due: Vec<String> =
+            self.timers.iter().filter(|(_, timers)| timers.first() <= facts.now).map(|(id, _)| id.clone()).collect();
+        self.fence(&due, facts);
+        if self.assign_at.is_some_and(|at| at <= facts.now) {
+            self.maybe_assign(facts);
+        }
+    }
+}
+
+/// Returns the error for a group that has reached its maximum size.
+pub(crate) fn full(max_size: usize) -> Refusal {
+    let message = format!("The consumer group has reached its maximum capacity of {max_size} members.");
+    Refusal::new(ResponseError::GroupMaxSizeReached, message)
+}
+
+fn check_epoch(member: &Member, beat: &Heartbeat) -> Result<(), Refusal> {
+    let fenced = |how: &str| {
+        Refusal::new(
+            ResponseError::FencedMemberEpoch,
+            format!(
+                "The consumer group member has a {how} member epoch ({}) than the one known by the group coordinator \
+                 ({}). The member must abandon all its partitions and rejoin.",
+                beat.epoch, member.epoch
+            ),
+        )
+    };
+    if beat.epoch == 0 || beat.epoch == member.epoch {
+        return Ok(());
+    }
+    if beat.epoch > member.epoch {
+        return Err(fenced("greater"));
+    }
+    // The previous epoch is valid if the response with the new epoch was lost. The member must then own only partitions
+    // that are assigned to it.
+    let holds_its_own = beat.owned.as_ref().is_some_and(|owned| owned.is_subset(&member.assigned));
+    if beat.epoch == member.previous_epoch && holds_its_own { Ok(()) } else { Err(fenced("smaller")) }
+}
+
+fn check_instance(known: &Member, member: &str, instance: &str) -> Result<(), Refusal> {
+    if known.id == member {
+        return Ok(());
+    }
+    let message = format!("Static member {member} with instance id {instance} was fenced by member {}.", known.id);
+    Err(Refusal::new(ResponseError::FencedInstanceId, message))
+}
+
+fn unknown_instance(instance: &str) -> Refusal {
+    Refusal::new(ResponseError::UnknownMemberId, format!("Instance id {instance} is unknown."))
+}
+
+fn unreleased(beat: &Heartbeat, instance: &str, owner: &str) -> Refusal {
+    let message = format!(
+        "Static member {} with instance id {instance} cannot join the group because the instance id is owned by \
+         {owner} member.",
+        beat.member
+    );
+    Refusal::new(ResponseError::UnreleasedInstanceId, message)
+}

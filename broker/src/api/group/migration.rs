@@ -1,0 +1,180 @@
+//! Upgrades a live classic group to a consumer group (KIP-848), and downgrades it again, as Kafka does.
+//!
+//! The first member that uses the consumer protocol triggers the upgrade, and the existing members become
+//! [`classic`](super::consumer::classic) members of the consumer group. The group is downgraded when only classic
+//! members remain. Offsets belong to the group id, and are not affected.
+
+use kafka_protocol::error::ResponseError;
+
+use super::classic::group::{Classic, Member as OfClassic, State};
+use super::consumer::classic::{by_id, written};
+use super::consumer::group::{ClassicMember, Consumer, Member, State as ConsumerState, Timers};
+use super::consumer::heartbeat::full;
+use super::records::{Entry, classic as classic_record, consumer as consumer_record};
+use super::subscription::{Assignment, Subscription};
+use super::{Kind, classic, consumer, store};
+use crate::api::machine::Machine;
+use crate::protocol::Timestamp;
+use crate::protocol::api_error::Refusal;
+use crate::storage::metadata::{Metadata, TopicPartition};
+
+/// The allowed directions of migration, from `group.consumer.migration.policy`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Policy {
+    Bidirectional,
+    Upgrade,
+    Downgrade,
+    /// Also prevents classic members from joining a consumer group.
+    Disabled,
+}
+
+impl Policy {
+    pub(crate) fn of(machine: &Machine) -> Self {
+        match machine.config().broker_str("group.consumer.migration.policy").to_ascii_lowercase().as_str() {
+            "bidirectional" => Self::Bidirectional,
+            "upgrade" => Self::Upgrade,
+            "downgrade" => Self::Downgrade,
+            _ => Self::Disabled,
+        }
+    }
+}
+
+/// Converts a non-empty classic group to a consumer group, when a member joins with the consumer protocol.
+///
+/// # Errors
+///
+/// `GROUP_ID_NOT_FOUND` with Kafka's reason if the group cannot be converted. The group is then unchanged.
+pub(crate) fn upgrade(machine: &mut Machine, key: TopicPartition, id: &str) -> Result<(), Refusal> {
+    let Some(Kind::Classic(known)) = machine.groups.kind(id) else { return Ok(()) };
+    let max_size = usize::try_from(machine.config().broker_i64("group.consumer.max.size")).unwrap_or(usize::MAX);
+    let upgraded = if !matches!(Policy::of(machine), Policy::Bidirectional | Policy::Upgrade) {
+        Err("online upgrade is disabled.")
+    } else if known.protocol_type.as_deref() != Some("consumer") {
+        Err("the group does not use the consumer embedded protocol.")
+    } else if known.members.len() > max_size {
+        Err("the group size exceeds the consumer group maximum size.")
+    } else if known.members.len() == max_size {
+        return Err(full(max_size));
+    } else {
+        upgraded(known, &machine.metadata, machine.now())
+    };
+    let group = upgraded.map_err(|why| {
+        let message = format!("Cannot upgrade classic group {id} to consumer group because {why}");
+        Refusal::new(ResponseError::GroupIdNotFound, message)
+    })?;
+    let mut entries = vec![Entry { key: classic_record::key(id), value: None }];
+    entries.extend(consumer_record::whole(id, &group));
+    store::append(machine, key, &entries).map_err(consumer::plain)?;
+    let Some(known) = machine.groups.all.get_mut(id) else { return Ok(()) };
+    if let Kind::Classic(group) = std::mem::replace(&mut known.kind, Kind::Consumer(Box::new(group))) {
+        classic::dismiss(machine, &group, ResponseError::RebalanceInProgress);
+    }
+    tracing::info!(group = id, "upgraded a classic group to a consumer group");
+    Ok(())
+}
+
+/// Builds a consumer group with the same members and partitions, or returns the reason why that is impossible.
+fn upgraded(group: &Classic, metadata: &Metadata, now: Timestamp) -> Result<Consumer, &'static str> {
+    const MALFORMED: &str = "the embedded consumer protocol is malformed.";
+    const CUSTOM: &str = "an unsupported custom assignor is in use. Please refer to the documentation or switch to a \
+                          default assignor before re-attempting the upgrade.";
+    let protocol = group.protocol.clone().or_else(|| group.select_protocol());
+    let epoch = group.generation;
+    let mut out = Consumer { epoch, assignment_epoch: epoch, ..Consumer::default() };
+    for known in group.members.values() {
+        let subscription = Subscription::read(&known.metadata(protocol.as_deref())).ok_or(MALFORMED)?;
+        let details = subscription.details.ok_or(MALFORMED)?;
+        let assignment = if known.assignment.is_empty() {
+            Assignment::default()
+        } else {
+            Assignment::read(&known.assignment).ok_or(MALFORMED)?
+        };
+        if !assignment.user_data.is_empty() {
+            return Err(CUSTOM);
+        }
+        // A member that has not yet received its assignment still reads the owned partitions of its subscription.
+        let mut assigned = by_id(&assignment.partitions, metadata);
+        assigned.extend(by_id(&details.owned, metadata));
+        let member = Member {
+            id: known.id.clone(),
+            instance: known.instance.clone(),
+            rack: details.rack,
+            client_id: known.client_id.clone(),
+            client_host: known.client_host.clone(),
+            topics: subscription.topics,
+            regex: Some(String::new()),
+            rebalance_timeout: known.rebalance_timeout,
+            epoch,
+            previous_epoch: epoch,
+            assigned: assigned.clone(),
+            classic: Some(ClassicMember { session_timeout: known.session_timeout, protocols: known.protocols.clone() }),
+            ..Member::default()
+        };
+        out.target.insert(known.id.clone(), assigned);
+        out.timers.insert(known.id.clone(), Timers { session: now + known.session_timeout, ..Timers::default() });
+        out.members.insert(known.id.clone(), member);
+    }
+    out.topics = out.subscribed(metadata);
+    Ok(out)
+}
+
+/// Whether a step has removed a member, only classic members remain, and the group may be downgraded.
+pub(crate) fn is_over(machine: &Machine, before: &Consumer, after: &Consumer) -> bool {
+    let max_size = usize::try_from(machine.config().broker_i64("group.max.size")).unwrap_or(usize::MAX);
+    before.members.keys().any(|id| !after.members.contains_key(id))
+        && !after.members.is_empty()
+        && after.members.values().all(|member| member.classic.is_some())
+        && matches!(Policy::of(machine), Policy::Bidirectional | Policy::Downgrade)
+        && after.members.len() <= max_size
+}
+
+/// Converts a consumer group with only classic members to a classic group. `before` is the group's persisted state. The
+/// members must rejoin unless the group was stable.
+pub(crate) fn downgrade(machine: &mut Machine, key: TopicPartition, id: &str, before: &Consumer) {
+    let Some(Kind::Consumer(known)) = machine.groups.kind(id) else { return };
+    let settled = known.state() == ConsumerState::Stable;
+    let group = downgraded(known, settled, &machine.metadata, machine.now());
+    let mut entries = consumer_record::tombstones(id, before);
+    entries.push(Entry { key: classic_record::key(id), value: Some(classic_record::value(&group)) });
+    if let Err(error) = store::append(machine, key, &entries) {
+        tracing::warn!(group = id, %error, "cannot write the group's metadata records");
+    }
+    if let Some(known) = machine.groups.all.get_mut(id) {
+        known.kind = Kind::Classic(Box::new(group));
+    }
+    classic::step(machine, key, id, None, Classic::resume);
+    tracing::info!(group = id, "downgraded a consumer group to a classic group");
+}
+
+/// Builds a classic group in which each member has every partition that it may still read, so that no other member gets
+/// it. A group that must rebalance has no leader, which also triggers the rebalance after a restart.
+fn downgraded(group: &Consumer, settled: bool, metadata: &Metadata, now: Timestamp) -> Classic {
+    let mut out = Classic::new(now);
+    out.generation = group.assignment_epoch;
+    for known in group.members.values() {
+        let classic = known.classic.clone().unwrap_or_default();
+        let member = OfClassic {
+            id: known.id.clone(),
+            instance: known.instance.clone(),
+            client_id: known.client_id.clone(),
+            client_host: known.client_host.clone(),
+            rebalance_timeout: known.rebalance_timeout,
+            session_timeout: classic.session_timeout,
+            protocols: classic.protocols,
+            expires: Some(now + classic.session_timeout),
+            ..OfClassic::default()
+        };
+        out.add(member, "consumer");
+    }
+    out.protocol = out.select_protocol();
+    out.enter(State::Stable, now);
+    for known in group.members.values() {
+        let Some(member) = out.members.get_mut(&known.id) else { continue };
+        let held = known.assigned.union(&known.revoking).copied().collect();
+        member.assignment = written(&held, &member.metadata(out.protocol.as_deref()), metadata);
+    }
+    if !settled {
+        out.leader = None;
+    }
+    out
+}

@@ -1,0 +1,18 @@
+//! The Kafka wire protocol and the record batch format. This layer has no state and performs no I/O.
+//!
+//! - [`frame`]: decodes requests and encodes responses
+//! - [`supported_apis`]: the supported APIs and their versions
+//! - [`shape`]: checks the lengths in a request before it is decoded
+//! - [`version_shims`]: the API versions that the codec does not support
+//! - [`api_error`]: error codes with their messages
+//! - [`records`]: record batches
+
+pub(crate) mod frame;
+pub(crate) mod supported_apis;
+pub(crate) mod shape;
+pub(crate) mod version_shims;
+pub(crate) mod api_error;
+pub(crate) mod records;
+
+/// Milliseconds since the Unix epoch, on the cluster's clock.
+pub(crate) type Timestamp = i64;

@@ -1,0 +1,77 @@
+//! Finds records by timestamp, for `ListOffsets`.
+
+use std::io;
+
+use bytes::Bytes;
+
+use super::partition::Log;
+use super::segment::{Located, Segment};
+use crate::protocol::Timestamp;
+use crate::protocol::records::header::TimestampType;
+use crate::protocol::records::{Header, read};
+
+/// The timestamp, offset and leader epoch of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Found {
+    pub(crate) timestamp: Timestamp,
+    pub(crate) offset: i64,
+    pub(crate) leader_epoch: i32,
+}
+
+impl Log {
+    /// Finds the first record whose timestamp is at least `timestamp`.
+    pub(crate) fn at_time(&self, timestamp: Timestamp) -> io::Result<Option<Found>> {
+        let mut from = self.start;
+        for segment in self.segments.iter().filter(|segment| segment.end > self.start) {
+            while let Some(located) = segment.first_at(timestamp, from)? {
+                let found = record(segment, &located, |offset, time| time >= timestamp && offset >= self.start)?;
+                if found.is_some() {
+                    return Ok(found);
+                }
+                from = located.header.next_offset();
+            }
+        }
+        Ok(None)
+    }
+
+    /// Finds the first record that has the largest timestamp in the log.
+    pub(crate) fn latest_time(&self) -> io::Result<Option<Found>> {
+        let mut best: Option<&Segment> = None;
+        for segment in &self.segments {
+            if best.is_none_or(|best| segment.max_timestamp > best.max_timestamp) {
+                best = Some(segment);
+            }
+        }
+        let Some(segment) = best else { return Ok(None) };
+        match segment.latest()? {
+            None => Ok(None),
+            Some(located) => record(segment, &located, |_, time| time == located.header.max_timestamp),
+        }
+    }
+}
+
+/// Finds the first record of a batch whose offset and timestamp match. With `LogAppendTime`, all records have the
+/// batch's timestamp, so the batch is not decompressed.
+fn record(segment: &Segment, located: &Located, wanted: impl Fn(i64, Timestamp) -> bool) -> io::Result<Option<Found>> {
+    let header = &located.header;
+    let leader_epoch = header.leader_epoch;
+    if header.timestamp_type() == TimestampType::LogAppendTime {
+        let timestamp = header.max_timestamp;
+        let offset = (header.base_offset..header.next_offset()).find(|offset| wanted(*offset, timestamp));
+        return Ok(offset.map(|offset| Found { timestamp, offset, leader_epoch }));
+    }
+    let batch = segment.batch(located)?;
+    Ok(first(&batch, header, wanted).map(|(offset, timestamp)| Found { timestamp, offset, leader_epoch }))
+}
+
+fn first(batch: &Bytes, header: &Header, wanted: impl Fn(i64, Timestamp) -> bool) -> Option<(i64, Timestamp)> {
+    let section = read::section(batch, header).ok()?;
+    let mut found = None;
+    let walked = read::each(&section, header, |record| {
+        let (offset, timestamp) = (record.offset(header), record.timestamp(header));
+        if found.is_none() && wanted(offset, timestamp) {
+            found = Some((offset, timestamp));
+        }
+    });
+    walked.ok().and(found)
+}
