@@ -25,7 +25,7 @@ use crate::storage::metadata::change::Change;
 #[derive(Debug, Default)]
 pub(crate) struct Controller {
     /// The time at which the new replicas of each reassignment have caught up.
-    copied: BTreeMap<TopicPartition, Timestamp>,
+    caught_up: BTreeMap<TopicPartition, Timestamp>,
     /// The time of the next automatic preferred leader election.
     balance: Option<Timestamp>,
     /// The time of the next election attempt for partitions without a leader.
@@ -34,13 +34,13 @@ pub(crate) struct Controller {
 
 impl Controller {
     /// Restarts the periodic timers after the clock was set back.
-    pub(crate) fn set_back(&mut self) {
+    pub(crate) fn reset_timers(&mut self) {
         (self.balance, self.retry) = (None, None);
     }
 
     /// Whether the replicas that a reassignment adds to a partition have caught up.
-    pub(crate) fn is_copied(&self, key: TopicPartition, now: Timestamp) -> bool {
-        self.copied.get(&key).is_none_or(|at| *at <= now)
+    pub(crate) fn is_caught_up(&self, key: TopicPartition, now: Timestamp) -> bool {
+        self.caught_up.get(&key).is_none_or(|at| *at <= now)
     }
 }
 
@@ -53,29 +53,30 @@ pub(crate) fn recover(machine: &mut Machine) {
 
 /// Fences frozen brokers, completes reassignments and elects preferred leaders when their timers expire.
 pub(crate) fn tick(machine: &mut Machine) {
-    if let Err(error) = pass_time(machine) {
+    if let Err(error) = run_timers(machine) {
         tracing::warn!(%error, "the controller cannot write its metadata changes");
     }
 }
 
-fn pass_time(machine: &mut Machine) -> std::io::Result<()> {
+fn run_timers(machine: &mut Machine) -> std::io::Result<()> {
     let now = machine.now();
     if machine.faults.frozen().next().is_some() {
-        crate::api::fault::inject::settle(machine).map_err(std::io::Error::other)?;
+        crate::api::fault::inject::update_fencing(machine).map_err(std::io::Error::other)?;
     }
-    if machine.controller.copied.values().any(|at| *at <= now) {
-        machine.controller.copied.retain(|_, at| *at > now);
+    if machine.controller.caught_up.values().any(|at| *at <= now) {
+        machine.controller.caught_up.retain(|_, at| *at > now);
         brokers::reconcile(machine)?;
     }
-    if rings(&mut machine.controller.retry, now) {
+    if has_expired(&mut machine.controller.retry, now) {
         brokers::reconcile(machine)?;
     }
-    if rings(&mut machine.controller.balance, now) && machine.config().broker_bool("auto.leader.rebalance.enable") {
-        elect::prefer_all(machine)?;
+    if has_expired(&mut machine.controller.balance, now) && machine.config().broker_bool("auto.leader.rebalance.enable")
+    {
+        elect::elect_preferred_leaders(machine)?;
     }
-    set_alarms(machine);
+    start_timers(machine);
     let control = &machine.controller;
-    let next = control.copied.values().copied().chain(control.retry).chain(control.balance).min();
+    let next = control.caught_up.values().copied().chain(control.retry).chain(control.balance).min();
     if let Some(at) = next {
         machine.wake_at(at);
     }
@@ -83,12 +84,12 @@ fn pass_time(machine: &mut Machine) -> std::io::Result<()> {
 }
 
 /// Whether a timer has expired. An expired timer is cleared.
-fn rings(alarm: &mut Option<Timestamp>, now: Timestamp) -> bool {
-    alarm.take_if(|at| *at <= now).is_some()
+fn has_expired(timer: &mut Option<Timestamp>, now: Timestamp) -> bool {
+    timer.take_if(|at| *at <= now).is_some()
 }
 
 /// Starts the periodic timers that are not running.
-fn set_alarms(machine: &mut Machine) {
+fn start_timers(machine: &mut Machine) {
     let now = machine.now();
     if machine.controller.retry.is_none() {
         machine.controller.retry =
@@ -107,8 +108,8 @@ pub(crate) fn moved_coordinator(machine: &Machine, change: &Change) -> Option<(C
     let kinds = [CoordinatorKind::Group, CoordinatorKind::Transaction, CoordinatorKind::Share];
     let topic = machine.metadata.topic_by_id(*id).filter(|topic| topic.is_internal())?;
     let kind = kinds.into_iter().find(|kind| kind.topic() == topic.name)?;
-    let known = machine.metadata.partition(TopicPartition { topic: *id, partition: *partition })?;
-    (known.leader_epoch != to.leader_epoch).then_some((kind, *partition))
+    let current = machine.metadata.partition(TopicPartition { topic: *id, partition: *partition })?;
+    (current.leader_epoch != to.leader_epoch).then_some((kind, *partition))
 }
 
 /// Makes the coordinators of these partitions reload their state from the log.

@@ -3,7 +3,7 @@
 //! - [`classic`], [`consumer`]: the state machine of one group in each protocol
 //! - [`migration`]: converts a live group from one protocol to the other
 //! - [`offsets`]: committed offsets
-//! - [`store`], [`stored`]: write the state to `__consumer_offsets`; [`load`] reads it back
+//! - [`store`], [`records`]: write the state to `__consumer_offsets`; [`load`] reads it back
 //! - [`access`]: checks that a request is authorized and has reached the group's coordinator
 
 pub(crate) mod access;
@@ -24,9 +24,9 @@ use std::collections::BTreeMap;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
-use self::classic::group::Classic;
-use self::consumer::group::Consumer;
-use self::offsets::{Committed, Offsets, Place};
+use self::classic::group::ClassicGroup;
+use self::consumer::group::ConsumerGroup;
+use self::offsets::{Committed, NamedPartition, Offsets};
 use crate::api::controller::coordinator::{CoordinatorKind, known_partition};
 use crate::api::machine::Machine;
 use crate::protocol::Timestamp;
@@ -34,8 +34,8 @@ use crate::protocol::Timestamp;
 /// The protocol of a group, with its membership state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    Classic(Box<Classic>),
-    Consumer(Box<Consumer>),
+    Classic(Box<ClassicGroup>),
+    Consumer(Box<ConsumerGroup>),
 }
 
 /// A group and its committed offsets.
@@ -46,7 +46,7 @@ pub(crate) struct Group {
 }
 
 /// Offsets that take effect when their transaction commits, by group and partition.
-pub(crate) type Pending = BTreeMap<(String, Place), Committed>;
+pub(crate) type Pending = BTreeMap<(String, NamedPartition), Committed>;
 
 /// The state of all group coordinators in the cluster.
 #[derive(Debug, Default)]
@@ -65,7 +65,7 @@ impl Groups {
         self.all.get(id).map(|group| &group.kind)
     }
 
-    pub(crate) fn classic_mut(&mut self, id: &str) -> Option<&mut Classic> {
+    pub(crate) fn classic_mut(&mut self, id: &str) -> Option<&mut ClassicGroup> {
         match &mut self.all.get_mut(id)?.kind {
             Kind::Classic(group) => Some(group),
             Kind::Consumer(_) => None,
@@ -74,7 +74,7 @@ impl Groups {
 
     /// Creates an empty classic group, unless a group with this id exists.
     pub(crate) fn open_classic(&mut self, id: &str, now: Timestamp) {
-        let group = || Group { kind: Kind::Classic(Box::new(Classic::new(now))), offsets: Offsets::new() };
+        let group = || Group { kind: Kind::Classic(Box::new(ClassicGroup::new(now))), offsets: Offsets::new() };
         self.all.entry(id.to_owned()).or_insert_with(group);
     }
 
@@ -88,20 +88,20 @@ impl Groups {
         self.all.get(id).map(|group| &group.offsets)
     }
 
-    pub(crate) fn commit(&mut self, id: &str, place: Place, committed: Committed) {
+    pub(crate) fn commit(&mut self, id: &str, partition: NamedPartition, committed: Committed) {
         if let Some(group) = self.all.get_mut(id) {
-            group.offsets.insert(place, committed);
+            group.offsets.insert(partition, committed);
         }
     }
 
     /// Whether an open transaction has committed offsets for this group.
-    pub(crate) fn awaits(&self, id: &str) -> bool {
+    pub(crate) fn has_pending_offsets(&self, id: &str) -> bool {
         self.pending.values().any(|pending| pending.keys().any(|(group, _)| group == id))
     }
 
     /// Whether an open transaction has committed an offset for this group and partition.
-    pub(crate) fn is_pending(&self, id: &str, place: &Place) -> bool {
-        let wanted = (id.to_owned(), place.clone());
+    pub(crate) fn is_pending(&self, id: &str, partition: &NamedPartition) -> bool {
+        let wanted = (id.to_owned(), partition.clone());
         self.pending.values().any(|pending| pending.contains_key(&wanted))
     }
 }
@@ -125,7 +125,7 @@ pub(crate) fn due(machine: &mut Machine, at: Timestamp) {
 /// Processes the expired timers of all groups.
 pub(crate) fn tick(machine: &mut Machine) {
     let now = machine.now();
-    look_for_old_offsets(machine);
+    check_offset_expiry(machine);
     let Some(at) = machine.groups.due else { return };
     if at > now {
         return machine.wake_at(at);
@@ -135,10 +135,10 @@ pub(crate) fn tick(machine: &mut Machine) {
         let Some(key) = known_partition(machine, CoordinatorKind::Group, &id) else { continue };
         match machine.groups.kind(&id) {
             Some(Kind::Classic(_)) => {
-                classic::step(machine, key, &id, None, classic::group::Classic::tick);
+                classic::step(machine, key, &id, None, classic::group::ClassicGroup::tick);
             }
             Some(Kind::Consumer(_)) => {
-                consumer::step(machine, key, &id, Consumer::tick);
+                consumer::step(machine, key, &id, ConsumerGroup::tick);
             }
             None => {}
         }
@@ -155,7 +155,7 @@ pub(crate) fn coordinators_moved(machine: &mut Machine, partitions: &[i32]) {
     for id in moved {
         let Some(group) = machine.groups.all.remove(&id) else { continue };
         if let Kind::Classic(group) = group.kind {
-            classic::dismiss(machine, &group, ResponseError::NotCoordinator);
+            classic::fail_parked_requests(machine, &group, ResponseError::NotCoordinator);
         }
     }
     machine.groups.pending.retain(|(partition, _), _| !partitions.contains(partition));
@@ -166,7 +166,7 @@ pub(crate) fn coordinators_moved(machine: &mut Machine, partitions: &[i32]) {
     load::start_sessions(machine, &back);
 }
 
-fn look_for_old_offsets(machine: &mut Machine) {
+fn check_offset_expiry(machine: &mut Machine) {
     if machine.groups.all.is_empty() {
         return;
     }
@@ -192,11 +192,11 @@ pub(crate) fn transaction_ended(machine: &mut Machine, producer_id: i64, partiti
     if !committed {
         return;
     }
-    for ((group, place), offset) in pending {
-        let known = machine.groups.offsets(&group).and_then(|offsets| offsets.get(&place));
+    for ((group, key), offset) in pending {
+        let known = machine.groups.offsets(&group).and_then(|offsets| offsets.get(&key));
         if known.is_none_or(|known| known.record_offset < offset.record_offset) {
             machine.groups.open_classic(&group, machine.now());
-            machine.groups.commit(&group, place, offset);
+            machine.groups.commit(&group, key, offset);
         }
     }
 }

@@ -9,26 +9,26 @@ use crate::api::machine::Machine;
 use crate::protocol::Timestamp;
 use crate::storage::config::TopicConfig;
 use crate::storage::log::compaction::{Compaction, Progress};
-use crate::storage::log::partition::Rolling;
+use crate::storage::log::partition::RollConfig;
 use crate::storage::metadata::change::Change;
 use crate::storage::metadata::{ConfigResource, TopicPartition};
 
 /// The delay of the first retention check after startup, in milliseconds, as in Kafka.
-const FIRST_CHECK: i64 = 30_000;
+const INITIAL_DELAY_MS: i64 = 30_000;
 /// The number of bytes that one step of a compaction reads.
-const STEP: u64 = 1024 * 1024;
+const STEP_BYTES: u64 = 1024 * 1024;
 
 /// The cleaner's schedule, and the compaction in progress.
 #[derive(Debug, Default)]
 pub(crate) struct Cleaner {
     next_check: Option<Timestamp>,
     next_compaction: Option<Timestamp>,
-    under_way: Option<Compaction>,
+    in_progress: Option<Compaction>,
 }
 
 /// Runs the retention check and the compaction step that are due.
 pub(crate) fn tick(machine: &mut Machine) {
-    if !machine.logs.hold_records() {
+    if !machine.logs.has_records() {
         return;
     }
     check_retention(machine);
@@ -48,7 +48,7 @@ fn check_retention(machine: &mut Machine) {
         machine.cleaner.next_check = Some(now.saturating_add(interval));
     }
     // Setting the clock back must not postpone the next check.
-    let first = now.saturating_add(FIRST_CHECK.min(interval));
+    let first = now.saturating_add(INITIAL_DELAY_MS.min(interval));
     let latest = now.saturating_add(interval);
     let next = machine.cleaner.next_check.map_or(first, |at| at.min(latest));
     machine.cleaner.next_check = Some(next);
@@ -68,27 +68,27 @@ fn retain(machine: &mut Machine) {
 fn compact(machine: &mut Machine) {
     let now = machine.now();
     let backoff = machine.config().broker_i64("log.cleaner.backoff.ms").max(1);
-    if machine.cleaner.under_way.is_none() {
+    if machine.cleaner.in_progress.is_none() {
         let due = machine.cleaner.next_compaction.is_none_or(|at| at <= now || at > now.saturating_add(backoff));
         if !due {
             return;
         }
-        machine.cleaner.under_way = filthiest(machine);
-        if machine.cleaner.under_way.is_none() {
+        machine.cleaner.in_progress = filthiest(machine);
+        if machine.cleaner.in_progress.is_none() {
             machine.cleaner.next_compaction = Some(now.saturating_add(backoff));
             return;
         }
     }
     machine.cleaner.next_compaction = Some(now);
-    step(machine, STEP);
+    step(machine, STEP_BYTES);
 }
 
 /// Runs the next step of the compaction in progress.
 fn step(machine: &mut Machine, budget: u64) {
-    let Some(mut job) = machine.cleaner.under_way.take() else { return };
+    let Some(mut job) = machine.cleaner.in_progress.take() else { return };
     let Some(log) = machine.logs.get_mut(job.key()) else { return };
     match job.step(log, budget) {
-        Ok(Progress::More) => machine.cleaner.under_way = Some(job),
+        Ok(Progress::More) => machine.cleaner.in_progress = Some(job),
         Ok(Progress::Done) => {}
         Err(error) => tracing::warn!(%error, "cannot compact a log"),
     }
@@ -99,11 +99,13 @@ fn filthiest(machine: &Machine) -> Option<Compaction> {
     let mut best: Option<(f64, Compaction)> = None;
     for (key, settings) in logs(machine) {
         let Some(log) = machine.logs.get(key).filter(|_| settings.cleanup_compact) else { continue };
-        let Some(dirt) = log.dirt(&settings, machine.now()) else { continue };
-        let worth = dirt.overdue || dirt.ratio > settings.min_cleanable_dirty_ratio;
-        if worth && best.as_ref().is_none_or(|(ratio, _)| dirt.ratio > *ratio) {
-            best =
-                Some((dirt.ratio, Compaction::new(key, log, dirt.until, settings.delete_retention_ms, machine.now())));
+        let Some(dirty_range) = log.dirty_range(&settings, machine.now()) else { continue };
+        let eligible = dirty_range.overdue || dirty_range.ratio > settings.min_cleanable_dirty_ratio;
+        if eligible && best.as_ref().is_none_or(|(ratio, _)| dirty_range.ratio > *ratio) {
+            best = Some((
+                dirty_range.ratio,
+                Compaction::new(key, log, dirty_range.until, settings.delete_retention_ms, machine.now()),
+            ));
         }
     }
     best.map(|(_, job)| job)
@@ -119,10 +121,10 @@ pub(crate) fn now(machine: &mut Machine) {
         if let Err(error) = log.roll_for_cleaning() {
             tracing::warn!(%error, "cannot roll a segment");
         }
-        let Some(dirt) = log.dirt(&settings, now) else { continue };
-        let job = Compaction::new(key, log, dirt.until, settings.delete_retention_ms, now);
-        machine.cleaner.under_way = Some(job);
-        while machine.cleaner.under_way.is_some() {
+        let Some(dirty_range) = log.dirty_range(&settings, now) else { continue };
+        let job = Compaction::new(key, log, dirty_range.until, settings.delete_retention_ms, now);
+        machine.cleaner.in_progress = Some(job);
+        while machine.cleaner.in_progress.is_some() {
             step(machine, u64::MAX);
         }
     }
@@ -132,7 +134,7 @@ pub(crate) fn now(machine: &mut Machine) {
 fn logs(machine: &Machine) -> Vec<(TopicPartition, TopicConfig)> {
     let mut settings = HashMap::new();
     let mut out = Vec::new();
-    for (key, _) in machine.logs.iter().filter(|(_, log)| !log.is_bare()) {
+    for (key, _) in machine.logs.iter().filter(|(_, log)| !log.has_no_segments()) {
         let Some(topic) = machine.metadata.topic_by_id(key.topic) else { continue };
         let settings = settings.entry(key.topic).or_insert_with(|| machine.config().topic(&topic.name));
         out.push((key, *settings));
@@ -141,7 +143,7 @@ fn logs(machine: &Machine) -> Vec<(TopicPartition, TopicConfig)> {
 }
 
 /// Updates the segment roll settings of the logs that a metadata change creates or reconfigures.
-pub(crate) fn follow(machine: &mut Machine, change: &Change) {
+pub(crate) fn on_metadata_change(machine: &mut Machine, change: &Change) {
     let names: Vec<String> = match change {
         Change::TopicCreated { name, .. } => vec![name.clone()],
         Change::PartitionsAdded { id, .. } => {
@@ -172,14 +174,14 @@ fn configure(machine: &mut Machine, name: &str) {
     let settings = machine.config().topic(name);
     let (id, partitions) = (topic.id, topic.partitions.len());
     let overdue = if settings.cleanup_compact { settings.max_compaction_lag_ms } else { i64::MAX };
-    let rolling = Rolling {
+    let roll_config = RollConfig {
         bytes: u64::try_from(settings.segment_bytes).unwrap_or(u64::MAX),
         ms: settings.segment_ms.min(overdue),
     };
     for partition in 0..partitions {
         let key = TopicPartition { topic: id, partition: i32::try_from(partition).unwrap_or(i32::MAX) };
         if let Some(log) = machine.logs.get_mut(key) {
-            log.set_rolling(rolling);
+            log.set_roll_config(roll_config);
         }
     }
 }

@@ -15,7 +15,7 @@ pub(crate) mod outcome;
 use std::net::IpAddr;
 
 pub(crate) use context::{Connection, ConnectionId, Context};
-pub(crate) use outcome::{Effect, Outcome, Ticket};
+pub(crate) use outcome::{Effect, Outcome, RequestId};
 
 use crate::api::admin::Admin;
 use crate::api::controller::Controller;
@@ -108,7 +108,7 @@ impl Machine {
     }
 
     /// Advances the cluster's clock to the wall-clock time plus the shift. This never moves the clock backwards.
-    pub(crate) fn arrive(&mut self, wall: Timestamp) {
+    pub(crate) fn advance_time(&mut self, wall: Timestamp) {
         self.now = self.now.max(wall + self.shift);
         self.logs.set_now(self.now);
     }
@@ -118,7 +118,7 @@ impl Machine {
         self.shift += by;
         self.now += by;
         if by < 0 {
-            self.controller.set_back();
+            self.controller.reset_timers();
         }
         self.logs.set_now(self.now);
         self.wake_at(self.now);
@@ -132,7 +132,7 @@ impl Machine {
     /// Advances the clock, and lets every component process its expired deadlines. Returns the wall-clock time of the
     /// next tick.
     pub(crate) fn tick(&mut self, wall: Timestamp) -> Option<Timestamp> {
-        self.arrive(wall);
+        self.advance_time(wall);
         self.deadline = None;
         crate::api::controller::tick(self);
         crate::api::transaction::tick(self);
@@ -156,10 +156,10 @@ impl Machine {
     }
 
     /// Responds to a parked request. The server discards the response if the connection has closed.
-    pub(crate) fn reply(&mut self, ticket: Ticket, response: impl Into<kafka_protocol::messages::ResponseKind>) {
+    pub(crate) fn reply(&mut self, request_id: RequestId, response: impl Into<kafka_protocol::messages::ResponseKind>) {
         let mut response = Box::new(response.into());
-        crate::api::quota::enforce::end_parked(self, ticket, &mut response);
-        self.effects.push(Effect::Reply(ticket, response));
+        crate::api::quota::enforce::end_parked(self, request_id, &mut response);
+        self.effects.push(Effect::Reply(request_id, response));
     }
 
     /// Queues an effect for the server to perform.
@@ -177,7 +177,7 @@ impl Machine {
         crate::api::admin::disconnected(self, connection);
         crate::api::data::disconnected(self, connection);
         crate::api::share::disconnected(self, connection);
-        crate::api::quota::forget(self, connection);
+        crate::api::quota::disconnected(self, connection);
     }
 
     /// Rejects all further writes, so that the data on disk stays consistent during shutdown.

@@ -16,11 +16,11 @@ mod throttle;
 
 use std::collections::{BTreeMap, HashMap};
 
-pub(crate) use enforce::{connection_delay, forget, mutate};
+pub(crate) use enforce::{connection_delay, disconnected, mutate};
 pub(crate) use handlers::{alter_client_quotas, describe_client_quotas};
 pub(crate) use throttle::throttle_time;
 
-use crate::api::machine::{Machine, Ticket};
+use crate::api::machine::{Machine, RequestId};
 
 /// The recent usage of all clients.
 #[derive(Debug)]
@@ -28,10 +28,10 @@ pub(crate) struct Quotas {
     windows: rate::Windows,
     /// The windows for controller mutations, from `controller.quota.window.*`.
     mutation_windows: rate::Windows,
-    rates: HashMap<enforce::Meter, rate::Rate>,
-    buckets: HashMap<enforce::Meter, rate::Bucket>,
+    rates: HashMap<enforce::QuotaKey, rate::Rate>,
+    buckets: HashMap<enforce::QuotaKey, rate::Bucket>,
     /// The parked requests, whose usage is recorded when they complete.
-    parked: HashMap<Ticket, enforce::Pending>,
+    parked: HashMap<RequestId, enforce::Pending>,
     /// The throttle time for the controller mutations of the current request, in milliseconds.
     mutation_throttle: i64,
 }

@@ -16,5 +16,5 @@ pub(crate) mod check;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use check::Contract;
+pub(crate) use check::SchemaValidator;
 pub(crate) use schemas::Schemas;

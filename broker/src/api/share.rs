@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use uuid::Uuid;
 
-use crate::api::machine::{ConnectionId, Machine, Ticket};
+use crate::api::machine::{ConnectionId, Machine, RequestId};
 use crate::protocol::Timestamp;
 use crate::storage::metadata::TopicPartition;
 
@@ -33,15 +33,15 @@ pub(crate) use membership::{describe, heartbeat};
 pub(crate) use offsets::{alter_offsets, delete_offsets, describe_offsets};
 
 /// The group id and the partition that identify a share partition.
-type PartKey = (String, TopicPartition);
+type SharePartitionKey = (String, TopicPartition);
 /// The broker id, group id and member id that identify a share session.
 type SessionKey = (i32, String, String);
 
 /// A share partition, and its last persisted state.
 #[derive(Debug)]
-struct Part {
+struct SharePartition {
     queue: queue::Queue,
-    kept: Option<(i64, Vec<queue::Resting>)>,
+    persisted: Option<(i64, Vec<queue::StateBatch>)>,
     snapshot_epoch: i32,
 }
 
@@ -49,9 +49,9 @@ struct Part {
 #[derive(Debug, Default)]
 pub(crate) struct Shares {
     groups: BTreeMap<String, group::Group>,
-    parts: HashMap<PartKey, Part>,
+    partitions: HashMap<SharePartitionKey, SharePartition>,
     sessions: HashMap<SessionKey, session::Session>,
-    parked: HashMap<Ticket, fetch::Parked>,
+    parked: HashMap<RequestId, fetch::Parked>,
     /// No acquisition lock expires before this time.
     due: Option<Timestamp>,
 }
@@ -88,18 +88,20 @@ pub(crate) fn delete_group(machine: &mut Machine, id: &str) -> Option<bool> {
         return Some(false);
     }
     machine.shares.groups.remove(id);
-    let keys: Vec<PartKey> = machine.shares.parts.keys().filter(|(group, _)| group == id).cloned().collect();
+    let keys: Vec<SharePartitionKey> =
+        machine.shares.partitions.keys().filter(|(group, _)| group == id).cloned().collect();
     for key in keys {
-        store::forget(machine, &key);
+        store::delete(machine, &key);
     }
     Some(true)
 }
 
 /// Deletes the share partitions of a deleted topic.
 pub(crate) fn topic_deleted(machine: &mut Machine, id: Uuid) {
-    let keys: Vec<PartKey> = machine.shares.parts.keys().filter(|(_, place)| place.topic == id).cloned().collect();
+    let keys: Vec<SharePartitionKey> =
+        machine.shares.partitions.keys().filter(|(_, partition)| partition.topic == id).cloned().collect();
     for key in keys {
-        store::forget(machine, &key);
+        store::delete(machine, &key);
     }
 }
 

@@ -115,7 +115,7 @@ pub(crate) fn of(machine: &Machine) -> Status {
 fn brokers(machine: &Machine) -> Vec<BrokerStatus> {
     let faults = &machine.faults;
     let all = || machine.metadata.topics().flat_map(|topic| &topic.partitions);
-    let told = |id: i32, alive: bool| match () {
+    let response = |id: i32, alive: bool| match () {
         () if faults.is_stopped(id) => BrokerState::Stopped,
         () if faults.is_isolated(id) => BrokerState::Isolated,
         () if faults.is_frozen(id) && alive => BrokerState::Frozen,
@@ -130,7 +130,7 @@ fn brokers(machine: &Machine) -> Vec<BrokerStatus> {
             .iter()
             .map(|(name, (host, port))| (name.clone(), format!("{host}:{port}")))
             .collect(),
-        state: told(broker.id, broker.alive),
+        state: response(broker.id, broker.alive),
         leaders: all().filter(|known| known.leader == broker.id).count(),
         replicas: all().filter(|known| known.replicas.contains(&broker.id)).count(),
     };

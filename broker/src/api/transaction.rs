@@ -84,12 +84,12 @@ pub(crate) fn tick(machine: &mut Machine) {
     coordinator::finish_all(machine);
     end::abort_timed_out(machine);
     coordinator::expire(machine);
-    forget_producers(machine);
+    expire_producers(machine);
 }
 
 /// Every `producer.id.expiration.check.interval.ms`, removes the producers that have been inactive for
 /// `producer.id.expiration.ms` from all partitions.
-fn forget_producers(machine: &mut Machine) {
+fn expire_producers(machine: &mut Machine) {
     let (now, interval) = (machine.now(), settings::producer_check_interval_ms(machine));
     if now >= machine.transactions.producers_checked + interval {
         machine.transactions.producers_checked = now;

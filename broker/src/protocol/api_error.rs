@@ -5,12 +5,12 @@ use kafka_protocol::protocol::StrBytes;
 
 /// An error code and its message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Refusal {
+pub(crate) struct ApiError {
     pub(crate) error: ResponseError,
     pub(crate) message: String,
 }
 
-impl Refusal {
+impl ApiError {
     /// Creates an error with a custom message.
     pub(crate) fn new(error: ResponseError, message: impl Into<String>) -> Self {
         Self { error, message: message.into() }
@@ -27,27 +27,27 @@ impl Refusal {
     }
 }
 
-impl From<ResponseError> for Refusal {
+impl From<ResponseError> for ApiError {
     /// Creates an error with Kafka's default message.
     fn from(error: ResponseError) -> Self {
-        Self { error, message: sentence(error).to_owned() }
+        Self { error, message: default_message(error).to_owned() }
     }
 }
 
-impl From<std::io::Error> for Refusal {
+impl From<std::io::Error> for ApiError {
     fn from(_: std::io::Error) -> Self {
         ResponseError::KafkaStorageError.into()
     }
 }
 
 /// Returns the default message of an error, as in Kafka's `Errors` enum.
-pub(crate) fn sentence(error: ResponseError) -> &'static str {
-    let known = SENTENCES.binary_search_by_key(&error.code(), |(code, _)| *code);
-    known.map_or("", |index| SENTENCES[index].1)
+pub(crate) fn default_message(error: ResponseError) -> &'static str {
+    let known = DEFAULT_MESSAGES.binary_search_by_key(&error.code(), |(code, _)| *code);
+    known.map_or("", |index| DEFAULT_MESSAGES[index].1)
 }
 
 /// Sorted by error code.
-const SENTENCES: &[(i16, &str)] = &[
+const DEFAULT_MESSAGES: &[(i16, &str)] = &[
     (-1, "The server experienced an unexpected error when processing the request."),
     (1, "The requested offset is not within the range of offsets maintained by the server."),
     (

@@ -11,8 +11,8 @@ use super::version_shims;
 /// An error in reading a request. As in Kafka, it closes the connection.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FrameError {
-    #[error("a request of {said} bytes exceeds the limit of {limit} (socket.request.max.bytes)")]
-    TooLong { said: i64, limit: usize },
+    #[error("a request of {declared} bytes exceeds the limit of {limit} (socket.request.max.bytes)")]
+    TooLong { declared: i64, limit: usize },
     #[error("unknown API key {0}")]
     UnknownApi(i16),
     #[error("version {version} of API {key} is not supported")]
@@ -56,9 +56,9 @@ pub(crate) fn take(buffer: &mut BytesMut, limit: usize) -> Result<Option<Bytes>,
 /// Fails if the length is negative or exceeds `limit`.
 pub(crate) fn length(buffer: &[u8], limit: usize) -> Result<Option<usize>, FrameError> {
     let Some(length) = buffer.first_chunk::<4>() else { return Ok(None) };
-    let said = i32::from_be_bytes(*length);
-    let length = usize::try_from(said).ok().filter(|length| *length <= limit);
-    length.map(Some).ok_or(FrameError::TooLong { said: i64::from(said), limit })
+    let declared = i32::from_be_bytes(*length);
+    let length = usize::try_from(declared).ok().filter(|length| *length <= limit);
+    length.map(Some).ok_or(FrameError::TooLong { declared: i64::from(declared), limit })
 }
 
 /// Decodes the header and the body of a request.
@@ -72,20 +72,20 @@ pub(crate) fn read(mut frame: Bytes) -> Result<Request, FrameError> {
     };
     let (key, version) = (i16::from_be_bytes([k0, k1]), i16::from_be_bytes([v0, v1]));
     let api = ApiKey::try_from(key).map_err(|()| FrameError::UnknownApi(key))?;
-    let served = is_supported(key, version);
-    if !served && api != ApiKey::ApiVersions {
+    let supported = is_supported(key, version);
+    if !supported && api != ApiKey::ApiVersions {
         return Err(FrameError::UnsupportedVersion { key, version });
     }
     let malformed = |error: anyhow::Error| FrameError::Malformed(format!("{error:#}"));
-    let coded = version_shims::request_version(key, version);
-    let header_version = if served { api.request_header_version(coded) } else { 1 };
+    let codec_version = version_shims::request_version(key, version);
+    let header_version = if supported { api.request_header_version(codec_version) } else { 1 };
     shape::check_header(&frame, header_version)?;
     let header = RequestHeader::decode(&mut frame, header_version).map_err(malformed)?;
-    let body = if served {
+    let body = if supported {
         shape::check(key, version, &frame)?;
         let mut body = version_shims::request(key, version, frame)?;
-        let mut body = RequestKind::decode(api, &mut body, coded).map_err(malformed)?;
-        version_shims::place(&mut body);
+        let mut body = RequestKind::decode(api, &mut body, codec_version).map_err(malformed)?;
+        version_shims::restore_topic_ids(&mut body);
         Some(body)
     } else {
         None
@@ -106,13 +106,13 @@ pub(crate) fn write(
     correlation: i32,
     body: &ResponseKind,
 ) -> anyhow::Result<()> {
-    let (key, coded) = (api as i16, version_shims::response_version(api as i16, version));
+    let (key, codec_version) = (api as i16, version_shims::response_version(api as i16, version));
     let at = out.len();
     out.extend_from_slice(&[0; 4]);
     let header = ResponseHeader::default().with_correlation_id(correlation);
-    header.encode(out, api.response_header_version(coded))?;
+    header.encode(out, api.response_header_version(codec_version))?;
     let body_at = out.len();
-    body.encode(out, coded)?;
+    body.encode(out, codec_version)?;
     if let Some(body) = version_shims::response(key, version, &out[body_at..])? {
         out.truncate(body_at);
         out.extend_from_slice(&body);

@@ -9,20 +9,20 @@ use std::sync::LazyLock;
 
 /// The maximum number of array elements and tagged fields in one request. A decoded element takes a few hundred bytes,
 /// so this limits the memory for one frame. A request for every partition of a large cluster is far below the limit.
-const MOST_ELEMENTS: usize = 400_000;
+const MAX_ELEMENTS: usize = 400_000;
 
 /// A mismatch between a frame and the layout of its API version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ShapeError {
     #[error("a field extends {beyond} bytes beyond the end of the request")]
-    CutOff { beyond: usize },
+    Truncated { beyond: usize },
     #[error("{0} is not a valid length")]
     Length(i64),
     #[error("a non-nullable field is null")]
     Null,
     #[error("a varint is longer than five bytes")]
     Varint,
-    #[error("there are more than {MOST_ELEMENTS} elements")]
+    #[error("there are more than {MAX_ELEMENTS} elements")]
     TooMany,
     #[error("there is no schema for version {version} of API {key}")]
     Unknown { key: i16, version: i16 },
@@ -74,10 +74,10 @@ type Versions = (i16, i16, Shape);
 static SHAPES: LazyLock<HashMap<i16, Vec<Versions>>> = LazyLock::new(|| {
     let mut all: HashMap<i16, Vec<Versions>> = HashMap::new();
     for line in include_str!("shapes.txt").lines().filter(|line| !line.starts_with('#')) {
-        let mut words = line.split(' ');
-        let mut number = || words.next().and_then(|word| word.parse().ok()).expect("shapes.txt: key, from, to");
+        let mut message = line.split(' ');
+        let mut number = || message.next().and_then(|word| word.parse().ok()).expect("shapes.txt: key, from, to");
         let (key, from, to) = (number(), number(), number());
-        let text = words.next().expect("shapes.txt: a shape in each line");
+        let text = message.next().expect("shapes.txt: a shape in each line");
         all.entry(key).or_default().push((from, to, parse(&mut text.as_bytes())));
     }
     all
@@ -111,7 +111,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Runs `step`, and returns the bytes that it consumed.
-    pub(super) fn passed(
+    pub(super) fn capture(
         &mut self,
         step: impl FnOnce(&mut Self) -> Result<(), ShapeError>,
     ) -> Result<&'a [u8], ShapeError> {
@@ -164,30 +164,30 @@ impl<'a> Walk<'a> {
     fn count(&mut self, count: usize) -> Result<(), ShapeError> {
         self.elements = self.elements.saturating_add(count);
         if count > self.rest.len() {
-            return Err(ShapeError::CutOff { beyond: count - self.rest.len() });
+            return Err(ShapeError::Truncated { beyond: count - self.rest.len() });
         }
-        if self.elements > MOST_ELEMENTS { Err(ShapeError::TooMany) } else { Ok(()) }
+        if self.elements > MAX_ELEMENTS { Err(ShapeError::TooMany) } else { Ok(()) }
     }
 
     pub(super) fn take(&mut self, size: usize) -> Result<&'a [u8], ShapeError> {
         let Some((taken, rest)) = self.rest.split_at_checked(size) else {
-            return Err(ShapeError::CutOff { beyond: size - self.rest.len() });
+            return Err(ShapeError::Truncated { beyond: size - self.rest.len() });
         };
         self.rest = rest;
         Ok(taken)
     }
 
     pub(super) fn length(&mut self, length: Length, nullable: bool) -> Result<Option<usize>, ShapeError> {
-        let said = match length {
+        let declared = match length {
             Length::Short => self.signed::<2>()?,
             Length::Int => self.signed::<4>()?,
             Length::Compact => i64::from(self.varint()?) - 1,
         };
-        match usize::try_from(said) {
+        match usize::try_from(declared) {
             Ok(size) => Ok(Some(size)),
-            Err(_) if said == -1 && nullable => Ok(None),
-            Err(_) if said == -1 => Err(ShapeError::Null),
-            Err(_) => Err(ShapeError::Length(said)),
+            Err(_) if declared == -1 && nullable => Ok(None),
+            Err(_) if declared == -1 => Err(ShapeError::Null),
+            Err(_) => Err(ShapeError::Length(declared)),
         }
     }
 
@@ -219,13 +219,13 @@ pub(super) fn parse(text: &mut &[u8]) -> Shape {
         b'4' => Shape::Fixed(4),
         b'8' => Shape::Fixed(8),
         b'u' => Shape::Fixed(16),
-        sign @ (b's' | b'S') => Shape::Bytes { length: Length::Short, nullable: sign == b'S' },
-        sign @ (b'b' | b'B') => Shape::Bytes { length: Length::Int, nullable: sign == b'B' },
-        sign @ (b'c' | b'C' | b'y' | b'Y') => {
-            Shape::Bytes { length: Length::Compact, nullable: sign.is_ascii_uppercase() }
+        symbol @ (b's' | b'S') => Shape::Bytes { length: Length::Short, nullable: symbol == b'S' },
+        symbol @ (b'b' | b'B') => Shape::Bytes { length: Length::Int, nullable: symbol == b'B' },
+        symbol @ (b'c' | b'C' | b'y' | b'Y') => {
+            Shape::Bytes { length: Length::Compact, nullable: symbol.is_ascii_uppercase() }
         }
-        sign @ (b'a' | b'A') => array(Length::Int, sign == b'A', text),
-        sign @ (b'k' | b'K') => array(Length::Compact, sign == b'K', text),
+        symbol @ (b'a' | b'A') => array(Length::Int, symbol == b'A', text),
+        symbol @ (b'k' | b'K') => array(Length::Compact, symbol == b'K', text),
         b'(' => Shape::Struct(fields(text)),
         b'n' => {
             next(text);
@@ -235,7 +235,7 @@ pub(super) fn parse(text: &mut &[u8]) -> Shape {
         b'T' => Shape::Tags(tags(text)),
         b'+' => Shape::Newer { digit: next(text) - b'0', shape: Box::new(parse(text)) },
         b'-' => Shape::Absent,
-        sign => panic!("shapes.txt: {:?} is no sign of a shape", char::from(sign)),
+        symbol => panic!("shapes.txt: {:?} is no sign of a shape", char::from(symbol)),
     }
 }
 

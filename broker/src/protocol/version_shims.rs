@@ -14,24 +14,24 @@ use uuid::Uuid;
 use super::shape::{Shape, ShapeError, Walk, parse};
 
 /// The first private tag. Kafka's own tags are small numbers.
-const FIRST: i32 = 10_000;
+const FIRST_TAG: i32 = 10_000;
 /// The topic id, which replaces the topic name.
-const TOPIC_ID: i32 = FIRST;
+const TOPIC_ID: i32 = FIRST_TAG;
 /// 1 if a share consumer wants a strict limit on the number of records (KIP-1206).
-pub(crate) const ACQUIRE_MODE: i32 = FIRST + 1;
+pub(crate) const ACQUIRE_MODE: i32 = FIRST_TAG + 1;
 /// 1 if the acknowledgements may renew acquisition locks (KIP-1222).
-pub(crate) const IS_RENEWAL: i32 = FIRST + 2;
+pub(crate) const IS_RENEWAL: i32 = FIRST_TAG + 2;
 /// The acquisition lock timeout, in milliseconds.
-pub(crate) const LOCK_TIMEOUT: i32 = FIRST + 3;
+pub(crate) const LOCK_TIMEOUT: i32 = FIRST_TAG + 3;
 /// The lag of a share partition: the number of records that are not yet processed (KIP-1226).
-pub(crate) const LAG: i32 = FIRST + 4;
+pub(crate) const LAG: i32 = FIRST_TAG + 4;
 
 /// Each shim has an API key and a version. For both the request and the response, it has the version that the codec
 /// uses instead, and the wire layout if that differs.
 ///
 /// Layouts use the notation of `shapes.txt`, with two additions. `+` and a digit precede a new field, whose tag is
 /// `FIRST_TAG` plus that digit. `-` is an empty string that only the codec's version has.
-const NEWER: [(i16, i16, Coded, Coded); 9] = [
+const SHIMS: [(i16, i16, CodecVersion, CodecVersion); 9] = [
     (2, 11, (10, ""), (10, "")),
     (8, 10, (9, "(c4cCk(+0u-k(484Ct)t)t)"), (10, "")),
     (9, 10, (9, "(k(cC4K(+0u-k4t)t)1t)"), (10, "")),
@@ -43,38 +43,38 @@ const NEWER: [(i16, i16, Coded, Coded); 9] = [
     (90, 1, (0, ""), (0, "(4k(ck(cuk(484+482Ct)t)2Ct)t)")),
 ];
 
-type Coded = (i16, &'static str);
+type CodecVersion = (i16, &'static str);
 
 /// The parsed layouts of [`SHIMS`].
 static SHAPES: LazyLock<Vec<[Option<Shape>; 2]>> = LazyLock::new(|| {
-    let shape = |(_, text): Coded| (!text.is_empty()).then(|| parse(&mut text.as_bytes()));
-    NEWER.iter().map(|(_, _, request, response)| [shape(*request), shape(*response)]).collect()
+    let shape = |(_, text): CodecVersion| (!text.is_empty()).then(|| parse(&mut text.as_bytes()));
+    SHIMS.iter().map(|(_, _, request, response)| [shape(*request), shape(*response)]).collect()
 });
 
 fn index(key: i16, version: i16) -> Option<usize> {
-    NEWER.iter().position(|(api, newer, _, _)| (*api, *newer) == (key, version))
+    SHIMS.iter().position(|(api, new_fields, _, _)| (*api, *new_fields) == (key, version))
 }
 
 /// Returns the version with which the codec decodes a request.
 pub(super) fn request_version(key: i16, version: i16) -> i16 {
-    index(key, version).map_or(version, |index| NEWER[index].2.0)
+    index(key, version).map_or(version, |index| SHIMS[index].2.0)
 }
 
 /// Returns the version with which the codec encodes a response.
 pub(super) fn response_version(key: i16, version: i16) -> i16 {
-    index(key, version).map_or(version, |index| NEWER[index].3.0)
+    index(key, version).map_or(version, |index| SHIMS[index].3.0)
 }
 
 /// Converts a request body to the layout that the codec decodes.
 pub(super) fn request(key: i16, version: i16, body: Bytes) -> Result<Bytes, ShapeError> {
     let Some(shape) = index(key, version).and_then(|index| SHAPES[index][0].as_ref()) else { return Ok(body) };
-    let mut copy = Copy { walk: Walk::new(&body), out: Vec::with_capacity(body.len() + 64) };
-    copy.copy(shape, Copy::move_to_tags)?;
-    Ok(copy.out.into())
+    let mut copier = Copier { walk: Walk::new(&body), out: Vec::with_capacity(body.len() + 64) };
+    copier.copy(shape, Copier::move_to_tags)?;
+    Ok(copier.out.into())
 }
 
 /// Moves topic ids from their private tags to the fields that the codec's structs already have for them.
-pub(super) fn place(request: &mut RequestKind) {
+pub(super) fn restore_topic_ids(request: &mut RequestKind) {
     let id = |tagged: &mut BTreeMap<i32, Bytes>| tagged.remove(&TOPIC_ID).and_then(|id| Uuid::from_slice(&id).ok());
     match request {
         RequestKind::OffsetCommit(body) => {
@@ -98,27 +98,27 @@ pub(super) fn place(request: &mut RequestKind) {
 /// Fails if the codec's output does not match the layout in [`SHIMS`], which is a bug.
 pub(super) fn response(key: i16, version: i16, body: &[u8]) -> Result<Option<Vec<u8>>, ShapeError> {
     let Some(shape) = index(key, version).and_then(|index| SHAPES[index][1].as_ref()) else { return Ok(None) };
-    let mut copy = Copy { walk: Walk::new(body), out: Vec::with_capacity(body.len() + 64) };
-    copy.copy(shape, Copy::move_from_tags)?;
-    Ok(Some(copy.out))
+    let mut copier = Copier { walk: Walk::new(body), out: Vec::with_capacity(body.len() + 64) };
+    copier.copy(shape, Copier::move_from_tags)?;
+    Ok(Some(copier.out))
 }
 
 /// Copies a message, and moves its new fields to or from tagged fields.
-struct Copy<'a> {
+struct Copier<'a> {
     walk: Walk<'a>,
     out: Vec<u8>,
 }
 
 /// Copies the fields of one struct.
-type Fields<'a> = fn(&mut Copy<'a>, &[Shape]) -> Result<(), ShapeError>;
+type Fields<'a> = fn(&mut Copier<'a>, &[Shape]) -> Result<(), ShapeError>;
 
-impl<'a> Copy<'a> {
+impl<'a> Copier<'a> {
     fn copy(&mut self, shape: &Shape, fields: Fields<'a>) -> Result<(), ShapeError> {
         match shape {
             Shape::Struct(inside) => fields(self, inside),
             Shape::Array { length, nullable, element } => {
                 let mut count = 0;
-                let written = self.walk.passed(|walk| {
+                let written = self.walk.capture(|walk| {
                     count = walk.length(*length, *nullable)?.unwrap_or(0);
                     Ok(())
                 })?;
@@ -126,7 +126,7 @@ impl<'a> Copy<'a> {
                 (0..count).try_for_each(|_| self.copy(element, fields))
             }
             other => {
-                let written = self.walk.passed(|walk| walk.walk(other))?;
+                let written = self.walk.capture(|walk| walk.walk(other))?;
                 self.out.extend_from_slice(written);
                 Ok(())
             }
@@ -137,11 +137,11 @@ impl<'a> Copy<'a> {
         let mut moved = Vec::new();
         for field in fields {
             match field {
-                Shape::Newer { digit, shape } => moved.push((*digit, self.walk.passed(|walk| walk.walk(shape))?)),
+                Shape::Newer { digit, shape } => moved.push((*digit, self.walk.capture(|walk| walk.walk(shape))?)),
                 Shape::Absent => self.out.push(1),
                 Shape::Tags(_) => {
                     let mut tags = self.tags()?;
-                    tags.extend(moved.drain(..).map(|(digit, value)| (FIRST + i32::from(digit), value)));
+                    tags.extend(moved.drain(..).map(|(digit, value)| (FIRST_TAG + i32::from(digit), value)));
                     self.write_tags(&tags);
                 }
                 other => self.copy(other, Self::move_to_tags)?,
@@ -151,16 +151,17 @@ impl<'a> Copy<'a> {
     }
 
     fn move_from_tags(&mut self, fields: &[Shape]) -> Result<(), ShapeError> {
-        let mut places = Vec::new();
+        let mut positions = Vec::new();
         for field in fields {
             match field {
-                Shape::Newer { digit, shape } => places.push((FIRST + i32::from(*digit), self.out.len(), shape)),
+                Shape::Newer { digit, shape } => positions.push((FIRST_TAG + i32::from(*digit), self.out.len(), shape)),
                 Shape::Tags(_) => {
-                    let (newer, rest): (Vec<_>, Vec<_>) = self.tags()?.into_iter().partition(|(tag, _)| *tag >= FIRST);
+                    let (new_fields, rest): (Vec<_>, Vec<_>) =
+                        self.tags()?.into_iter().partition(|(tag, _)| *tag >= FIRST_TAG);
                     self.write_tags(&rest);
-                    for (wanted, place, shape) in places.drain(..).rev() {
-                        let value = newer.iter().find(|(tag, _)| *tag == wanted).map(|(_, value)| value.to_vec());
-                        self.out.splice(place..place, value.unwrap_or_else(|| shape.zeros()));
+                    for (wanted, position, shape) in positions.drain(..).rev() {
+                        let value = new_fields.iter().find(|(tag, _)| *tag == wanted).map(|(_, value)| value.to_vec());
+                        self.out.splice(position..position, value.unwrap_or_else(|| shape.zeros()));
                     }
                 }
                 other => self.copy(other, Self::move_from_tags)?,

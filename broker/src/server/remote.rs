@@ -27,7 +27,7 @@ pub const VERSION: u32 = 1;
 pub const SOCKET: &str = "control.sock";
 
 /// How long a client waits for a reply.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A request of the control protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -186,8 +186,8 @@ impl Client {
     /// Fails if no cluster listens on the socket.
     pub fn connect(socket: &Path) -> Result<Self, ClientError> {
         let unreachable = |source| ClientError::Unreachable { path: socket.to_owned(), source };
-        let stream = control_socket::short(socket, |path| UnixStream::connect(path)).map_err(unreachable)?;
-        stream.set_read_timeout(Some(PATIENCE)).map_err(unreachable)?;
+        let stream = control_socket::with_short_path(socket, |path| UnixStream::connect(path)).map_err(unreachable)?;
+        stream.set_read_timeout(Some(REPLY_TIMEOUT)).map_err(unreachable)?;
         Ok(Self { stream: BufReader::new(stream) })
     }
 
@@ -197,7 +197,7 @@ impl Client {
     ///
     /// Fails if the cluster does not respond.
     pub fn status(&mut self) -> Result<Status, ClientError> {
-        match self.ask(Request::Status)? {
+        match self.call(Request::Status)? {
             Reply::Status { status } => Ok(*status),
             other => Err(unexpected(&other)),
         }
@@ -218,7 +218,7 @@ impl Client {
     ///
     /// Fails if the fault names an unknown broker, API or error code, or is already active.
     pub fn inject(&mut self, fault: Fault) -> Result<u32, ClientError> {
-        match self.ask(Request::Inject { fault })? {
+        match self.call(Request::Inject { fault })? {
             Reply::Injected { id } => Ok(id),
             other => Err(unexpected(&other)),
         }
@@ -274,13 +274,13 @@ impl Client {
     }
 
     fn done(&mut self, request: Request) -> Result<(), ClientError> {
-        match self.ask(request)? {
+        match self.call(request)? {
             Reply::Done => Ok(()),
             other => Err(unexpected(&other)),
         }
     }
 
-    fn ask(&mut self, request: Request) -> Result<Reply, ClientError> {
+    fn call(&mut self, request: Request) -> Result<Reply, ClientError> {
         let unreadable = |error: serde_json::Error| ClientError::Unreadable(error.to_string());
         let mut line = serde_json::to_string(&Line { version: VERSION, request }).map_err(unreadable)?;
         line.push('\n');

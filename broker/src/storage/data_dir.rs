@@ -20,19 +20,19 @@ use crate::error::Error;
 use crate::protocol::Timestamp;
 use crate::storage::log::Logs;
 use crate::storage::log::log_dir::replace;
-use crate::storage::log::recovery::{Stop, Truncated};
+use crate::storage::log::recovery::{Shutdown, Truncated};
 use crate::storage::metadata::Metadata;
 use crate::storage::metadata::journal::Journal;
 
-const MARK: &str = "topology-cluster";
-const LOCK: &str = "cluster.lock";
-const CLEAN: &str = "clean-shutdown";
+const FORMAT_FILE: &str = "topology-cluster";
+const LOCK_FILE: &str = "cluster.lock";
+const CLEAN_SHUTDOWN_FILE: &str = "clean-shutdown";
 /// The format version of everything in the data directory.
 const FORMAT: u32 = 1;
 
 /// Files that other parts of this program can create before the cluster first opens the directory: locks, saved ports,
 /// the control socket, and the log and process record of a background cluster.
-const BESIDE: [&str; 6] = [LOCK, "lock", "ports.json", "control.sock", "cluster.log", "served.json"];
+const OWN_FILES: [&str; 6] = [LOCK_FILE, "lock", "ports.json", "control.sock", "cluster.log", "served.json"];
 
 /// The repairs that were needed to open a data directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub struct Recovery {
 
 /// A data directory that this process has locked.
 #[derive(Debug)]
-pub(crate) struct Folder {
+pub(crate) struct DataDir {
     path: PathBuf,
     /// The lock is held as long as this file is open.
     _lock: File,
@@ -56,8 +56,8 @@ pub(crate) struct Folder {
 
 /// The contents of a data directory. The default value is the empty storage of an in-memory cluster.
 #[derive(Debug, Default)]
-pub(crate) struct Opened {
-    pub(crate) folder: Option<Folder>,
+pub(crate) struct Storage {
+    pub(crate) folder: Option<DataDir>,
     pub(crate) metadata: Metadata,
     pub(crate) journal: Journal,
     pub(crate) logs: Logs,
@@ -69,18 +69,18 @@ pub(crate) struct Opened {
 /// # Errors
 ///
 /// Fails if the directory has unrelated files or another format, is in use, or cannot be read or written.
-pub(crate) fn open(path: &Path, now: Timestamp) -> Result<Opened, Error> {
+pub(crate) fn open(path: &Path, now: Timestamp) -> Result<Storage, Error> {
     let failed = |source| Error::Folder { folder: path.to_owned(), source };
     fs::create_dir_all(path).map_err(failed)?;
     check(path)?;
-    let folder = Folder { path: path.to_owned(), _lock: lock(path)? };
+    let folder = DataDir { path: path.to_owned(), _lock: lock(path)? };
     read(folder, now).map_err(failed)
 }
 
-fn read(folder: Folder, now: Timestamp) -> io::Result<Opened> {
+fn read(folder: DataDir, now: Timestamp) -> io::Result<Storage> {
     let path = folder.path.as_path();
-    if !path.join(MARK).exists() {
-        replace(&path.join(MARK), format!("{FORMAT}\n").as_bytes())?;
+    if !path.join(FORMAT_FILE).exists() {
+        replace(&path.join(FORMAT_FILE), format!("{FORMAT}\n").as_bytes())?;
     }
     let (journal, found) = Journal::open(&path.join("metadata.log"))?;
     let mut metadata = Metadata::default();
@@ -88,21 +88,21 @@ fn read(folder: Folder, now: Timestamp) -> io::Result<Opened> {
         metadata.apply(change);
     }
     let fresh = found.changes.is_empty() && found.cut == 0;
-    let stop = match fs::remove_file(path.join(CLEAN)) {
-        Ok(()) => Stop::Clean,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Stop::Unclean,
+    let shutdown = match fs::remove_file(path.join(CLEAN_SHUTDOWN_FILE)) {
+        Ok(()) => Shutdown::Clean,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Shutdown::Unclean,
         Err(error) => return Err(error),
     };
-    let (logs, truncated) = Logs::open(path, &metadata, stop, now)?;
-    let unclean = stop == Stop::Unclean && !fresh;
+    let (logs, truncated) = Logs::open(path, &metadata, shutdown, now)?;
+    let unclean = shutdown == Shutdown::Unclean && !fresh;
     let recovery = Recovery { unclean, journal_cut: found.cut, truncated };
-    Ok(Opened { folder: Some(folder), metadata, journal, logs, recovery })
+    Ok(Storage { folder: Some(folder), metadata, journal, logs, recovery })
 }
 
 /// Checks that the directory is a data directory of the supported format, or is unused.
 fn check(path: &Path) -> Result<(), Error> {
     let folder = path.to_owned();
-    match fs::read_to_string(path.join(MARK)) {
+    match fs::read_to_string(path.join(FORMAT_FILE)) {
         Ok(format) if format.trim() == FORMAT.to_string() => Ok(()),
         Ok(found) => Err(Error::FolderFormat { folder, found: found.trim().to_owned(), known: FORMAT }),
         Err(error) if error.kind() == io::ErrorKind::NotFound => match is_free(path) {
@@ -116,7 +116,7 @@ fn check(path: &Path) -> Result<(), Error> {
 
 fn is_free(path: &Path) -> io::Result<bool> {
     for entry in fs::read_dir(path)? {
-        if !BESIDE.iter().any(|name| entry.as_ref().is_ok_and(|entry| entry.file_name() == *name)) {
+        if !OWN_FILES.iter().any(|name| entry.as_ref().is_ok_and(|entry| entry.file_name() == *name)) {
             return Ok(false);
         }
     }
@@ -125,7 +125,7 @@ fn is_free(path: &Path) -> io::Result<bool> {
 
 fn lock(path: &Path) -> Result<File, Error> {
     let folder = path.to_owned();
-    match try_lock(&path.join(LOCK)) {
+    match try_lock(&path.join(LOCK_FILE)) {
         Ok(Ok(file)) => Ok(file),
         Ok(Err(pid)) => Err(Error::FolderInUse { folder, pid }),
         Err(source) => Err(Error::Folder { folder, source }),
@@ -150,7 +150,7 @@ fn try_lock(path: &Path) -> io::Result<Result<File, u32>> {
     }
 }
 
-impl Folder {
+impl DataDir {
     /// Syncs the directory and writes the clean shutdown marker. Nothing may be written afterwards.
     ///
     /// # Errors
@@ -158,7 +158,7 @@ impl Folder {
     /// After an I/O error the marker is missing, so the next startup recovers the logs.
     pub(crate) fn close(self) -> io::Result<()> {
         host::current().sync_directory(&self.path)?;
-        fs::write(self.path.join(CLEAN), [])
+        fs::write(self.path.join(CLEAN_SHUTDOWN_FILE), [])
     }
 }
 

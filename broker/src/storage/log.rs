@@ -42,18 +42,18 @@ use uuid::Uuid;
 
 use crate::protocol::Timestamp;
 use crate::storage::metadata::TopicPartition;
-use log_dir::Home;
+use log_dir::LogDir;
 pub(crate) use partition::Log;
 #[cfg(test)]
-use partition::Rolling;
-use shared::Common;
-pub(crate) use time_lookup::Found;
+use partition::RollConfig;
+use shared::SharedResources;
+pub(crate) use time_lookup::TimestampAndOffset;
 
 /// All partition logs of the cluster, like Kafka's `LogManager`.
 #[derive(Debug, Default)]
 pub(crate) struct Logs {
     all: HashMap<TopicPartition, Log>,
-    common: Arc<Common>,
+    shared: Arc<SharedResources>,
     /// The parent directory of the log directories, or `None` for an in-memory cluster.
     folder: Option<PathBuf>,
 }
@@ -65,17 +65,17 @@ impl Logs {
         if self.all.contains_key(&key) {
             return Ok(());
         }
-        let home = match &self.folder {
+        let dir = match &self.folder {
             None => None,
             Some(folder) => {
-                let mut home = Home::new(folder, topic, name, partition);
+                let mut dir = LogDir::new(folder, topic, name, partition);
                 // A deleted topic of the same name may have left its directory behind. `find` marks that directory as
                 // stray.
-                home.find()?;
-                Some(home)
+                dir.find()?;
+                Some(dir)
             }
         };
-        self.insert(key, Log::new(&self.common, home));
+        self.insert(key, Log::new(&self.shared, dir));
         Ok(())
     }
 
@@ -108,13 +108,13 @@ impl Logs {
     }
 
     /// Whether any log has ever had a record.
-    pub(crate) fn hold_records(&self) -> bool {
-        self.common.is_used()
+    pub(crate) fn has_records(&self) -> bool {
+        self.shared.is_used()
     }
 
     /// Sets the current time, which is recorded for appends.
     pub(crate) fn set_now(&self, now: Timestamp) {
-        self.common.set_now(now);
+        self.shared.set_now(now);
     }
 
     /// Simulates a full disk for the logs that match `is_full`, and clears that state for all other logs.

@@ -47,7 +47,7 @@ impl ConfigResource {
 
 /// The entity of a quota: pairs of an entity type (`user`, `client-id` or `ip`) and a name, sorted by type. A name of
 /// `None` is the default for that type.
-pub(crate) type Entity = Vec<(String, Option<String>)>;
+pub(crate) type QuotaEntity = Vec<(String, Option<String>)>;
 
 /// A broker's registration. It applies only to the current run, and is never written to the journal.
 #[derive(Clone, Debug)]
@@ -119,7 +119,7 @@ pub(crate) struct Metadata {
     pub(crate) acls: Acls,
     /// The SCRAM credentials, by user and mechanism (1 for SCRAM-SHA-256, 2 for SCRAM-SHA-512).
     pub(crate) scram: BTreeMap<(String, i8), ScramCredential>,
-    pub(crate) quotas: BTreeMap<Entity, BTreeMap<String, f64>>,
+    pub(crate) quotas: BTreeMap<QuotaEntity, BTreeMap<String, f64>>,
     pub(crate) features: BTreeMap<String, i16>,
     /// The number of changes to feature levels.
     pub(crate) features_epoch: i64,
@@ -240,7 +240,7 @@ impl Metadata {
         }
     }
 
-    fn change_quota(&mut self, entity: &Entity, key: &str, value: Option<f64>) {
+    fn change_quota(&mut self, entity: &QuotaEntity, key: &str, value: Option<f64>) {
         let quotas = self.quotas.entry(entity.clone()).or_default();
         match value {
             Some(value) => {

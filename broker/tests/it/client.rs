@@ -19,7 +19,7 @@ use kafka_protocol::records::{Compression, Record, RecordBatchEncoder, RecordEnc
 use topology_broker::Cluster;
 
 /// How long a test waits for an expected response.
-const PATIENCE: Duration = Duration::from_secs(20);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(crate) struct Client {
     stream: TcpStream,
@@ -29,7 +29,7 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) fn connect(cluster: &Cluster, broker: i32) -> io::Result<Self> {
         let stream = TcpStream::connect(cluster.addresses()[&broker].as_str())?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
         Ok(Self { stream, correlation: 0 })
     }
 
@@ -73,7 +73,7 @@ impl Client {
             Err(error) => matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut),
             Ok(_) => false,
         };
-        self.stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
+        self.stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).expect("a socket");
         silent
     }
 
@@ -86,23 +86,23 @@ impl Client {
         let request = CreateTopicsRequest::default()
             .with_topics(vec![topic.with_assignments(vec![placed])])
             .with_timeout_ms(5_000);
-        let response = self.ask(7, &request).expect("an answer");
+        let response = self.call(7, &request).expect("an answer");
         assert_eq!(response.topics[0].error_code, 0, "{:?}", response.topics[0].error_message);
     }
 
     /// Returns this broker's metadata for partition 0 of a topic.
     pub(crate) fn partition(&mut self, topic: &str) -> MetadataResponsePartition {
-        let asked = MetadataRequestTopic::default().with_name(Some(name(topic)));
-        let request = MetadataRequest::default().with_topics(Some(vec![asked]));
-        self.ask(12, &request).expect("an answer").topics[0].partitions[0].clone()
+        let requested = MetadataRequestTopic::default().with_name(Some(name(topic)));
+        let request = MetadataRequest::default().with_topics(Some(vec![requested]));
+        self.call(12, &request).expect("an answer").topics[0].partitions[0].clone()
     }
 
     /// Returns the end offset of partition 0 of a topic.
     pub(crate) fn end(&mut self, topic: &str) -> i64 {
-        let asked = ListOffsetsPartition::default().with_timestamp(-1);
-        let asked = ListOffsetsTopic::default().with_name(name(topic)).with_partitions(vec![asked]);
-        let request = ListOffsetsRequest::default().with_topics(vec![asked]);
-        self.ask(7, &request).expect("an answer").topics[0].partitions[0].offset
+        let requested = ListOffsetsPartition::default().with_timestamp(-1);
+        let requested = ListOffsetsTopic::default().with_name(name(topic)).with_partitions(vec![requested]);
+        let request = ListOffsetsRequest::default().with_topics(vec![requested]);
+        self.call(7, &request).expect("an answer").topics[0].partitions[0].offset
     }
 
     /// Produces a record to partition 0, and returns the error code.
@@ -128,7 +128,7 @@ impl Client {
         let data = PartitionProduceData::default().with_index(0).with_records(Some(batch.freeze()));
         let data = TopicProduceData::default().with_name(name(topic)).with_partition_data(vec![data]);
         let request = ProduceRequest::default().with_acks(-1).with_timeout_ms(5_000).with_topic_data(vec![data]);
-        Ok(self.ask(9, &request)?.responses[0].partition_responses[0].error_code)
+        Ok(self.call(9, &request)?.responses[0].partition_responses[0].error_code)
     }
 }
 

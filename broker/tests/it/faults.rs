@@ -28,8 +28,8 @@ fn a_stopped_broker_refuses_and_another_one_leads() {
     let refused = Client::connect(&cluster, 1).err().expect("its port refuses").kind();
     assert_eq!(refused, ErrorKind::ConnectionRefused);
     let mut other = Client::connect(&cluster, 2).expect("it listens");
-    let known = other.partition("t");
-    assert_eq!((known.leader_id.0, known.leader_epoch), (2, 1));
+    let partition = other.partition("t");
+    assert_eq!((partition.leader_id.0, partition.leader_epoch), (2, 1));
     assert_eq!(other.produce("t", "b").expect("an answer"), 0);
     assert_eq!(cluster.broker(1).stop(), Err(FaultError::InForce { id: 1 }));
 }
@@ -43,8 +43,8 @@ fn a_broker_starts_again_on_its_port_and_says_who_leads() {
     }
     let mut client = Client::connect(&cluster, 1).expect("it listens again");
     assert_eq!(client.produce("t", "a").expect("an answer"), ResponseError::NotLeaderOrFollower.code());
-    let known = client.partition("t");
-    assert_eq!((known.leader_id.0, known.isr_nodes.len()), (2, 3));
+    let partition = client.partition("t");
+    assert_eq!((partition.leader_id.0, partition.isr_nodes.len()), (2, 3));
 }
 
 #[test]

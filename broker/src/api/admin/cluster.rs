@@ -10,7 +10,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::api::security::authorizer::authorized_operations;
-use crate::protocol::api_error::{Refusal, sentence};
+use crate::protocol::api_error::{ApiError, default_message};
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 
 /// The endpoint type of brokers in `DescribeCluster`. Controllers have type 2.
@@ -23,7 +23,7 @@ pub(crate) fn controller(machine: &Machine) -> i32 {
 
 /// Returns the principal's authorized operations on the cluster, or 0 if it may not describe the cluster.
 pub(super) fn operations(machine: &Machine, cx: &Context) -> i32 {
-    if cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
+    if cx.is_authorized(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
         authorized_operations(machine, cx, ResourceType::Cluster, CLUSTER)
     } else {
         0
@@ -32,17 +32,19 @@ pub(super) fn operations(machine: &Machine, cx: &Context) -> i32 {
 
 /// Handles `DescribeCluster`.
 pub(crate) fn describe_cluster(machine: &mut Machine, cx: &Context, request: &DescribeClusterRequest) -> Outcome {
-    let refuse = |why: &Refusal| {
+    let reject = |why: &ApiError| {
         let refused = DescribeClusterResponse::default().with_error_code(why.code()).with_error_message(why.text());
         refused.into()
     };
     if cx.version >= 1 && request.endpoint_type != BROKERS {
-        return refuse(&match request.endpoint_type {
-            2 => Refusal::new(
+        return reject(&match request.endpoint_type {
+            2 => ApiError::new(
                 ResponseError::MismatchedEndpointType,
                 "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER",
             ),
-            other => Refusal::new(ResponseError::UnsupportedEndpointType, format!("Unsupported endpoint type {other}")),
+            other => {
+                ApiError::new(ResponseError::UnsupportedEndpointType, format!("Unsupported endpoint type {other}"))
+            }
         });
     }
     let shown = machine.metadata.brokers.values().filter(|broker| broker.alive || request.include_fenced_brokers);
@@ -72,23 +74,23 @@ const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// Handles `DescribeQuorum`. Reports a simulated quorum of up to three voters that are all caught up.
 pub(crate) fn describe_quorum(machine: &mut Machine, cx: &Context, request: DescribeQuorumRequest) -> Outcome {
-    if !cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
-        let why = Refusal::from(ResponseError::ClusterAuthorizationFailed);
+    if !cx.is_authorized(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
+        let why = ApiError::from(ResponseError::ClusterAuthorizationFailed);
         let response = DescribeQuorumResponse::default().with_error_code(why.code());
         return response.with_error_message(why.text().filter(|_| cx.version >= 2)).into();
     }
-    let sound = matches!(request.topics.as_slice(), [topic] if *topic.topic_name.as_str() == *METADATA_TOPIC
+    let is_metadata_partition = matches!(request.topics.as_slice(), [topic] if *topic.topic_name.as_str() == *METADATA_TOPIC
         && matches!(topic.partitions.as_slice(), [partition] if partition.partition_index == 0));
-    if !sound {
+    if !is_metadata_partition {
         let unknown = ResponseError::UnknownTopicOrPartition;
         let partition = |index: i32| {
             PartitionData::default()
                 .with_partition_index(index)
                 .with_error_code(unknown.code())
-                .with_error_message(Some(StrBytes::from_static_str(sentence(unknown))))
+                .with_error_message(Some(StrBytes::from_static_str(default_message(unknown))))
         };
         let topics = request.topics.into_iter().map(|topic| {
-            let partitions = topic.partitions.iter().map(|asked| partition(asked.partition_index)).collect();
+            let partitions = topic.partitions.iter().map(|requested| partition(requested.partition_index)).collect();
             TopicData::default().with_topic_name(topic.topic_name).with_partitions(partitions)
         });
         return DescribeQuorumResponse::default().with_topics(topics.collect()).into();

@@ -16,6 +16,7 @@ use kafka_protocol::messages::{ListConfigResourcesRequest, ListConfigResourcesRe
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::machine::{Context, Machine, Outcome};
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::ConfigResource;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 
@@ -34,9 +35,9 @@ pub(crate) fn list_config_resources(
     cx: &Context,
     request: ListConfigResourcesRequest,
 ) -> Outcome {
-    let refuse = |error: ResponseError| ListConfigResourcesResponse::default().with_error_code(error.code()).into();
-    if !cx.may(machine, Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER) {
-        return refuse(ResponseError::ClusterAuthorizationFailed);
+    let reject = |error: ResponseError| ListConfigResourcesResponse::default().with_error_code(error.code()).into();
+    if !cx.is_authorized(machine, Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER) {
+        return reject(ResponseError::ClusterAuthorizationFailed);
     }
     let kinds = match (cx.version, request.resource_types) {
         (0, _) => vec![ConfigResource::CLIENT_METRICS],
@@ -44,7 +45,7 @@ pub(crate) fn list_config_resources(
         (_, kinds) => kinds,
     };
     if kinds.iter().any(|kind| !KINDS.contains(kind)) {
-        return refuse(ResponseError::UnsupportedVersion);
+        return reject(ResponseError::UnsupportedVersion);
     }
     let listed = |kind: i8| {
         let named = move |name: String| {
@@ -69,7 +70,7 @@ fn names(machine: &Machine, kind: i8) -> Vec<String> {
 }
 
 /// Returns the ACL resource that protects a config resource, and the error for a denied request.
-fn guard(kind: i8, name: &str) -> (ResourceType, &str, ResponseError) {
+fn acl_resource(kind: i8, name: &str) -> (ResourceType, &str, ResponseError) {
     match kind {
         ConfigResource::TOPIC => (ResourceType::Topic, name, ResponseError::TopicAuthorizationFailed),
         ConfigResource::GROUP => (ResourceType::Group, name, ResponseError::GroupAuthorizationFailed),
@@ -79,4 +80,8 @@ fn guard(kind: i8, name: &str) -> (ResourceType, &str, ResponseError) {
 
 fn is_kind(kind: i8) -> bool {
     KINDS.contains(&kind)
+}
+
+fn invalid(message: impl Into<String>) -> ApiError {
+    ApiError::new(ResponseError::InvalidRequest, message)
 }

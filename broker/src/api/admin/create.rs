@@ -14,32 +14,32 @@ use super::placement::Placement;
 use super::topic_name::{self, Collisions};
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::api::quota;
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::config::sources::Source;
-use crate::storage::config::validate::Set;
+use crate::storage::config::validate::Overrides;
 use crate::storage::config::{self, entries};
 use crate::storage::metadata::ConfigResource;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 use crate::storage::metadata::change::Change;
 
 /// The maximum number of partitions that one request may create.
-const MOST_PARTITIONS: i64 = 10_000;
+const MAX_PARTITIONS: i64 = 10_000;
 
 /// A validated topic that is ready to be created.
 struct Planned {
     id: Uuid,
     name: String,
     partitions: Vec<Vec<i32>>,
-    configs: Set,
+    configs: Overrides,
 }
 
 /// The brokers and existing topic names against which new topics are planned.
-struct Around {
+struct Planner {
     placement: Placement,
     collisions: Collisions,
 }
 
-impl Around {
+impl Planner {
     fn of(machine: &Machine) -> Self {
         Self { placement: Placement::of(machine), collisions: Collisions::of(machine) }
     }
@@ -47,14 +47,14 @@ impl Around {
 
 /// Handles `CreateTopics`. Each topic is validated independently, and all valid topics are committed together.
 pub(crate) fn create_topics(machine: &mut Machine, cx: &Context, request: CreateTopicsRequest) -> Outcome {
-    if total(machine, &request.topics) > MOST_PARTITIONS {
-        let words = "Excessively large number of partitions per request.";
-        let why = Refusal::new(ResponseError::PolicyViolation, words);
-        return answer(request.topics.iter().map(|topic| refused(&topic.name, &why)).collect());
+    if total(machine, &request.topics) > MAX_PARTITIONS {
+        let message = "Excessively large number of partitions per request.";
+        let why = ApiError::new(ResponseError::PolicyViolation, message);
+        return respond(request.topics.iter().map(|topic| error_result(&topic.name, &why)).collect());
     }
-    let (tried, mut barred) = admitted(machine, cx, request.topics);
-    let around = Around::of(machine);
-    let planned: Vec<_> = tried.iter().map(|topic| plan(machine, &around, topic)).collect();
+    let (candidates, mut rejected) = admitted(machine, cx, request.topics);
+    let planner = Planner::of(machine);
+    let planned: Vec<_> = candidates.iter().map(|topic| plan(machine, &planner, topic)).collect();
     let mut within_quota = |planned: Planned| {
         quota::mutate(machine, cx, 6, planned.partitions.len())?;
         Ok(planned)
@@ -62,10 +62,10 @@ pub(crate) fn create_topics(machine: &mut Machine, cx: &Context, request: Create
     let planned: Vec<_> = planned.into_iter().map(|planned| planned.and_then(&mut within_quota)).collect();
     let mut results = Vec::new();
     let mut inherited = None;
-    for (topic, planned) in tried.iter().zip(&planned) {
+    for (topic, planned) in candidates.iter().zip(&planned) {
         results.push(match planned {
-            Err(why) => refused(&topic.name, why),
-            Ok(planned) => made(machine, cx, topic, planned, &mut inherited),
+            Err(why) => error_result(&topic.name, why),
+            Ok(planned) => created(machine, cx, topic, planned, &mut inherited),
         });
     }
     if !request.validate_only {
@@ -73,26 +73,27 @@ pub(crate) fn create_topics(machine: &mut Machine, cx: &Context, request: Create
             planned.into_iter().flatten().flat_map(|planned| changes(machine, planned)).collect();
         if !changes.is_empty() && machine.commit(changes).is_err() {
             let why = ResponseError::KafkaStorageError.into();
-            results = tried.iter().map(|topic| refused(&topic.name, &why)).collect();
+            results = candidates.iter().map(|topic| error_result(&topic.name, &why)).collect();
         }
     }
-    results.append(&mut barred);
-    answer(results)
+    results.append(&mut rejected);
+    respond(results)
 }
 
 /// Creates a topic with the default settings for `auto.create.topics.enable`.
-pub(super) fn automatic(machine: &mut Machine, name: &TopicName) -> Result<(), Refusal> {
-    let asked = CreatableTopic::default().with_name(name.clone()).with_num_partitions(-1).with_replication_factor(-1);
-    let planned = plan(machine, &Around::of(machine), &asked)?;
+pub(super) fn automatic(machine: &mut Machine, name: &TopicName) -> Result<(), ApiError> {
+    let requested =
+        CreatableTopic::default().with_name(name.clone()).with_num_partitions(-1).with_replication_factor(-1);
+    let planned = plan(machine, &Planner::of(machine), &requested)?;
     let changes = changes(machine, planned);
     Ok(machine.commit(changes)?)
 }
 
-fn answer(topics: Vec<CreatableTopicResult>) -> Outcome {
+fn respond(topics: Vec<CreatableTopicResult>) -> Outcome {
     CreateTopicsResponse::default().with_topics(topics).into()
 }
 
-fn refused(name: &TopicName, why: &Refusal) -> CreatableTopicResult {
+fn error_result(name: &TopicName, why: &ApiError) -> CreatableTopicResult {
     CreatableTopicResult::default()
         .with_name(name.clone())
         .with_error_code(why.code())
@@ -121,10 +122,10 @@ fn admitted(
     for topic in &topics {
         *times.entry(topic.name.clone()).or_default() += 1;
     }
-    let all = cx.may(machine, Operation::Create, ResourceType::Cluster, CLUSTER);
-    let (mut tried, mut barred) = (Vec::new(), Vec::new());
+    let all = cx.is_authorized(machine, Operation::Create, ResourceType::Cluster, CLUSTER);
+    let (mut candidates, mut rejected) = (Vec::new(), Vec::new());
     for topic in topics {
-        let invalid = |words: &str| Some(Refusal::new(ResponseError::InvalidRequest, words));
+        let invalid = |message: &str| Some(ApiError::new(ResponseError::InvalidRequest, message));
         let why = match times.get_mut(&topic.name) {
             Some(0) => continue,
             Some(times) if *times > 1 => {
@@ -134,53 +135,53 @@ fn admitted(
             _ if *topic.name == *"__cluster_metadata" => {
                 invalid("Creation of internal topic __cluster_metadata is prohibited.")
             }
-            _ if !all && !cx.may(machine, Operation::Create, ResourceType::Topic, &topic.name) => {
-                Some(Refusal::new(ResponseError::TopicAuthorizationFailed, "Authorization failed."))
+            _ if !all && !cx.is_authorized(machine, Operation::Create, ResourceType::Topic, &topic.name) => {
+                Some(ApiError::new(ResponseError::TopicAuthorizationFailed, "Authorization failed."))
             }
             _ => None,
         };
         match why {
-            Some(why) => barred.push(refused(&topic.name, &why)),
-            None => tried.push(topic),
+            Some(why) => rejected.push(error_result(&topic.name, &why)),
+            None => candidates.push(topic),
         }
     }
-    (tried, barred)
+    (candidates, rejected)
 }
 
-fn plan(machine: &Machine, around: &Around, topic: &CreatableTopic) -> Result<Planned, Refusal> {
+fn plan(machine: &Machine, planner: &Planner, topic: &CreatableTopic) -> Result<Planned, ApiError> {
     topic_name::check(&topic.name)?;
-    around.collisions.check(&topic.name)?;
+    planner.collisions.check(&topic.name)?;
     if machine.metadata.topic(&topic.name).is_some() {
-        let words = format!("Topic '{}' already exists.", topic.name.as_str());
-        return Err(Refusal::new(ResponseError::TopicAlreadyExists, words));
+        let message = format!("Topic '{}' already exists.", topic.name.as_str());
+        return Err(ApiError::new(ResponseError::TopicAlreadyExists, message));
     }
     let configs = configs(machine, topic)?;
     let id = Uuid::new_v4();
     let partitions = if topic.assignments.is_empty() {
-        placed(machine, &around.placement, topic, id)?
+        placed(machine, &planner.placement, topic, id)?
     } else {
         assigned(machine, topic)?
     };
     Ok(Planned { id, name: topic.name.to_string(), partitions, configs })
 }
 
-fn configs(machine: &Machine, topic: &CreatableTopic) -> Result<Set, Refusal> {
+fn configs(machine: &Machine, topic: &CreatableTopic) -> Result<Overrides, ApiError> {
     let nulls: Vec<&str> = topic.configs.iter().filter(|c| c.value.is_none()).map(|c| c.name.as_str()).collect();
     if !nulls.is_empty() {
-        let words = format!("Null value not supported for topic configs: {}", nulls.join(","));
-        return Err(Refusal::new(ResponseError::InvalidConfig, words));
+        let message = format!("Null value not supported for topic configs: {}", nulls.join(","));
+        return Err(ApiError::new(ResponseError::InvalidConfig, message));
     }
     let pair = |c: &kafka_protocol::messages::create_topics_request::CreatableTopicConfig| {
         (c.name.to_string(), c.value.as_deref().unwrap_or_default().to_owned())
     };
-    let set: Set = topic.configs.iter().map(pair).collect();
+    let set: Overrides = topic.configs.iter().map(pair).collect();
     set.values().try_for_each(|value| config::validate::length(value))?;
     config::validate::topic(machine.config(), &set)?;
     Ok(set)
 }
 
-fn assigned(machine: &Machine, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, Refusal> {
-    let invalid = |words: &str| Err(Refusal::new(ResponseError::InvalidRequest, words));
+fn assigned(machine: &Machine, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, ApiError> {
+    let invalid = |message: &str| Err(ApiError::new(ResponseError::InvalidRequest, message));
     if topic.replication_factor != -1 {
         return invalid("A manual partition assignment was specified, but replication factor was not set to -1.");
     }
@@ -191,8 +192,8 @@ fn assigned(machine: &Machine, topic: &CreatableTopic) -> Result<Vec<Vec<i32>>, 
     let mut factor = None;
     for one in &topic.assignments {
         if by_index.contains_key(&one.partition_index) {
-            let words = format!("Found multiple manual partition assignments for partition {}", one.partition_index);
-            return Err(Refusal::new(ResponseError::InvalidReplicaAssignment, words));
+            let message = format!("Found multiple manual partition assignments for partition {}", one.partition_index);
+            return Err(ApiError::new(ResponseError::InvalidReplicaAssignment, message));
         }
         let replicas = assignment::check(machine, &one.broker_ids, factor)?;
         factor = Some(replicas.len());
@@ -207,7 +208,7 @@ fn placed(
     placement: &Placement,
     topic: &CreatableTopic,
     id: Uuid,
-) -> Result<Vec<Vec<i32>>, Refusal> {
+) -> Result<Vec<Vec<i32>>, ApiError> {
     let factor = match topic.replication_factor {
         -1 => machine.config().broker_i64("default.replication.factor"),
         factor => i64::from(factor),
@@ -217,18 +218,18 @@ fn placed(
         count => i64::from(count),
     };
     if factor < 1 {
-        let words = "Replication factor must be larger than 0, or -1 to use the default value.";
-        return Err(Refusal::new(ResponseError::InvalidReplicationFactor, words));
+        let message = "Replication factor must be larger than 0, or -1 to use the default value.";
+        return Err(ApiError::new(ResponseError::InvalidReplicationFactor, message));
     }
     if count < 1 {
-        let words = "Number of partitions was set to an invalid non-positive value.";
-        return Err(Refusal::new(ResponseError::InvalidPartitions, words));
+        let message = "Number of partitions was set to an invalid non-positive value.";
+        return Err(ApiError::new(ResponseError::InvalidPartitions, message));
     }
     let start = usize::from(id.as_bytes()[15]);
     placement.place(start, usize::try_from(count).unwrap_or(0), usize::try_from(factor).unwrap_or(0))
 }
 
-fn made(
+fn created(
     machine: &Machine,
     cx: &Context,
     topic: &CreatableTopic,
@@ -245,7 +246,7 @@ fn made(
     if cx.version < 5 {
         return result;
     }
-    if !cx.may(machine, Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
+    if !cx.is_authorized(machine, Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
         return result.with_topic_config_error_code(ResponseError::TopicAuthorizationFailed.code());
     }
     let inherited = inherited.get_or_insert_with(|| entries::inherited_by_topics(machine.config(), cx.broker));
@@ -267,7 +268,7 @@ fn made(
 
 fn changes(machine: &Machine, planned: Planned) -> Vec<Change> {
     let Planned { id, name, partitions, configs } = planned;
-    let mut changes = assignment::without_the_dead(machine, id, 0, &partitions);
+    let mut changes = assignment::exclude_offline_brokers(machine, id, 0, &partitions);
     let resource = ConfigResource::topic(&name);
     let set = |(key, value)| Change::ConfigChanged { resource: resource.clone(), key, value: Some(value) };
     changes.extend(configs.into_iter().map(set));

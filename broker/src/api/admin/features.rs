@@ -9,7 +9,7 @@ use kafka_protocol::protocol::StrBytes;
 use super::cluster::controller;
 use super::versions::FEATURES;
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 use crate::storage::metadata::change::Change;
 
@@ -20,33 +20,33 @@ const UNSAFE_DOWNGRADE: i8 = 3;
 
 /// Handles `UpdateFeatures`. Either all updates are applied or none.
 pub(crate) fn update_features(machine: &mut Machine, cx: &Context, request: UpdateFeaturesRequest) -> Outcome {
-    let refuse = |why: &Refusal| {
+    let reject = |why: &ApiError| {
         UpdateFeaturesResponse::default().with_error_code(why.code()).with_error_message(why.text()).into()
     };
-    if !cx.may(machine, Operation::Alter, ResourceType::Cluster, CLUSTER) {
-        return refuse(&ResponseError::ClusterAuthorizationFailed.into());
+    if !cx.is_authorized(machine, Operation::Alter, ResourceType::Cluster, CLUSTER) {
+        return reject(&ResponseError::ClusterAuthorizationFailed.into());
     }
     let mut changes = Vec::new();
     for update in &request.feature_updates {
         let (name, level) = (update.feature.to_string(), update.max_version_level);
         if let Err(why) = check(machine, cx, update) {
-            let words = format!(
+            let message = format!(
                 "The update failed for all features since the following feature had an error: Invalid update version \
                  {level} for feature {name}. {why}"
             );
             // Kafka omits the usual prefix from the message about an unsupported `metadata.version` downgrade.
-            let words = match why.strip_prefix("Unsupported metadata.version") {
-                Some(_) => words.replace(&format!("Invalid update version {level} for feature {name}. "), ""),
-                None => words,
+            let message = match why.strip_prefix("Unsupported metadata.version") {
+                Some(_) => message.replace(&format!("Invalid update version {level} for feature {name}. "), ""),
+                None => message,
             };
-            return refuse(&Refusal::new(ResponseError::InvalidUpdateVersion, words));
+            return reject(&ApiError::new(ResponseError::InvalidUpdateVersion, message));
         }
         if machine.metadata.features.get(&name) != Some(&level) {
             changes.push(Change::FeatureChanged { name, level });
         }
     }
     if !request.validate_only && !changes.is_empty() && machine.commit(changes).is_err() {
-        return refuse(&ResponseError::KafkaStorageError.into());
+        return reject(&ResponseError::KafkaStorageError.into());
     }
     let done = |update: FeatureUpdateKey| {
         let result = UpdatableFeatureResult::default().with_feature(update.feature);
@@ -58,12 +58,12 @@ pub(crate) fn update_features(machine: &mut Machine, cx: &Context, request: Upda
 
 fn check(machine: &Machine, cx: &Context, update: &FeatureUpdateKey) -> Result<(), String> {
     let (name, level) = (update.feature.as_str(), update.max_version_level);
-    let way = match (cx.version, update.allow_downgrade) {
+    let upgrade_type = match (cx.version, update.allow_downgrade) {
         (0, true) => SAFE_DOWNGRADE,
         (0, false) => UPGRADE,
         _ => update.upgrade_type,
     };
-    if ![UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE].contains(&way) {
+    if ![UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE].contains(&upgrade_type) {
         return Err("The controller does not support the given upgrade type.".to_owned());
     }
     if level < 0 {
@@ -81,16 +81,16 @@ fn check(machine: &Machine, cx: &Context, update: &FeatureUpdateKey) -> Result<(
         Some(_) => {}
     }
     let now = machine.metadata.features.get(name).copied().unwrap_or(0);
-    if level < now && way == UPGRADE {
+    if level < now && upgrade_type == UPGRADE {
         return Err("Can't downgrade the version of this feature without setting the upgrade type to either safe or \
                     unsafe downgrade."
             .to_owned());
     }
-    if level > now && way != UPGRADE {
+    if level > now && upgrade_type != UPGRADE {
         return Err("Can't downgrade to a newer version.".to_owned());
     }
     if is_metadata && level < now {
-        let why = match way {
+        let why = match upgrade_type {
             UNSAFE_DOWNGRADE => "Unsafe metadata downgrade is not supported in this version.",
             _ => "Refusing to perform the requested downgrade because it might delete metadata information.",
         };

@@ -21,18 +21,18 @@ use crate::storage::metadata::{Topic, TopicPartition};
 
 /// Handles `DescribeLogDirs`: reports the size of each replica on the receiving broker.
 pub(crate) fn describe_log_dirs(machine: &mut Machine, cx: &Context, request: DescribeLogDirsRequest) -> Outcome {
-    if !cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
+    if !cx.is_authorized(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
         let error = ResponseError::ClusterAuthorizationFailed;
         return DescribeLogDirsResponse::default().with_error_code(error.code()).into();
     }
     let topics = match request.topics {
         None => machine.metadata.topics().filter_map(|topic| sizes(machine, cx, topic, None)).collect(),
-        Some(asked) => {
-            let told = asked.iter().filter_map(|asked| {
-                let topic = machine.metadata.topic(&asked.topic)?;
-                sizes(machine, cx, topic, Some(&asked.partitions))
+        Some(requested) => {
+            let response = requested.iter().filter_map(|requested| {
+                let topic = machine.metadata.topic(&requested.topic)?;
+                sizes(machine, cx, topic, Some(&requested.partitions))
             });
-            told.collect()
+            response.collect()
         }
     };
     let result = DescribeLogDirsResult::default()
@@ -43,9 +43,9 @@ pub(crate) fn describe_log_dirs(machine: &mut Machine, cx: &Context, request: De
     DescribeLogDirsResponse::default().with_results(vec![result]).into()
 }
 
-fn sizes(machine: &Machine, cx: &Context, topic: &Topic, asked: Option<&[i32]>) -> Option<DescribeLogDirsTopic> {
+fn sizes(machine: &Machine, cx: &Context, topic: &Topic, requested: Option<&[i32]>) -> Option<DescribeLogDirsTopic> {
     let shown = |(index, partition): &(i32, &crate::storage::metadata::Partition)| {
-        partition.replicas.contains(&cx.broker) && asked.is_none_or(|asked| asked.contains(index))
+        partition.replicas.contains(&cx.broker) && requested.is_none_or(|requested| requested.contains(index))
     };
     let size = |(partition, _)| {
         let log = machine.logs.get(TopicPartition { topic: topic.id, partition });
@@ -63,13 +63,13 @@ pub(crate) fn alter_replica_log_dirs(
     cx: &Context,
     request: &AlterReplicaLogDirsRequest,
 ) -> Outcome {
-    let may = cx.may(machine, Operation::Alter, ResourceType::Cluster, CLUSTER);
+    let allowed = cx.is_authorized(machine, Operation::Alter, ResourceType::Cluster, CLUSTER);
     let mut results: BTreeMap<TopicName, Vec<AlterReplicaLogDirPartitionResult>> = BTreeMap::new();
     for dir in &request.dirs {
         let here = dir.path.as_str() == log_dir(machine.config(), cx.broker);
         for topic in &dir.topics {
             for partition in &topic.partitions {
-                let error = if may {
+                let error = if allowed {
                     check(machine, cx, &topic.name, *partition, here).err()
                 } else {
                     Some(ResponseError::ClusterAuthorizationFailed)

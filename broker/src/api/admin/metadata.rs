@@ -18,8 +18,8 @@ use crate::storage::metadata::{Partition, Topic, is_internal};
 
 /// Handles `Metadata` for all topics, no topics, or topics selected by name or id.
 pub(crate) fn metadata(machine: &mut Machine, cx: &Context, request: &MetadataRequest) -> Outcome {
-    if let Some(error) = refused(cx, request) {
-        return all_refused(request, error);
+    if let Some(error) = request_error(cx, request) {
+        return error_response(request, error);
     }
     let topics = topics(machine, cx, request);
     let mut response = MetadataResponse::default()
@@ -34,7 +34,7 @@ pub(crate) fn metadata(machine: &mut Machine, cx: &Context, request: &MetadataRe
 }
 
 /// Validates the request. Topic ids are part of the schema since version 10, but are supported only since version 12.
-fn refused(cx: &Context, request: &MetadataRequest) -> Option<ResponseError> {
+fn request_error(cx: &Context, request: &MetadataRequest) -> Option<ResponseError> {
     let topics = request.topics.as_deref().unwrap_or_default();
     if topics.iter().any(|topic| topic.name.is_none() && topic.topic_id.is_nil()) {
         return Some(ResponseError::UnknownServerError);
@@ -45,7 +45,7 @@ fn refused(cx: &Context, request: &MetadataRequest) -> Option<ResponseError> {
     ((10..12).contains(&cx.version) && topics.iter().any(with_id)).then_some(ResponseError::InvalidRequest)
 }
 
-fn all_refused(request: &MetadataRequest, error: ResponseError) -> Outcome {
+fn error_response(request: &MetadataRequest, error: ResponseError) -> Outcome {
     let topic = |topic: &kafka_protocol::messages::metadata_request::MetadataRequestTopic| {
         let name = topic.name.clone().unwrap_or_default();
         MetadataResponseTopic::default()
@@ -77,29 +77,34 @@ fn brokers(machine: &Machine, cx: &Context) -> Vec<MetadataResponseBroker> {
 
 fn topics(machine: &mut Machine, cx: &Context, request: &MetadataRequest) -> Vec<MetadataResponseTopic> {
     let operations = request.include_topic_authorized_operations && cx.version >= 8;
-    let Some(asked) = request.topics.as_ref().filter(|topics| cx.version > 0 || !topics.is_empty()) else {
-        let may = |topic: &&Topic| cx.may(machine, Operation::Describe, ResourceType::Topic, &topic.name);
-        return machine.metadata.topics().filter(may).map(|topic| known(machine, cx, topic, operations)).collect();
+    let Some(requested) = request.topics.as_ref().filter(|topics| cx.version > 0 || !topics.is_empty()) else {
+        let allowed = |topic: &&Topic| cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, &topic.name);
+        return machine
+            .metadata
+            .topics()
+            .filter(allowed)
+            .map(|topic| describe_topic(machine, cx, topic, operations))
+            .collect();
     };
-    let ids: Vec<Uuid> = asked.iter().map(|topic| topic.topic_id).filter(|id| !id.is_nil()).collect();
+    let ids: Vec<Uuid> = requested.iter().map(|topic| topic.topic_id).filter(|id| !id.is_nil()).collect();
     if !ids.is_empty() {
         return by_ids(machine, cx, &ids, operations);
     }
     let create = request.allow_auto_topic_creation && machine.config().broker_bool("auto.create.topics.enable");
     let (mut found, mut missing, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
-    for name in asked.iter().filter_map(|topic| topic.name.as_ref()).filter(|name| seen.insert((*name).clone())) {
+    for name in requested.iter().filter_map(|topic| topic.name.as_ref()).filter(|name| seen.insert((*name).clone())) {
         let error = |error: ResponseError| {
             MetadataResponseTopic::default()
                 .with_name(Some(name.clone()))
                 .with_is_internal(is_internal(name))
                 .with_error_code(error.code())
         };
-        if !cx.may(machine, Operation::Describe, ResourceType::Topic, name) {
+        if !cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, name) {
             missing.push(error(ResponseError::TopicAuthorizationFailed));
         } else if let Some(topic) = machine.metadata.topic(name) {
-            found.push(known(machine, cx, topic, operations));
+            found.push(describe_topic(machine, cx, topic, operations));
         } else {
-            let reason = absent(machine, cx, name, create);
+            let reason = missing_topic_error(machine, cx, name, create);
             let mut topic = error(reason);
             if operations && reason != ResponseError::TopicAuthorizationFailed {
                 topic.topic_authorized_operations = authorized_operations(machine, cx, ResourceType::Topic, name);
@@ -113,32 +118,32 @@ fn topics(machine: &mut Machine, cx: &Context, request: &MetadataRequest) -> Vec
 
 fn by_ids(machine: &Machine, cx: &Context, ids: &[Uuid], operations: bool) -> Vec<MetadataResponseTopic> {
     let mut seen = HashSet::new();
-    let answer = |id: &Uuid| {
+    let response = |id: &Uuid| {
         let error = |error: ResponseError| {
             MetadataResponseTopic::default().with_topic_id(*id).with_name(None).with_error_code(error.code())
         };
         match machine.metadata.topic_by_id(*id) {
             None => error(ResponseError::UnknownTopicId),
-            Some(topic) if !cx.may(machine, Operation::Describe, ResourceType::Topic, &topic.name) => {
+            Some(topic) if !cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, &topic.name) => {
                 error(ResponseError::TopicAuthorizationFailed)
             }
-            Some(topic) => known(machine, cx, topic, operations),
+            Some(topic) => describe_topic(machine, cx, topic, operations),
         }
     };
-    ids.iter().filter(|id| seen.insert(**id)).map(answer).collect()
+    ids.iter().filter(|id| seen.insert(**id)).map(response).collect()
 }
 
 /// Returns the error for an unknown topic. If the topic is auto-created, the client finds it when it retries.
-fn absent(machine: &mut Machine, cx: &Context, name: &TopicName, create: bool) -> ResponseError {
+fn missing_topic_error(machine: &mut Machine, cx: &Context, name: &TopicName, create: bool) -> ResponseError {
     if topic_name::check(name).is_err() {
         return ResponseError::InvalidTopicException;
     }
     if !create {
         return ResponseError::UnknownTopicOrPartition;
     }
-    let may = cx.may(machine, Operation::Create, ResourceType::Cluster, CLUSTER)
-        || cx.may(machine, Operation::Create, ResourceType::Topic, name);
-    if !may {
+    let allowed = cx.is_authorized(machine, Operation::Create, ResourceType::Cluster, CLUSTER)
+        || cx.is_authorized(machine, Operation::Create, ResourceType::Topic, name);
+    if !allowed {
         return ResponseError::TopicAuthorizationFailed;
     }
     match create::automatic(machine, name) {
@@ -147,24 +152,24 @@ fn absent(machine: &mut Machine, cx: &Context, name: &TopicName, create: bool) -
     }
 }
 
-fn known(machine: &Machine, cx: &Context, topic: &Topic, operations: bool) -> MetadataResponseTopic {
-    let placed = |(index, partition)| placed(machine, cx, index, partition);
-    let told = MetadataResponseTopic::default()
+fn describe_topic(machine: &Machine, cx: &Context, topic: &Topic, operations: bool) -> MetadataResponseTopic {
+    let describe_partition = |(index, partition)| describe_partition(machine, cx, index, partition);
+    let response = MetadataResponseTopic::default()
         .with_name(Some(TopicName(StrBytes::from_string(topic.name.clone()))))
         .with_topic_id(topic.id)
         .with_is_internal(topic.is_internal())
-        .with_partitions((0..).zip(&topic.partitions).map(placed).collect());
+        .with_partitions((0..).zip(&topic.partitions).map(describe_partition).collect());
     if operations {
         let operations = authorized_operations(machine, cx, ResourceType::Topic, &topic.name);
-        return told.with_topic_authorized_operations(operations);
+        return response.with_topic_authorized_operations(operations);
     }
-    told
+    response
 }
 
-fn placed(machine: &Machine, cx: &Context, index: i32, partition: &Partition) -> MetadataResponsePartition {
+fn describe_partition(machine: &Machine, cx: &Context, index: i32, partition: &Partition) -> MetadataResponsePartition {
     let offline: Vec<BrokerId> = offline(machine, partition).map(BrokerId).collect();
     // Version 0 has no field for offline replicas, so they are omitted instead.
-    let told = |brokers: &[i32]| -> Vec<BrokerId> {
+    let response = |brokers: &[i32]| -> Vec<BrokerId> {
         let shown = |broker: &i32| cx.version > 0 || machine.metadata.is_alive(*broker);
         brokers.iter().copied().filter(shown).map(BrokerId).collect()
     };
@@ -180,8 +185,8 @@ fn placed(machine: &Machine, cx: &Context, index: i32, partition: &Partition) ->
         .with_partition_index(index)
         .with_leader_id(BrokerId(partition.leader))
         .with_leader_epoch(partition.leader_epoch)
-        .with_replica_nodes(told(&partition.replicas))
-        .with_isr_nodes(told(&partition.isr))
+        .with_replica_nodes(response(&partition.replicas))
+        .with_isr_nodes(response(&partition.isr))
         .with_offline_replicas(offline)
 }
 

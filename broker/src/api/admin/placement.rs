@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use kafka_protocol::error::ResponseError;
 
 use crate::api::machine::Machine;
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 
 /// The brokers of one rack.
 #[derive(Debug, Default)]
@@ -38,16 +38,16 @@ impl Placement {
     /// # Errors
     ///
     /// Fails if there are fewer brokers than replicas, or no broker is alive.
-    pub(crate) fn place(&self, start: usize, partitions: usize, factor: usize) -> Result<Vec<Vec<i32>>, Refusal> {
-        let refuse = |why: String| {
-            let words = format!("Unable to replicate the partition {factor} time(s): {why}");
-            Err(Refusal::new(ResponseError::InvalidReplicationFactor, words))
+    pub(crate) fn place(&self, start: usize, partitions: usize, factor: usize) -> Result<Vec<Vec<i32>>, ApiError> {
+        let reject = |why: String| {
+            let message = format!("Unable to replicate the partition {factor} time(s): {why}");
+            Err(ApiError::new(ResponseError::InvalidReplicationFactor, message))
         };
         if self.racks.iter().all(|rack| rack.alive.is_empty()) {
-            return refuse("All brokers are currently fenced, or have all their log directories cordoned.".to_owned());
+            return reject("All brokers are currently fenced, or have all their log directories cordoned.".to_owned());
         }
         if factor > self.brokers {
-            return refuse(format!(
+            return reject(format!(
                 "The target replication factor of {factor} cannot be reached because only {} broker(s) are registered \
                  or some brokers have all their log directories cordoned.",
                 self.brokers
@@ -57,8 +57,8 @@ impl Placement {
     }
 
     fn replicas(&self, turn: usize, factor: usize) -> Vec<i32> {
-        let mut replicas = in_turn(self.racks.iter().map(|rack| &rack.alive).collect(), turn);
-        replicas.extend(in_turn(self.racks.iter().map(|rack| &rack.down).collect(), turn));
+        let mut replicas = round_robin(self.racks.iter().map(|rack| &rack.alive).collect(), turn);
+        replicas.extend(round_robin(self.racks.iter().map(|rack| &rack.down).collect(), turn));
         replicas.truncate(factor);
         replicas
     }
@@ -66,11 +66,11 @@ impl Placement {
 
 /// Orders brokers by taking one from each rack in turn. As `turn` grows, the first rack rotates, and after each full
 /// cycle so does the first broker in each rack.
-fn in_turn(mut racks: Vec<&Vec<i32>>, turn: usize) -> Vec<i32> {
+fn round_robin(mut racks: Vec<&Vec<i32>>, turn: usize) -> Vec<i32> {
     racks.retain(|rack| !rack.is_empty());
-    let (count, most) = (racks.len(), racks.iter().map(|rack| rack.len()).max().unwrap_or(0));
+    let (count, max) = (racks.len(), racks.iter().map(|rack| rack.len()).max().unwrap_or(0));
     let mut brokers = Vec::new();
-    for round in 0..most {
+    for round in 0..max {
         for step in 0..count {
             let rack = racks[(turn + step) % count];
             if round < rack.len() {

@@ -7,11 +7,11 @@ use kafka_protocol::messages::{
 };
 
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 
-fn allowed(machine: &Machine, cx: &Context) -> Result<(), Refusal> {
-    if cx.may(machine, Operation::Alter, ResourceType::Cluster, CLUSTER) {
+fn allowed(machine: &Machine, cx: &Context) -> Result<(), ApiError> {
+    if cx.is_authorized(machine, Operation::Alter, ResourceType::Cluster, CLUSTER) {
         Ok(())
     } else {
         Err(ResponseError::ClusterAuthorizationFailed.into())
@@ -23,18 +23,18 @@ pub(crate) fn unregister_broker(machine: &mut Machine, cx: &Context, request: &U
     let id = request.broker_id.0;
     let why = allowed(machine, cx).err().unwrap_or_else(|| {
         if machine.metadata.brokers.contains_key(&id) {
-            let words =
+            let message =
                 format!("Broker {id} cannot be unregistered, because an embedded cluster has a fixed set of brokers");
-            return Refusal::new(ResponseError::InvalidRequest, words);
+            return ApiError::new(ResponseError::InvalidRequest, message);
         }
-        Refusal::new(ResponseError::BrokerIdNotRegistered, format!("Broker ID {id} is not currently registered"))
+        ApiError::new(ResponseError::BrokerIdNotRegistered, format!("Broker ID {id} is not currently registered"))
     });
     UnregisterBrokerResponse::default().with_error_code(why.code()).with_error_message(why.text()).into()
 }
 
-fn quorum_is_static(machine: &Machine, cx: &Context, what: &str) -> Refusal {
-    let words = format!("Cluster doesn't support {what} voter because the kraft.version feature is 0");
-    allowed(machine, cx).err().unwrap_or_else(|| Refusal::new(ResponseError::UnsupportedVersion, words))
+fn quorum_is_static(machine: &Machine, cx: &Context, what: &str) -> ApiError {
+    let message = format!("Cluster doesn't support {what} voter because the kraft.version feature is 0");
+    allowed(machine, cx).err().unwrap_or_else(|| ApiError::new(ResponseError::UnsupportedVersion, message))
 }
 
 /// Handles `AddRaftVoter`, which always fails.

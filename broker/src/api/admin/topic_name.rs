@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use kafka_protocol::error::ResponseError;
 
 use crate::api::machine::Machine;
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 
 /// Validates a topic name with Kafka's rules and error messages.
-pub(crate) fn check(name: &str) -> Result<(), Refusal> {
+pub(crate) fn check(name: &str) -> Result<(), ApiError> {
     let why = match name {
         "" => "the empty string is not allowed".to_owned(),
         "." => "'.' is not allowed".to_owned(),
@@ -21,7 +21,7 @@ pub(crate) fn check(name: &str) -> Result<(), Refusal> {
         }
         _ => return Ok(()),
     };
-    Err(Refusal::new(ResponseError::InvalidTopicException, format!("Topic name is invalid: {why}")))
+    Err(ApiError::new(ResponseError::InvalidTopicException, format!("Topic name is invalid: {why}")))
 }
 
 /// Detects topic names that differ from an existing name only in `.` and `_`. Kafka rejects them because their metric
@@ -37,11 +37,11 @@ impl Collisions {
     }
 
     /// Checks that the name collides with no other topic.
-    pub(crate) fn check(&self, name: &str) -> Result<(), Refusal> {
+    pub(crate) fn check(&self, name: &str) -> Result<(), ApiError> {
         match self.0.get(&name.replace('.', "_")) {
             Some(known) if known != name => {
-                let words = format!("Topic '{name}' collides with existing topic: {known}");
-                Err(Refusal::new(ResponseError::InvalidTopicException, words))
+                let message = format!("Topic '{name}' collides with existing topic: {known}");
+                Err(ApiError::new(ResponseError::InvalidTopicException, message))
             }
             _ => Ok(()),
         }

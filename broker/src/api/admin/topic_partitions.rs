@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::describe_topic_partitions_request::TopicRequest;
 use kafka_protocol::messages::describe_topic_partitions_response::{
-    Cursor, DescribeTopicPartitionsResponsePartition as PartitionTold,
-    DescribeTopicPartitionsResponseTopic as TopicTold,
+    Cursor, DescribeTopicPartitionsResponsePartition as DescribedPartition,
+    DescribeTopicPartitionsResponseTopic as DescribedTopic,
 };
 use kafka_protocol::messages::{BrokerId, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, TopicName};
 use kafka_protocol::protocol::StrBytes;
@@ -31,40 +31,41 @@ pub(crate) fn describe_topic_partitions(
     let named = !request.topics.is_empty();
     // Kafka's authorizer throws on an empty name, which fails the whole request.
     if request.topics.iter().any(|topic| topic.name.is_empty()) {
-        return refused(request, ResponseError::UnknownServerError).into();
+        return error_result(request, ResponseError::UnknownServerError).into();
     }
     let misses = named && !from.is_empty() && request.topics.iter().all(|topic| topic.name.as_str() != from);
     if misses || first < 0 {
-        return refused(request, ResponseError::InvalidRequest).into();
+        return error_result(request, ResponseError::InvalidRequest).into();
     }
     let names: BTreeSet<String> = if named {
         request.topics.iter().map(|topic| topic.name.to_string()).collect()
     } else {
         machine.metadata.topics().map(|topic| topic.name.clone()).collect()
     };
-    let most = machine.config().broker_i64("max.request.partition.size.limit");
-    let limit = i64::from(request.response_partition_limit).clamp(1, most.max(1));
+    let max = machine.config().broker_i64("max.request.partition.size.limit");
+    let limit = i64::from(request.response_partition_limit).clamp(1, max.max(1));
     let mut page = Page { machine, cx, left: usize::try_from(limit).unwrap_or(1), topics: Vec::new(), next: None };
-    let mut barred = Vec::new();
+    let mut rejected = Vec::new();
     for name in names.iter().filter(|name| **name >= from) {
-        if !cx.may(machine, Operation::Describe, ResourceType::Topic, name) {
+        if !cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, name) {
             if named {
-                barred.push(unknown(name, ResponseError::TopicAuthorizationFailed));
+                rejected.push(unknown(name, ResponseError::TopicAuthorizationFailed));
             }
         } else if page.next.is_none() {
             page.topic(name, if *name == from { first } else { 0 });
         }
     }
     let Page { mut topics, next, .. } = page;
-    topics.extend(barred);
+    topics.extend(rejected);
     DescribeTopicPartitionsResponse::default().with_topics(topics).with_next_cursor(next).into()
 }
 
 /// Builds a response with the same error for every requested topic.
-fn refused(request: &DescribeTopicPartitionsRequest, error: ResponseError) -> DescribeTopicPartitionsResponse {
-    let told =
-        |topic: &TopicRequest| TopicTold::default().with_name(Some(topic.name.clone())).with_error_code(error.code());
-    let topics = request.topics.iter().map(told).collect();
+fn error_result(request: &DescribeTopicPartitionsRequest, error: ResponseError) -> DescribeTopicPartitionsResponse {
+    let response = |topic: &TopicRequest| {
+        DescribedTopic::default().with_name(Some(topic.name.clone())).with_error_code(error.code())
+    };
+    let topics = request.topics.iter().map(response).collect();
     DescribeTopicPartitionsResponse::default().with_topics(topics).with_next_cursor(None)
 }
 
@@ -72,7 +73,7 @@ struct Page<'a> {
     machine: &'a Machine,
     cx: &'a Context,
     left: usize,
-    topics: Vec<TopicTold>,
+    topics: Vec<DescribedTopic>,
     next: Option<Cursor>,
 }
 
@@ -92,14 +93,15 @@ impl Page<'_> {
             return;
         }
         let rest = (0..).zip(&topic.partitions).skip(usize::try_from(first).unwrap_or(0));
-        let partitions: Vec<_> = rest.take(self.left).map(|(index, p)| told(self.machine, topic, index, p)).collect();
+        let partitions: Vec<_> =
+            rest.take(self.left).map(|(index, p)| describe_partition(self.machine, topic, index, p)).collect();
         self.left -= partitions.len();
         let end = first + i32::try_from(partitions.len()).unwrap_or(i32::MAX);
         if usize::try_from(end).is_ok_and(|end| end < topic.partitions.len()) {
             self.next = Some(cursor(name, end));
         }
         self.topics.push(
-            TopicTold::default()
+            DescribedTopic::default()
                 .with_name(Some(topic_name_of(name)))
                 .with_topic_id(topic.id)
                 .with_is_internal(topic.is_internal())
@@ -117,17 +119,17 @@ fn cursor(name: &str, partition: i32) -> Cursor {
     Cursor::default().with_topic_name(topic_name_of(name)).with_partition_index(partition)
 }
 
-fn unknown(name: &str, error: ResponseError) -> TopicTold {
-    TopicTold::default()
+fn unknown(name: &str, error: ResponseError) -> DescribedTopic {
+    DescribedTopic::default()
         .with_name(Some(topic_name_of(name)))
         .with_is_internal(is_internal(name))
         .with_error_code(error.code())
 }
 
-fn told(machine: &Machine, topic: &Topic, index: i32, partition: &Partition) -> PartitionTold {
+fn describe_partition(machine: &Machine, topic: &Topic, index: i32, partition: &Partition) -> DescribedPartition {
     let ids = |brokers: &[i32]| brokers.iter().copied().map(BrokerId).collect::<Vec<_>>();
     let error = if partition.leader < 0 { ResponseError::LeaderNotAvailable.code() } else { 0 };
-    PartitionTold::default()
+    DescribedPartition::default()
         .with_error_code(error)
         .with_partition_index(index)
         .with_leader_id(BrokerId(partition.leader))
@@ -143,8 +145,8 @@ fn told(machine: &Machine, topic: &Topic, index: i32, partition: &Partition) -> 
 /// can lead without data loss, because all replicas share one log.
 fn eligible(machine: &Machine, topic: &Topic, partition: &Partition) -> Vec<i32> {
     let on = machine.metadata.features.get("eligible.leader.replicas.version").is_some_and(|level| *level > 0);
-    let least = usize::try_from(machine.config().topic(&topic.name).min_insync_replicas).unwrap_or(1);
-    let lacking = least.min(partition.replicas.len()).saturating_sub(partition.isr.len());
+    let min = usize::try_from(machine.config().topic(&topic.name).min_insync_replicas).unwrap_or(1);
+    let lacking = min.min(partition.replicas.len()).saturating_sub(partition.isr.len());
     let out = partition.replicas.iter().copied().filter(|broker| !partition.isr.contains(broker));
     out.take(if on { lacking } else { 0 }).collect()
 }

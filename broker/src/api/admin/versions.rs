@@ -27,12 +27,12 @@ pub(crate) fn api_versions(
 ) -> Outcome {
     if cx.version >= 3 {
         let (name, version) = (&request.client_software_name, &request.client_software_version);
-        if !is_software(name) || !is_software(version) {
+        if !is_valid_software_name(name) || !is_valid_software_name(version) {
             return ApiVersionsResponse::default().with_error_code(ResponseError::InvalidRequest.code()).into();
         }
         machine.admin.software.insert(connection.id, (name.to_string(), version.to_string()));
     }
-    let mut response = ApiVersionsResponse::default().with_api_keys(api_keys(telemetry::is_shown(machine)));
+    let mut response = ApiVersionsResponse::default().with_api_keys(api_keys(telemetry::is_advertised(machine)));
     response.finalized_features_epoch = machine.metadata.features_epoch;
     // Clients that use a version below 4 reject a minimum level of 0.
     for (name, min, max) in FEATURES.into_iter().filter(|(_, min, _)| *min > 0 || cx.version >= 4) {
@@ -62,7 +62,7 @@ fn api_keys(telemetry: bool) -> Vec<ApiVersion> {
 }
 
 /// Whether the text matches the pattern of KIP-511: `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?`.
-fn is_software(text: &str) -> bool {
+fn is_valid_software_name(text: &str) -> bool {
     let ends = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric());
     ends(text.chars().next())
         && ends(text.chars().next_back())

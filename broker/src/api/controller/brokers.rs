@@ -24,9 +24,9 @@ pub(crate) fn lag_timeout(machine: &Machine) -> Timestamp {
 }
 
 /// Fences exactly the given brokers, and updates leaders and ISRs accordingly.
-pub(crate) fn set_away(machine: &mut Machine, away: &BTreeSet<i32>) -> io::Result<()> {
+pub(crate) fn set_fenced(machine: &mut Machine, fenced: &BTreeSet<i32>) -> io::Result<()> {
     for broker in machine.metadata.brokers.values_mut() {
-        broker.alive = !away.contains(&broker.id);
+        broker.alive = !fenced.contains(&broker.id);
     }
     for (_, since) in machine.faults.frozen().collect::<Vec<_>>() {
         for due in [since + session_timeout(machine), since + lag_timeout(machine)] {
@@ -54,7 +54,7 @@ pub(crate) fn reconcile(machine: &mut Machine) -> io::Result<()> {
 }
 
 /// Elects live leaders for new partitions, if any broker is offline.
-pub(crate) fn settle_new(machine: &mut Machine) -> io::Result<()> {
+pub(crate) fn elect_for_new_partitions(machine: &mut Machine) -> io::Result<()> {
     if machine.metadata.brokers.values().all(|broker| broker.alive) { Ok(()) } else { reconcile(machine) }
 }
 
@@ -62,7 +62,7 @@ pub(crate) fn settle_new(machine: &mut Machine) -> io::Result<()> {
 struct View {
     up: BTreeSet<i32>,
     /// The live brokers that have not been frozen for longer than `replica.lag.time.max.ms`.
-    in_time: BTreeSet<i32>,
+    not_lagging: BTreeSet<i32>,
     /// The live brokers that are not frozen, whose replicas can catch up.
     catching_up: BTreeSet<i32>,
 }
@@ -72,38 +72,39 @@ impl View {
         let up: BTreeSet<i32> = machine.metadata.brokers.values().filter(|b| b.alive).map(|b| b.id).collect();
         let (lag, now) = (lag_timeout(machine), machine.now());
         let lags = |broker: &i32| machine.faults.frozen().any(|(id, since)| id == *broker && since + lag <= now);
-        let in_time = up.iter().copied().filter(|broker| !lags(broker)).collect();
+        let not_lagging = up.iter().copied().filter(|broker| !lags(broker)).collect();
         let catching_up = up.iter().copied().filter(|broker| !machine.faults.is_frozen(*broker)).collect();
-        Self { up, in_time, catching_up }
+        Self { up, not_lagging, catching_up }
     }
 
     /// Returns the new state of a partition, or `None` if it needs no change.
-    fn next(&self, machine: &Machine, topic: &Topic, index: i32, known: &Partition) -> Option<PartitionState> {
+    fn next(&self, machine: &Machine, topic: &Topic, index: i32, current: &Partition) -> Option<PartitionState> {
         let election = if settings::unclean(machine, &topic.name) { Election::Unclean } else { Election::Online };
         let is_up = |broker: i32| self.up.contains(&broker);
-        let known = PartitionState::from(known);
-        let without = decide(&known, self.without_lost(known.clone()), election, is_up);
+        let current = PartitionState::from(current);
+        let without = decide(&current, self.shrink_isr(current.clone()), election, is_up);
         let key = TopicPartition { topic: topic.id, partition: index };
-        let copied = machine.controller.is_copied(key, machine.now());
-        let with = self.with_returned(without.clone(), copied);
+        let caught_up = machine.controller.is_caught_up(key, machine.now());
+        let with = self.expand_isr(without.clone(), caught_up);
         let next = decide(&without, with, election, is_up);
-        (next != known).then_some(next)
+        (next != current).then_some(next)
     }
 
     /// Removes offline replicas from the ISR. Also removes lagging replicas if the leader is responsive, and so can
     /// detect the lag.
-    fn without_lost(&self, mut state: PartitionState) -> PartitionState {
+    fn shrink_isr(&self, mut state: PartitionState) -> PartitionState {
         let (leader, watched) = (state.leader, self.catching_up.contains(&state.leader));
-        let stays = |broker: i32| !watched || broker == leader || self.in_time.contains(&broker);
+        let stays = |broker: i32| !watched || broker == leader || self.not_lagging.contains(&broker);
         state.isr.retain(|broker| self.up.contains(broker) && stays(*broker));
         state
     }
 
     /// Adds the replicas that can fetch from the leader to the ISR. Replicas that a reassignment adds must catch up
     /// first.
-    fn with_returned(&self, mut state: PartitionState, copied: bool) -> PartitionState {
+    fn expand_isr(&self, mut state: PartitionState, caught_up: bool) -> PartitionState {
         if self.catching_up.contains(&state.leader) {
-            let comes = |broker: &i32| self.catching_up.contains(broker) && (copied || !state.adding.contains(broker));
+            let comes =
+                |broker: &i32| self.catching_up.contains(broker) && (caught_up || !state.adding.contains(broker));
             let returned = state.replicas.iter().copied().filter(|b| !state.isr.contains(b) && comes(b));
             let returned: Vec<i32> = returned.collect();
             state.isr.extend(returned);

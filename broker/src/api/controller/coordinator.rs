@@ -9,6 +9,7 @@ use kafka_protocol::messages::{BrokerId, FindCoordinatorRequest, FindCoordinator
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::machine::{Context, Machine, Outcome};
+use crate::protocol::api_error::default_message;
 use crate::storage::metadata::TopicPartition;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 
@@ -68,7 +69,7 @@ pub(crate) fn find_coordinator(machine: &mut Machine, cx: &Context, request: &Fi
                 batched(key, Err(ResponseError::InvalidRequest))
             }
             None => batched(key, Err(ResponseError::InvalidRequest))
-                .with_error_message(Some(StrBytes::from_static_str(message(ResponseError::InvalidRequest)))),
+                .with_error_message(Some(StrBytes::from_static_str(default_message(ResponseError::InvalidRequest)))),
         });
         let found = found.collect();
         return FindCoordinatorResponse::default().with_coordinators(found).into();
@@ -82,25 +83,11 @@ pub(crate) fn find_coordinator(machine: &mut Machine, cx: &Context, request: &Fi
             .with_error_message(Some(StrBytes::from_static_str("NONE"))),
         Err(error) => response
             .with_error_code(error.code())
-            .with_error_message(Some(StrBytes::from_static_str(message(error))))
+            .with_error_message(Some(StrBytes::from_static_str(default_message(error))))
             .with_node_id(BrokerId(-1))
             .with_port(-1),
     }
     .into()
-}
-
-/// Returns Kafka's message for the errors of this API.
-fn message(error: ResponseError) -> &'static str {
-    match error {
-        ResponseError::CoordinatorNotAvailable => "The coordinator is not available.",
-        ResponseError::GroupAuthorizationFailed => "Group authorization failed.",
-        ResponseError::TransactionalIdAuthorizationFailed => "Transactional Id authorization failed.",
-        ResponseError::ClusterAuthorizationFailed => "Cluster authorization failed.",
-        _ => {
-            "This most likely occurs because of a request being malformed by the client library or the message was \
-             sent to an incompatible broker. See the broker logs for more details."
-        }
-    }
 }
 
 /// The address of a coordinator.
@@ -149,7 +136,7 @@ fn authorize(machine: &Machine, cx: &Context, kind: CoordinatorKind, key: &str) 
             (Operation::ClusterAction, ResourceType::Cluster, CLUSTER, ResponseError::ClusterAuthorizationFailed)
         }
     };
-    if cx.may(machine, operation, resource, name) { Ok(()) } else { Err(error) }
+    if cx.is_authorized(machine, operation, resource, name) { Ok(()) } else { Err(error) }
 }
 
 /// Validates a share partition key of the form `group:topic id:partition`. The whole key is hashed.

@@ -17,23 +17,23 @@ pub(crate) enum Election {
 /// whose replicas have caught up, and elects a leader. The ISR never becomes empty: its last members remain, and the
 /// partition has no leader.
 pub(crate) fn decide(
-    known: &PartitionState,
+    current: &PartitionState,
     mut target: PartitionState,
     election: Election,
     is_up: impl Fn(i32) -> bool,
 ) -> PartitionState {
     complete(&mut target);
-    let (leader, clean) = choose(known.leader, &target, election, is_up);
+    let (leader, clean) = choose(current.leader, &target, election, is_up);
     if target.isr.is_empty() {
-        target.isr.clone_from(&known.isr);
+        target.isr.clone_from(&current.isr);
         target.isr.retain(|broker| target.replicas.contains(broker));
     }
     if !clean {
         target.isr = vec![leader];
     }
     // Clients must notice a removed replica as well as a new leader, so both bump the leader epoch.
-    let dropped = known.replicas.iter().any(|broker| !target.replicas.contains(broker));
-    target.leader_epoch = known.leader_epoch + i32::from(leader != known.leader || dropped);
+    let dropped = current.replicas.iter().any(|broker| !target.replicas.contains(broker));
+    target.leader_epoch = current.leader_epoch + i32::from(leader != current.leader || dropped);
     target.leader = leader;
     target
 }

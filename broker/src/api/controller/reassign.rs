@@ -21,8 +21,9 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::election::{Election, decide};
 use super::settings;
+use crate::api::admin::assignment;
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 use crate::storage::metadata::change::{Change, PartitionState};
 use crate::storage::metadata::{Partition, TopicPartition};
@@ -30,18 +31,18 @@ use crate::storage::metadata::{Partition, TopicPartition};
 /// Handles `AlterPartitionReassignments`: starts, replaces or cancels the reassignment of each partition independently.
 pub(crate) fn alter(machine: &mut Machine, cx: &Context, request: &AlterPartitionReassignmentsRequest) -> Outcome {
     let may_resize = cx.version < 1 || request.allow_replication_factor_change;
-    let denied = !cx.may(machine, Operation::Alter, ResourceType::Cluster, CLUSTER);
+    let denied = !cx.is_authorized(machine, Operation::Alter, ResourceType::Cluster, CLUSTER);
     let (mut responses, mut changes) = (Vec::new(), Vec::new());
     for topic in &request.topics {
-        let mut told = ReassignableTopicResponse::default().with_name(topic.name.clone());
-        for asked in &topic.partitions {
+        let mut result = ReassignableTopicResponse::default().with_name(topic.name.clone());
+        for requested in &topic.partitions {
             let outcome = if denied {
                 Err(ResponseError::ClusterAuthorizationFailed.into())
             } else {
-                change(machine, &topic.name, asked, may_resize)
+                change(machine, &topic.name, requested, may_resize)
             };
-            let partition = ReassignablePartitionResponse::default().with_partition_index(asked.partition_index);
-            told.partitions.push(match outcome {
+            let partition = ReassignablePartitionResponse::default().with_partition_index(requested.partition_index);
+            result.partitions.push(match outcome {
                 Ok(change) => {
                     changes.extend(change);
                     partition.with_error_message(None)
@@ -53,7 +54,7 @@ pub(crate) fn alter(machine: &mut Machine, cx: &Context, request: &AlterPartitio
                 Err(why) => partition.with_error_code(why.code()).with_error_message(why.text()),
             });
         }
-        responses.push(told);
+        responses.push(result);
     }
     let response = AlterPartitionReassignmentsResponse::default()
         .with_allow_replication_factor_change(may_resize)
@@ -69,7 +70,7 @@ pub(crate) fn alter(machine: &mut Machine, cx: &Context, request: &AlterPartitio
 }
 
 fn failed(response: AlterPartitionReassignmentsResponse, error: ResponseError) -> AlterPartitionReassignmentsResponse {
-    response.with_error_code(error.code()).with_error_message(Refusal::from(error).text())
+    response.with_error_code(error.code()).with_error_message(ApiError::from(error).text())
 }
 
 /// Commits the changes, and starts the catch-up timers of the added replicas.
@@ -87,7 +88,7 @@ fn begin(machine: &mut Machine, changes: Vec<Change>) -> std::io::Result<()> {
     let waiting: Vec<TopicPartition> = changes.iter().filter_map(waits).collect();
     machine.commit(changes)?;
     for key in waiting {
-        machine.controller.copied.insert(key, at);
+        machine.controller.caught_up.insert(key, at);
         machine.wake_at(at);
     }
     Ok(())
@@ -96,127 +97,106 @@ fn begin(machine: &mut Machine, changes: Vec<Change>) -> std::io::Result<()> {
 fn change(
     machine: &Machine,
     topic: &str,
-    asked: &ReassignablePartition,
+    requested: &ReassignablePartition,
     may_resize: bool,
-) -> Result<Option<Change>, Refusal> {
-    let index = asked.partition_index;
-    let unknown = |text: String| Refusal::new(ResponseError::UnknownTopicOrPartition, text);
+) -> Result<Option<Change>, ApiError> {
+    let index = requested.partition_index;
+    let unknown = |text: String| ApiError::new(ResponseError::UnknownTopicOrPartition, text);
     let found =
         machine.metadata.topic(topic).ok_or_else(|| unknown(format!("Unable to find a topic named {topic}.")))?;
     let key = TopicPartition { topic: found.id, partition: index };
-    let known =
+    let current =
         machine.metadata.partition(key).ok_or_else(|| unknown(format!("Unable to find partition {topic}:{index}.")))?;
-    let to = match &asked.replicas {
-        None => cancelled(machine, topic, index, known)?,
+    let to = match &requested.replicas {
+        None => cancelled(machine, topic, index, current)?,
         Some(replicas) => {
-            let replicas: Vec<i32> = replicas.iter().map(|broker| broker.0).collect();
-            check(machine, &replicas)?;
+            let replicas = assignment::check(machine, replicas, None)?;
             if !may_resize {
-                check_size(known, replicas.len())?;
+                check_size(current, replicas.len())?;
             }
-            moved(known, replicas)
+            moved(current, replicas)
         }
     };
-    let to = decide(&PartitionState::from(known), to, Election::Online, |broker| machine.metadata.is_alive(broker));
-    let changed = to != PartitionState::from(known);
+    let to = decide(&PartitionState::from(current), to, Election::Online, |broker| machine.metadata.is_alive(broker));
+    let changed = to != PartitionState::from(current);
     Ok(changed.then_some(Change::PartitionChanged { id: found.id, partition: index, to }))
 }
 
-/// Validates a manual replica assignment as Kafka does.
-fn check(machine: &Machine, replicas: &[i32]) -> Result<(), Refusal> {
-    let refuse = |text: String| Err(Refusal::new(ResponseError::InvalidReplicaAssignment, text));
-    if replicas.is_empty() {
-        return refuse("The manual partition assignment includes an empty replica list.".to_owned());
-    }
-    let mut sorted = replicas.to_vec();
-    sorted.sort_unstable();
-    let mut seen = None;
-    for broker in sorted {
-        if !machine.metadata.brokers.contains_key(&broker) {
-            return refuse(format!(
-                "The manual partition assignment includes broker {broker}, but no such broker is registered."
-            ));
-        }
-        if seen == Some(broker) {
-            return refuse(format!("The manual partition assignment includes the broker {broker} more than once."));
-        }
-        seen = Some(broker);
-    }
-    Ok(())
-}
-
-fn check_size(known: &Partition, size: usize) -> Result<(), Refusal> {
-    let before = known.replicas.iter().filter(|broker| !known.removing.contains(broker)).count();
+fn check_size(current: &Partition, size: usize) -> Result<(), ApiError> {
+    let before = current.replicas.iter().filter(|broker| !current.removing.contains(broker)).count();
     if before == size {
         return Ok(());
     }
     let text = format!("The replication factor is changed from {before} to {size}");
-    Err(Refusal::new(ResponseError::InvalidReplicationFactor, text))
+    Err(ApiError::new(ResponseError::InvalidReplicationFactor, text))
 }
 
 /// Returns the intermediate state of a reassignment, which lists the target replicas before those being removed.
-fn moved(known: &Partition, wanted: Vec<i32>) -> PartitionState {
+fn moved(current: &Partition, wanted: Vec<i32>) -> PartitionState {
     let less = |all: &[i32], taken: &[i32]| -> Vec<i32> {
         let rest: BTreeSet<i32> = all.iter().copied().filter(|broker| !taken.contains(broker)).collect();
         rest.into_iter().collect()
     };
-    let removing = less(&known.replicas, &wanted);
-    let adding = less(&wanted, &known.replicas);
+    let removing = less(&current.replicas, &wanted);
+    let adding = less(&wanted, &current.replicas);
     let replicas = wanted.into_iter().chain(removing.iter().copied()).collect();
-    PartitionState { replicas, adding, removing, ..PartitionState::from(known) }
+    PartitionState { replicas, adding, removing, ..PartitionState::from(current) }
 }
 
 /// Returns the state that reverts an ongoing reassignment.
-fn cancelled(machine: &Machine, topic: &str, index: i32, known: &Partition) -> Result<PartitionState, Refusal> {
-    if known.adding.is_empty() && known.removing.is_empty() {
+fn cancelled(machine: &Machine, topic: &str, index: i32, current: &Partition) -> Result<PartitionState, ApiError> {
+    if current.adding.is_empty() && current.removing.is_empty() {
         return Err(ResponseError::NoReassignmentInProgress.into());
     }
-    let stays = |broker: &i32| !known.adding.contains(broker);
-    let replicas: Vec<i32> = known.replicas.iter().copied().filter(stays).collect();
-    let mut isr: Vec<i32> = known.isr.iter().copied().filter(stays).collect();
+    let stays = |broker: &i32| !current.adding.contains(broker);
+    let replicas: Vec<i32> = current.replicas.iter().copied().filter(stays).collect();
+    let mut isr: Vec<i32> = current.isr.iter().copied().filter(stays).collect();
     if isr.is_empty() {
         if !settings::unclean(machine, topic) {
             let text = format!(
                 "Unable to revert partition assignment for {topic}:{index} because it would require an unclean leader \
                  election."
             );
-            return Err(Refusal::new(ResponseError::InvalidReplicaAssignment, text));
+            return Err(ApiError::new(ResponseError::InvalidReplicaAssignment, text));
         }
         isr.extend(replicas.first());
     }
-    Ok(PartitionState { replicas, isr, adding: Vec::new(), removing: Vec::new(), ..PartitionState::from(known) })
+    Ok(PartitionState { replicas, isr, adding: Vec::new(), removing: Vec::new(), ..PartitionState::from(current) })
 }
 
 /// Handles `ListPartitionReassignments`: lists the ongoing reassignments of the requested partitions, or of all.
 pub(crate) fn list(machine: &mut Machine, cx: &Context, request: &ListPartitionReassignmentsRequest) -> Outcome {
     let response = ListPartitionReassignmentsResponse::default().with_error_message(None);
-    if !cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
-        let why = Refusal::from(ResponseError::ClusterAuthorizationFailed);
+    if !cx.is_authorized(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
+        let why = ApiError::from(ResponseError::ClusterAuthorizationFailed);
         return response.with_error_code(why.code()).with_error_message(why.text()).into();
     }
     let metadata = &machine.metadata;
     let topics = match &request.topics {
         None => metadata.topics().map(|topic| ongoing(topic, 0..i32::MAX)).collect::<Vec<_>>(),
-        Some(asked) => {
-            let known = asked.iter().filter_map(|asked| Some((metadata.topic(&asked.name)?, asked)));
-            known.map(|(topic, asked)| ongoing(topic, asked.partition_indexes.iter().copied())).collect()
+        Some(requested) => {
+            let current = requested.iter().filter_map(|requested| Some((metadata.topic(&requested.name)?, requested)));
+            current.map(|(topic, requested)| ongoing(topic, requested.partition_indexes.iter().copied())).collect()
         }
     };
     response.with_topics(topics.into_iter().filter(|topic| !topic.partitions.is_empty()).collect()).into()
 }
 
-fn ongoing(topic: &crate::storage::metadata::Topic, asked: impl IntoIterator<Item = i32>) -> OngoingTopicReassignment {
+fn ongoing(
+    topic: &crate::storage::metadata::Topic,
+    requested: impl IntoIterator<Item = i32>,
+) -> OngoingTopicReassignment {
     let ids = |brokers: &[i32]| brokers.iter().copied().map(BrokerId).collect::<Vec<_>>();
-    let told = |(index, known): (i32, &Partition)| {
+    let response = |(index, current): (i32, &Partition)| {
         OngoingPartitionReassignment::default()
             .with_partition_index(index)
-            .with_replicas(ids(&known.replicas))
-            .with_adding_replicas(ids(&known.adding))
-            .with_removing_replicas(ids(&known.removing))
+            .with_replicas(ids(&current.replicas))
+            .with_adding_replicas(ids(&current.adding))
+            .with_removing_replicas(ids(&current.removing))
     };
     let at = |index: i32| Some((index, topic.partitions.get(usize::try_from(index).ok()?)?));
-    let moving = |(_, known): &(i32, &Partition)| !known.adding.is_empty() || !known.removing.is_empty();
-    let partitions = asked.into_iter().map_while(at).filter(moving).map(told).collect();
+    let moving = |(_, current): &(i32, &Partition)| !current.adding.is_empty() || !current.removing.is_empty();
+    let partitions = requested.into_iter().map_while(at).filter(moving).map(response).collect();
     OngoingTopicReassignment::default()
         .with_name(TopicName(StrBytes::from_string(topic.name.clone())))
         .with_partitions(partitions)

@@ -16,9 +16,9 @@ const UNCLEAN: i8 = 1;
 fn a_stopped_brokers_leaders_move_and_it_leaves_the_isr() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerStopped { broker: 1 });
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.leader_epoch, known.partition_epoch), (2, 1, 1));
-    assert_eq!(known.isr, [2, 3]);
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.leader_epoch, current.partition_epoch), (2, 1, 1));
+    assert_eq!(current.isr, [2, 3]);
 }
 
 #[test]
@@ -26,18 +26,18 @@ fn a_broker_that_comes_back_is_in_sync_again_and_does_not_lead_by_itself() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerStopped { broker: 1 });
     world.lift(&Fault::BrokerStopped { broker: 1 });
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.leader_epoch), (2, 1));
-    assert_eq!(known.isr, [2, 3, 1]);
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.leader_epoch), (2, 1));
+    assert_eq!(current.isr, [2, 3, 1]);
 }
 
 #[test]
 fn a_followers_end_changes_no_leader_epoch() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerStopped { broker: 3 });
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.leader_epoch, known.partition_epoch), (1, 0, 1));
-    assert_eq!(known.isr, [1, 2]);
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.leader_epoch, current.partition_epoch), (1, 0, 1));
+    assert_eq!(current.isr, [1, 2]);
 }
 
 #[test]
@@ -45,14 +45,14 @@ fn the_last_in_sync_replica_stays_without_a_leader() {
     let mut world = World::new(&[&[1, 2]]);
     world.inject(Fault::BrokerStopped { broker: 1 });
     world.inject(Fault::BrokerStopped { broker: 2 });
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.leader_epoch), (-1, 2));
-    assert_eq!(known.isr, [2]);
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.leader_epoch), (-1, 2));
+    assert_eq!(current.isr, [2]);
     world.lift(&Fault::BrokerStopped { broker: 1 });
     assert_eq!(world.partition(0).leader, -1, "1 does not have what 2 has");
     world.lift(&Fault::BrokerStopped { broker: 2 });
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.isr), (2, vec![2, 1]));
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.isr), (2, vec![2, 1]));
 }
 
 #[test]
@@ -60,8 +60,8 @@ fn a_new_partition_is_led_by_a_replica_that_is_up() {
     let mut world = World::new(&[&[1, 2]]);
     world.inject(Fault::BrokerStopped { broker: 1 });
     world.add_partition(&[1, 3]);
-    let known = world.partition(1);
-    assert_eq!((known.leader, known.isr), (3, vec![3]));
+    let current = world.partition(1);
+    assert_eq!((current.leader, current.isr), (3, vec![3]));
 }
 
 #[test]
@@ -71,8 +71,8 @@ fn an_unclean_leader_leads_where_the_topic_allows_it() {
     world.inject(Fault::BrokerStopped { broker: 1 });
     world.inject(Fault::BrokerStopped { broker: 2 });
     world.lift(&Fault::BrokerStopped { broker: 1 });
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.isr), (1, vec![1]));
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.isr), (1, vec![1]));
 }
 
 #[test]
@@ -82,8 +82,8 @@ fn a_frozen_broker_is_fenced_when_its_session_ends() {
     world.pass(8_999);
     assert_eq!(world.partition(0).leader, 1);
     world.pass(1);
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.isr), (2, vec![2, 3]));
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.isr), (2, vec![2, 3]));
     world.lift(&Fault::BrokerFrozen { broker: 1 });
     assert_eq!(world.partition(0).isr, [2, 3, 1]);
 }
@@ -103,10 +103,10 @@ fn a_frozen_follower_leaves_the_isr_when_it_lags_for_too_long() {
 fn an_isolated_broker_tells_what_it_knew() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerIsolated { broker: 1 });
-    assert_eq!(world.leader_as_told_by(1), 1);
-    assert_eq!(world.leader_as_told_by(2), 2);
+    assert_eq!(world.leader_reported_by(1), 1);
+    assert_eq!(world.leader_reported_by(2), 2);
     world.lift(&Fault::BrokerIsolated { broker: 1 });
-    assert_eq!(world.leader_as_told_by(1), 2);
+    assert_eq!(world.leader_reported_by(1), 2);
 }
 
 #[test]
@@ -118,8 +118,8 @@ fn preferred_leaders_are_elected_on_request() {
     assert_eq!(world.elect(PREFERRED, 7), Some(ResponseError::UnknownTopicOrPartition));
     world.lift(&Fault::BrokerStopped { broker: 1 });
     assert_eq!(world.elect_all(PREFERRED), [(0, None)], "partitions that need no election are left out");
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.leader_epoch), (1, 2));
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.leader_epoch), (1, 2));
 }
 
 #[test]
@@ -131,8 +131,8 @@ fn an_unclean_election_needs_a_partition_without_a_leader_and_a_replica_that_is_
     assert_eq!(world.elect(UNCLEAN, 0), Some(ResponseError::EligibleLeadersNotAvailable));
     world.lift(&Fault::BrokerStopped { broker: 1 });
     assert_eq!(world.elect(UNCLEAN, 0), None);
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.isr), (1, vec![1]));
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.isr), (1, vec![1]));
 }
 
 #[test]
@@ -150,13 +150,13 @@ fn leaders_go_back_to_preferred_replicas_after_a_while() {
 fn a_reassignment_shows_what_it_adds_and_removes_until_replicas_have_copied() {
     let mut world = World::new(&[&[1, 2]]);
     assert_eq!(world.reassign(0, Some(&[3, 2])), None);
-    let known = world.partition(0);
-    assert_eq!((known.replicas.as_slice(), known.isr.as_slice()), ([3, 2, 1].as_slice(), [1, 2].as_slice()));
+    let current = world.partition(0);
+    assert_eq!((current.replicas.as_slice(), current.isr.as_slice()), ([3, 2, 1].as_slice(), [1, 2].as_slice()));
     assert_eq!(world.reassignments(), [(0, vec![3, 2, 1], vec![3], vec![1])]);
     world.pass(world::COPY_MS);
-    let known = world.partition(0);
-    assert_eq!((known.replicas, known.isr), (vec![3, 2], vec![2, 3]));
-    assert_eq!((known.leader, known.leader_epoch), (3, 1), "the old leader is gone");
+    let current = world.partition(0);
+    assert_eq!((current.replicas, current.isr), (vec![3, 2], vec![2, 3]));
+    assert_eq!((current.leader, current.leader_epoch), (3, 1), "the old leader is gone");
     assert!(world.reassignments().is_empty());
 }
 
@@ -164,8 +164,8 @@ fn a_reassignment_shows_what_it_adds_and_removes_until_replicas_have_copied() {
 fn a_new_order_of_replicas_is_no_move() {
     let mut world = World::new(&[&[1, 2]]);
     assert_eq!(world.reassign(0, Some(&[2, 1])), None);
-    let known = world.partition(0);
-    assert_eq!((known.replicas, known.leader, known.leader_epoch), (vec![2, 1], 1, 0));
+    let current = world.partition(0);
+    assert_eq!((current.replicas, current.leader, current.leader_epoch), (vec![2, 1], 1, 0));
     assert!(world.reassignments().is_empty());
 }
 
@@ -175,8 +175,8 @@ fn a_cancelled_reassignment_leaves_replicas_as_they_were() {
     assert_eq!(world.reassign(0, None), Some(ResponseError::NoReassignmentInProgress));
     world.reassign(0, Some(&[3]));
     assert_eq!(world.reassign(0, None), None);
-    let known = world.partition(0);
-    assert_eq!((known.replicas, known.isr, known.leader), (vec![1, 2], vec![1, 2], 1));
+    let current = world.partition(0);
+    assert_eq!((current.replicas, current.isr, current.leader), (vec![1, 2], vec![1, 2], 1));
 }
 
 #[test]
@@ -211,8 +211,8 @@ fn leaders_are_moved_on_demand() {
     world.inject(Fault::BrokerStopped { broker: 3 });
     let refused = FaultError::NotEligible { broker: 3, topic: "t".to_owned(), partition: 0 };
     assert_eq!(world.perform(move_to(Some(3))), Err(refused));
-    let known = world.partition(0);
-    assert_eq!((known.leader, known.leader_epoch), (1, 2));
+    let current = world.partition(0);
+    assert_eq!((current.leader, current.leader_epoch), (1, 2));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use kafka_protocol::messages::delete_records_request::{DeleteRecordsPartition, D
 use kafka_protocol::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 
-use super::lookup::{self, Asks};
+use super::lookup::{self, ServedBy};
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::storage::metadata::acl::{Operation, ResourceType};
 use crate::storage::metadata::{TopicPartition, is_internal};
@@ -18,9 +18,9 @@ pub(crate) fn delete_records(machine: &mut Machine, cx: &Context, request: &Dele
     let mut topics = Vec::new();
     for topic in &request.topics {
         let mut partitions = Vec::new();
-        for asked in &topic.partitions {
-            let result = DeleteRecordsPartitionResult::default().with_partition_index(asked.partition_index);
-            partitions.push(match delete(machine, cx, topic, asked) {
+        for requested in &topic.partitions {
+            let result = DeleteRecordsPartitionResult::default().with_partition_index(requested.partition_index);
+            partitions.push(match delete(machine, cx, topic, requested) {
                 Ok(start) => result.with_low_watermark(start),
                 Err(error) => result.with_low_watermark(-1).with_error_code(error.code()),
             });
@@ -34,22 +34,22 @@ fn delete(
     machine: &mut Machine,
     cx: &Context,
     topic: &DeleteRecordsTopic,
-    asked: &DeleteRecordsPartition,
+    requested: &DeleteRecordsPartition,
 ) -> Result<i64, ResponseError> {
-    if !cx.may(machine, Operation::Delete, ResourceType::Topic, &topic.name) {
+    if !cx.is_authorized(machine, Operation::Delete, ResourceType::Topic, &topic.name) {
         return Err(ResponseError::TopicAuthorizationFailed);
     }
     let id = machine.metadata.topic(&topic.name).map(|topic| topic.id);
-    let key = id.map(|topic| TopicPartition { topic, partition: asked.partition_index });
+    let key = id.map(|topic| TopicPartition { topic, partition: requested.partition_index });
     if key.and_then(|key| machine.metadata.partition(key)).is_some() && is_internal(&topic.name) {
         return Err(ResponseError::InvalidTopicException);
     }
-    let (_, log) = lookup::partition(machine, cx, key, -1, Asks::Leader)?;
+    let (_, log) = lookup::partition(machine, cx, key, -1, ServedBy::Leader)?;
     let (start, end) = (log.start_offset(), log.end_offset());
     if !machine.config().topic(&topic.name).cleanup_delete {
         return Err(ResponseError::PolicyViolation);
     }
-    let to = if asked.offset == HIGH_WATERMARK { end } else { asked.offset };
+    let to = if requested.offset == HIGH_WATERMARK { end } else { requested.offset };
     if !(0..=end).contains(&to) {
         return Err(ResponseError::OffsetOutOfRange);
     }

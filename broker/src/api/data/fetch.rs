@@ -10,21 +10,21 @@ use kafka_protocol::messages::{BrokerId, FetchRequest, FetchResponse};
 use kafka_protocol::protocol::StrBytes;
 
 use super::lookup::Node;
-use super::read::{self, Bounds, Isolation, Reading};
-use super::session::{PartitionRef, Plan, Said, TopicRef, Want};
-use crate::api::machine::{Context, Machine, Outcome, Ticket};
+use super::read::{self, FetchLimits, Isolation, ReadResult};
+use super::session::{FetchContext, FetchParams, PartitionRef, SessionRequest, TopicRef};
+use crate::api::machine::{Context, Machine, Outcome, RequestId};
 use crate::protocol::Timestamp;
 use crate::storage::metadata::TopicPartition;
 
 /// The first version with fetch sessions.
-const SESSIONS: i16 = 7;
+const SESSIONS_VERSION: i16 = 7;
 /// The first version that identifies topics by id.
-const BY_ID: i16 = 13;
+const TOPIC_ID_VERSION: i16 = 13;
 
 /// Whether a parked fetch may keep waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Wait {
-    More,
+    Continue,
     Over,
 }
 
@@ -33,60 +33,61 @@ pub(crate) enum Wait {
 pub(crate) struct Parked {
     pub(crate) cx: Context,
     pub(crate) until: Timestamp,
-    plan: Plan,
-    bounds: Bounds,
+    context: FetchContext,
+    limits: FetchLimits,
     keys: Vec<TopicPartition>,
 }
 
 /// Handles `Fetch`. Responds immediately, or parks the request until `min_bytes` are available or `max_wait_ms`
 /// expires.
 pub(crate) fn fetch(machine: &mut Machine, cx: &Context, request: FetchRequest) -> Outcome {
-    let bounds = bounds(machine, cx, &request);
+    let limits = limits(machine, cx, &request);
     let until = cx.now + i64::from(request.max_wait_ms.max(0));
-    let said = said(cx, request);
-    let plan = match machine.data.sessions.entry(cx.broker).or_default().plan(said, cx.now) {
-        Ok(plan) => plan,
+    let declared = session_request(cx, request);
+    let context = match machine.data.sessions.entry(cx.broker).or_default().context(declared, cx.now) {
+        Ok(context) => context,
         Err(error) => return FetchResponse::default().with_error_code(error.code()).into(),
     };
-    let Some(reading) = read_plan(machine, cx, &plan, &bounds) else { return stale().into() };
-    if until <= cx.now || !reading.may_wait(&bounds) {
-        return answer(machine, cx, plan, reading).into();
+    let Some(reading) = read_context(machine, cx, &context, &limits) else { return stale().into() };
+    if until <= cx.now || !reading.may_wait(&limits) {
+        return respond(machine, cx, context, reading).into();
     }
     let keys = reading.waits_for;
-    park(machine, cx.ticket, Parked { cx: cx.clone(), until, plan, bounds, keys });
+    park(machine, cx.request_id, Parked { cx: cx.clone(), until, context, limits, keys });
     machine.wake_at(until);
     Outcome::Parked
 }
 
-fn bounds(machine: &Machine, cx: &Context, request: &FetchRequest) -> Bounds {
-    let most = i32::try_from(machine.config().broker_i64("fetch.max.bytes")).unwrap_or(i32::MAX);
-    let max_bytes = request.max_bytes.clamp(0, most.max(0));
+fn limits(machine: &Machine, cx: &Context, request: &FetchRequest) -> FetchLimits {
+    let max = i32::try_from(machine.config().broker_i64("fetch.max.bytes")).unwrap_or(i32::MAX);
+    let max_bytes = request.max_bytes.clamp(0, max.max(0));
     let isolation = if request.isolation_level == 1 { Isolation::Committed } else { Isolation::Uncommitted };
-    let rack = (cx.version >= read::FROM_FOLLOWER).then(|| request.rack_id.to_string());
-    Bounds { min_bytes: request.min_bytes.min(max_bytes), max_bytes, isolation, rack }
+    let rack = (cx.version >= read::FOLLOWER_FETCH_VERSION).then(|| request.rack_id.to_string());
+    FetchLimits { min_bytes: request.min_bytes.min(max_bytes), max_bytes, isolation, rack }
 }
 
-fn said(cx: &Context, request: FetchRequest) -> Said {
-    let by_id = cx.version >= BY_ID;
+fn session_request(cx: &Context, request: FetchRequest) -> SessionRequest {
+    let by_id = cx.version >= TOPIC_ID_VERSION;
     let name = |topic, id| if by_id { TopicRef::Id(id) } else { TopicRef::Name(topic) };
-    let wants = request.topics.into_iter().flat_map(|FetchTopic { topic, topic_id, partitions, .. }| {
+    let fetches = request.topics.into_iter().flat_map(|FetchTopic { topic, topic_id, partitions, .. }| {
         let topic = name(topic, topic_id);
-        partitions.into_iter().map(move |asked| Want {
-            at: PartitionRef { topic: topic.clone(), partition: asked.partition },
-            offset: asked.fetch_offset,
-            max_bytes: asked.partition_max_bytes,
-            leader_epoch: asked.current_leader_epoch,
-            last_fetched_epoch: asked.last_fetched_epoch,
+        partitions.into_iter().map(move |requested| FetchParams {
+            at: PartitionRef { topic: topic.clone(), partition: requested.partition },
+            offset: requested.fetch_offset,
+            max_bytes: requested.partition_max_bytes,
+            leader_epoch: requested.current_leader_epoch,
+            last_fetched_epoch: requested.last_fetched_epoch,
         })
     });
-    let wants = wants.collect();
-    let forgotten = request.forgotten_topics_data.into_iter().flat_map(|gone| {
-        let topic = name(gone.topic, gone.topic_id);
-        gone.partitions.into_iter().map(move |partition| PartitionRef { topic: topic.clone(), partition })
+    let fetches = fetches.collect();
+    let forgotten = request.forgotten_topics_data.into_iter().flat_map(|removed| {
+        let topic = name(removed.topic, removed.topic_id);
+        removed.partitions.into_iter().map(move |partition| PartitionRef { topic: topic.clone(), partition })
     });
     // Versions without sessions behave like sessionless requests.
-    let (id, epoch) = if cx.version >= SESSIONS { (request.session_id, request.session_epoch) } else { (0, -1) };
-    Said { id, epoch, by_id, wants, forgotten: forgotten.collect() }
+    let (id, epoch) =
+        if cx.version >= SESSIONS_VERSION { (request.session_id, request.session_epoch) } else { (0, -1) };
+    SessionRequest { id, epoch, by_id, fetches, forgotten: forgotten.collect() }
 }
 
 fn stale() -> FetchResponse {
@@ -94,26 +95,30 @@ fn stale() -> FetchResponse {
 }
 
 /// Reads the partitions of a fetch context. Returns `None` if another request has advanced its session in the meantime.
-fn read_plan(machine: &Machine, cx: &Context, plan: &Plan, bounds: &Bounds) -> Option<Reading> {
-    match plan {
-        Plan::Once(wants) | Plan::Full(wants) => Some(read::read(machine, cx, wants.iter(), bounds)),
-        Plan::Incremental { id, epoch } => {
+fn read_context(machine: &Machine, cx: &Context, context: &FetchContext, limits: &FetchLimits) -> Option<ReadResult> {
+    match context {
+        FetchContext::Sessionless(fetches) | FetchContext::Full(fetches) => {
+            Some(read::read(machine, cx, fetches.iter(), limits))
+        }
+        FetchContext::Incremental { id, epoch } => {
             let session = machine.data.sessions.get(&cx.broker)?.get(*id, *epoch)?;
-            Some(read::read(machine, cx, session.wants(), bounds))
+            Some(read::read(machine, cx, session.fetches(), limits))
         }
     }
 }
 
-fn answer(machine: &mut Machine, cx: &Context, plan: Plan, reading: Reading) -> FetchResponse {
+fn respond(machine: &mut Machine, cx: &Context, context: FetchContext, reading: ReadResult) -> FetchResponse {
     let mut partitions = reading.partitions;
-    partitions.extend(reading.refused);
-    let most = usize::try_from(machine.config().broker_i64("max.incremental.fetch.session.cache.slots")).unwrap_or(0);
+    partitions.extend(reading.rejected);
+    let max = usize::try_from(machine.config().broker_i64("max.incremental.fetch.session.cache.slots")).unwrap_or(0);
     let sessions = machine.data.sessions.entry(cx.broker).or_default();
-    let session_id = match plan {
-        Plan::Once(_) => 0,
-        Plan::Full(wants) => sessions.begin(wants, cx.version >= BY_ID, &partitions, (most, cx.now)),
-        Plan::Incremental { id, .. } => {
-            sessions.tell(id, &mut partitions);
+    let session_id = match context {
+        FetchContext::Sessionless(_) => 0,
+        FetchContext::Full(fetches) => {
+            sessions.begin(fetches, cx.version >= TOPIC_ID_VERSION, &partitions, (max, cx.now))
+        }
+        FetchContext::Incremental { id, .. } => {
+            sessions.update_response(id, &mut partitions);
             id
         }
     };
@@ -151,20 +156,20 @@ fn endpoint(node: Node) -> NodeEndpoint {
         .with_rack(rack)
 }
 
-fn park(machine: &mut Machine, ticket: Ticket, parked: Parked) {
+fn park(machine: &mut Machine, request_id: RequestId, parked: Parked) {
     for key in &parked.keys {
-        machine.data.waiting.entry(*key).or_default().insert(ticket);
+        machine.data.waiting.entry(*key).or_default().insert(request_id);
     }
-    machine.data.parked.insert(ticket, parked);
+    machine.data.parked.insert(request_id, parked);
 }
 
 /// Removes a parked fetch and its registrations with partitions.
-pub(crate) fn unpark(machine: &mut Machine, ticket: Ticket) -> Option<Parked> {
-    let parked = machine.data.parked.remove(&ticket)?;
+pub(crate) fn unpark(machine: &mut Machine, request_id: RequestId) -> Option<Parked> {
+    let parked = machine.data.parked.remove(&request_id)?;
     for key in &parked.keys {
-        if let Some(tickets) = machine.data.waiting.get_mut(key) {
-            tickets.remove(&ticket);
-            if tickets.is_empty() {
+        if let Some(request_ids) = machine.data.waiting.get_mut(key) {
+            request_ids.remove(&request_id);
+            if request_ids.is_empty() {
                 machine.data.waiting.remove(key);
             }
         }
@@ -173,17 +178,17 @@ pub(crate) fn unpark(machine: &mut Machine, ticket: Ticket) -> Option<Parked> {
 }
 
 /// Tries to complete a parked fetch.
-pub(crate) fn retry(machine: &mut Machine, ticket: Ticket, wait: Wait) {
-    let Some(mut parked) = unpark(machine, ticket) else { return };
+pub(crate) fn retry(machine: &mut Machine, request_id: RequestId, wait: Wait) {
+    let Some(mut parked) = unpark(machine, request_id) else { return };
     parked.cx.now = machine.now();
-    let Some(reading) = read_plan(machine, &parked.cx, &parked.plan, &parked.bounds) else {
-        machine.reply(ticket, stale());
+    let Some(reading) = read_context(machine, &parked.cx, &parked.context, &parked.limits) else {
+        machine.reply(request_id, stale());
         return;
     };
-    if wait == Wait::More && reading.may_wait(&parked.bounds) {
-        park(machine, ticket, parked);
+    if wait == Wait::Continue && reading.may_wait(&parked.limits) {
+        park(machine, request_id, parked);
         return;
     }
-    let response = answer(machine, &parked.cx, parked.plan, reading);
-    machine.reply(ticket, response);
+    let response = respond(machine, &parked.cx, parked.context, reading);
+    machine.reply(request_id, response);
 }

@@ -8,7 +8,7 @@ use crate::storage::metadata::{Partition, TopicPartition};
 
 /// Which replicas may serve a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Asks {
+pub(crate) enum ServedBy {
     Leader,
     AnyReplica,
 }
@@ -25,7 +25,7 @@ pub(crate) fn partition<'a>(
     cx: &Context,
     key: Option<TopicPartition>,
     current_leader_epoch: i32,
-    asks: Asks,
+    served_by: ServedBy,
 ) -> Result<(&'a Partition, &'a Log), ResponseError> {
     let key = key.ok_or(ResponseError::UnknownTopicOrPartition)?;
     let partition = machine.metadata.partition(key).ok_or(ResponseError::UnknownTopicOrPartition)?;
@@ -34,18 +34,18 @@ pub(crate) fn partition<'a>(
         return Err(ResponseError::NotLeaderOrFollower);
     }
     check_epoch(current_leader_epoch, partition.leader_epoch)?;
-    if asks == Asks::Leader && partition.leader != cx.broker {
+    if served_by == ServedBy::Leader && partition.leader != cx.broker {
         return Err(ResponseError::NotLeaderOrFollower);
     }
     let log = machine.logs.get(key).ok_or(ResponseError::KafkaStorageError)?;
     Ok((partition, log))
 }
 
-fn check_epoch(said: i32, is: i32) -> Result<(), ResponseError> {
-    match said {
+fn check_epoch(requested: i32, current: i32) -> Result<(), ResponseError> {
+    match requested {
         ..0 => Ok(()),
-        said if said < is => Err(ResponseError::FencedLeaderEpoch),
-        said if said > is => Err(ResponseError::UnknownLeaderEpoch),
+        requested if requested < current => Err(ResponseError::FencedLeaderEpoch),
+        requested if requested > current => Err(ResponseError::UnknownLeaderEpoch),
         _ => Ok(()),
     }
 }

@@ -12,9 +12,9 @@ use kafka_protocol::messages::{
     ListOffsetsRequest, ListOffsetsResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
 };
 
-use super::lookup::{self, Asks};
+use super::lookup::{self, ServedBy};
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::storage::log::{Found, Log};
+use crate::storage::log::{Log, TimestampAndOffset};
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 use crate::storage::metadata::{Partition, TopicPartition};
 
@@ -32,38 +32,38 @@ const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// Handles `ListOffsets`.
 pub(crate) fn list_offsets(machine: &mut Machine, cx: &Context, request: &ListOffsetsRequest) -> Outcome {
-    let twice = asked_twice(&request.topics);
+    let twice = duplicates(&request.topics);
     let mut topics = Vec::new();
     for topic in &request.topics {
         let id = machine.metadata.topic(&topic.name).map(|topic| topic.id);
-        let allowed = cx.may(machine, Operation::Describe, ResourceType::Topic, &topic.name);
+        let allowed = cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, &topic.name);
         let mut partitions: Vec<ListOffsetsPartitionResponse> = Vec::new();
-        for asked in &topic.partitions {
-            let again = twice.contains(&(topic.name.as_str(), asked.partition_index));
-            if again && partitions.iter().any(|known| known.partition_index == asked.partition_index) {
+        for requested in &topic.partitions {
+            let again = twice.contains(&(topic.name.as_str(), requested.partition_index));
+            if again && partitions.iter().any(|known| known.partition_index == requested.partition_index) {
                 continue;
             }
             let found = if !allowed {
                 Err(ResponseError::TopicAuthorizationFailed)
             } else if again {
                 Err(ResponseError::InvalidRequest)
-            } else if !is_supported(asked.timestamp, cx.version) {
+            } else if !is_supported(requested.timestamp, cx.version) {
                 Err(ResponseError::UnsupportedVersion)
             } else {
-                let key = id.map(|topic| TopicPartition { topic, partition: asked.partition_index });
-                find(machine, cx, key, request, asked)
+                let key = id.map(|topic| TopicPartition { topic, partition: requested.partition_index });
+                find(machine, cx, key, request, requested)
             };
-            partitions.push(told(asked.partition_index, cx.version, found));
+            partitions.push(partition_response(requested.partition_index, cx.version, found));
         }
         topics.push(ListOffsetsTopicResponse::default().with_name(topic.name.clone()).with_partitions(partitions));
     }
     ListOffsetsResponse::default().with_topics(topics).into()
 }
 
-fn asked_twice(topics: &[ListOffsetsTopic]) -> HashSet<(&str, i32)> {
+fn duplicates(topics: &[ListOffsetsTopic]) -> HashSet<(&str, i32)> {
     let mut seen = HashSet::new();
-    let all = topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (topic.name.as_str(), asked)));
-    all.map(|(name, asked)| (name, asked.partition_index)).filter(|key| !seen.insert(*key)).collect()
+    let all = topics.iter().flat_map(|topic| topic.partitions.iter().map(|requested| (topic.name.as_str(), requested)));
+    all.map(|(name, requested)| (name, requested.partition_index)).filter(|key| !seen.insert(*key)).collect()
 }
 
 /// Whether this version of the request supports the timestamp. Later versions added special negative values.
@@ -83,16 +83,16 @@ fn find(
     cx: &Context,
     key: Option<TopicPartition>,
     request: &ListOffsetsRequest,
-    asked: &ListOffsetsPartition,
-) -> Result<Option<Found>, ResponseError> {
-    let asks = if request.replica_id.0 == DEBUGGER { Asks::AnyReplica } else { Asks::Leader };
-    let (partition, log) = lookup::partition(machine, cx, key, asked.current_leader_epoch, asks)?;
+    requested: &ListOffsetsPartition,
+) -> Result<Option<TimestampAndOffset>, ResponseError> {
+    let served_by = if request.replica_id.0 == DEBUGGER { ServedBy::AnyReplica } else { ServedBy::Leader };
+    let (partition, log) = lookup::partition(machine, cx, key, requested.current_leader_epoch, served_by)?;
     let bound = match request.isolation_level {
         1 if request.replica_id.0 == CONSUMER => log.last_stable_offset(),
         _ => log.end_offset(),
     };
-    let at = |offset, leader_epoch| Found { offset, timestamp: -1, leader_epoch };
-    match asked.timestamp {
+    let at = |offset, leader_epoch| TimestampAndOffset { offset, timestamp: -1, leader_epoch };
+    match requested.timestamp {
         LATEST => Ok(Some(at(bound, partition.leader_epoch))),
         EARLIEST | EARLIEST_LOCAL => Ok(Some(at(log.start_offset(), first_epoch(log, partition.leader_epoch)))),
         LATEST_TIERED | EARLIEST_PENDING_UPLOAD => Ok(None),
@@ -106,12 +106,19 @@ fn first_epoch(log: &Log, leader_epoch: i32) -> i32 {
     log.epoch_at(log.start_offset()).unwrap_or(leader_epoch)
 }
 
-fn below(bound: i64, found: io::Result<Option<Found>>) -> Result<Option<Found>, ResponseError> {
+fn below(
+    bound: i64,
+    found: io::Result<Option<TimestampAndOffset>>,
+) -> Result<Option<TimestampAndOffset>, ResponseError> {
     let found = found.map_err(|_| ResponseError::KafkaStorageError)?;
     Ok(found.filter(|found| found.offset < bound))
 }
 
-fn told(index: i32, version: i16, found: Result<Option<Found>, ResponseError>) -> ListOffsetsPartitionResponse {
+fn partition_response(
+    index: i32,
+    version: i16,
+    found: Result<Option<TimestampAndOffset>, ResponseError>,
+) -> ListOffsetsPartitionResponse {
     let response = ListOffsetsPartitionResponse::default().with_partition_index(index);
     match found {
         Ok(Some(found)) => {
@@ -129,17 +136,21 @@ pub(crate) fn offset_for_leader_epoch(
     cx: &Context,
     request: &OffsetForLeaderEpochRequest,
 ) -> Outcome {
-    let is_broker = cx.may(machine, Operation::ClusterAction, ResourceType::Cluster, CLUSTER);
+    let is_broker = cx.is_authorized(machine, Operation::ClusterAction, ResourceType::Cluster, CLUSTER);
     let result = |topic: &OffsetForLeaderTopic| {
         let id = machine.metadata.topic(&topic.topic).map(|topic| topic.id);
-        let allowed = is_broker || cx.may(machine, Operation::Describe, ResourceType::Topic, &topic.topic);
-        let partitions = topic.partitions.iter().map(|asked| {
-            let key = id.map(|topic| TopicPartition { topic, partition: asked.partition });
-            let answer = EpochEndOffset::default().with_partition(asked.partition).with_leader_epoch(-1);
-            match if allowed { ended(machine, cx, key, asked) } else { Err(ResponseError::TopicAuthorizationFailed) } {
-                Ok(Some((epoch, end))) => answer.with_leader_epoch(epoch).with_end_offset(end),
-                Ok(None) => answer.with_end_offset(-1),
-                Err(error) => answer.with_error_code(error.code()).with_end_offset(-1),
+        let allowed = is_broker || cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, &topic.topic);
+        let partitions = topic.partitions.iter().map(|requested| {
+            let key = id.map(|topic| TopicPartition { topic, partition: requested.partition });
+            let response = EpochEndOffset::default().with_partition(requested.partition).with_leader_epoch(-1);
+            match if allowed {
+                requested_epoch_end(machine, cx, key, requested)
+            } else {
+                Err(ResponseError::TopicAuthorizationFailed)
+            } {
+                Ok(Some((epoch, end))) => response.with_leader_epoch(epoch).with_end_offset(end),
+                Ok(None) => response.with_end_offset(-1),
+                Err(error) => response.with_error_code(error.code()).with_end_offset(-1),
             }
         });
         OffsetForLeaderTopicResult::default().with_topic(topic.topic.clone()).with_partitions(partitions.collect())
@@ -149,14 +160,14 @@ pub(crate) fn offset_for_leader_epoch(
 }
 
 /// Checks that the receiving broker leads the partition, and returns the end offset of the requested epoch.
-fn ended(
+fn requested_epoch_end(
     machine: &Machine,
     cx: &Context,
     key: Option<TopicPartition>,
-    asked: &OffsetForLeaderPartition,
+    requested: &OffsetForLeaderPartition,
 ) -> Result<Option<(i32, i64)>, ResponseError> {
-    let (partition, log) = lookup::partition(machine, cx, key, asked.current_leader_epoch, Asks::Leader)?;
-    Ok(epoch_end(partition, log, asked.leader_epoch))
+    let (partition, log) = lookup::partition(machine, cx, key, requested.current_leader_epoch, ServedBy::Leader)?;
+    Ok(epoch_end(partition, log, requested.leader_epoch))
 }
 
 /// Returns the largest leader epoch that is at most `epoch`, and its end offset. The current epoch ends at the log end

@@ -11,13 +11,13 @@ use kafka_protocol::messages::produce_response::{
 use kafka_protocol::messages::{BrokerId, ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::lookup::{self, Asks};
+use super::lookup::{self, ServedBy};
 use crate::api::data;
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::api::schema_validation::Contract;
+use crate::api::schema_validation::SchemaValidator;
 use crate::api::transaction::admission::{self, Support, Writer};
 use crate::protocol::records::header::{Compression, Header, TimestampType};
-use crate::protocol::records::validate::{RecordValidator, Refusal, Rules, validate};
+use crate::protocol::records::validate::{RecordValidator, Rules, ValidationError, validate};
 use crate::storage::config::TopicConfig;
 use crate::storage::log::producer_state::Check;
 use crate::storage::metadata::acl::{Operation, ResourceType};
@@ -26,11 +26,11 @@ use crate::storage::metadata::{Partition, TopicPartition, is_internal};
 /// The client id that is allowed to produce to internal topics.
 const ADMIN_CLIENT: &str = "__admin_client";
 /// The first version in which `NOT_LEADER_OR_FOLLOWER` includes the current leader (KIP-951).
-const SAYS_LEADER: i16 = 10;
+const LEADER_HINT_VERSION: i16 = 10;
 /// The first version in which a batch implicitly adds its partition to the transaction (KIP-890).
-const JOINS_TRANSACTIONS: i16 = 12;
+const IMPLICIT_ADD_VERSION: i16 = 12;
 /// The first version that identifies topics by id.
-const BY_ID: i16 = 13;
+const TOPIC_ID_VERSION: i16 = 13;
 
 /// The result of a successful append.
 #[derive(Clone, Copy, Debug)]
@@ -42,20 +42,20 @@ struct Appended {
 
 /// A failed append. `log_start` is −1 in the cases where Kafka does not report the log start offset.
 #[derive(Debug)]
-struct Refused {
-    refusal: Refusal,
+struct AppendError {
+    rejection: ValidationError,
     log_start: i64,
 }
 
-impl From<ResponseError> for Refused {
+impl From<ResponseError> for AppendError {
     fn from(error: ResponseError) -> Self {
-        Self { refusal: error.into(), log_start: -1 }
+        Self { rejection: error.into(), log_start: -1 }
     }
 }
 
 /// The request fields that apply to all partitions.
 #[derive(Clone, Copy, Debug)]
-struct Asked<'a> {
+struct RequestParams<'a> {
     acks: i16,
     transactional_id: Option<&'a str>,
 }
@@ -72,33 +72,33 @@ struct Target {
 pub(crate) fn produce(machine: &mut Machine, cx: &Context, request: &ProduceRequest) -> Outcome {
     let transactional_id = request.transactional_id.as_ref().map(|id| id.as_str());
     if is_transactional(request) && !may_write_transactions(machine, cx, transactional_id) {
-        return refuse_all(request, ResponseError::TransactionalIdAuthorizationFailed);
+        return error_response(request, ResponseError::TransactionalIdAuthorizationFailed);
     }
-    let asked = Asked { acks: request.acks, transactional_id };
+    let params = RequestParams { acks: request.acks, transactional_id };
     let mut response = ProduceResponse::default();
-    let mut refused = false;
+    let mut failed = false;
     for topic in &request.topic_data {
         let target = target(machine, cx, topic);
         let mut partitions = Vec::with_capacity(topic.partition_data.len());
         for partition in last_of_each(&topic.partition_data) {
             let result = match &target {
-                Ok(target) => append(machine, cx, &asked, target, partition),
+                Ok(target) => append(machine, cx, &params, target, partition),
                 Err(error) => Err((*error).into()),
             };
-            refused |= result.is_err();
-            let told = told(partition.index, result);
+            failed |= result.is_err();
+            let described = partition_response(partition.index, result);
             let key = target.as_ref().ok().map(|target| (target.id, partition.index));
-            partitions.push(with_leader(machine, cx, key, told, &mut response.node_endpoints));
+            partitions.push(with_leader(machine, cx, key, described, &mut response.node_endpoints));
         }
         if !partitions.is_empty() {
-            let answer = TopicProduceResponse::default().with_name(topic.name.clone()).with_topic_id(topic.topic_id);
-            response.responses.push(answer.with_partition_responses(partitions));
+            let reply = TopicProduceResponse::default().with_name(topic.name.clone()).with_topic_id(topic.topic_id);
+            response.responses.push(reply.with_partition_responses(partitions));
         }
     }
     match request.acks {
         // With `acks=0` there is no response, so closing the connection is the only way to signal an error.
-        0 if refused => Outcome::Close,
-        0 => Outcome::Silent,
+        0 if failed => Outcome::Close,
+        0 => Outcome::NoResponse,
         _ => response.into(),
     }
 }
@@ -112,33 +112,34 @@ fn is_transactional(request: &ProduceRequest) -> bool {
 }
 
 fn may_write_transactions(machine: &Machine, cx: &Context, id: Option<&str>) -> bool {
-    id.is_some_and(|id| cx.may(machine, Operation::Write, ResourceType::TransactionalId, id))
+    id.is_some_and(|id| cx.is_authorized(machine, Operation::Write, ResourceType::TransactionalId, id))
 }
 
-fn refuse_all(request: &ProduceRequest, error: ResponseError) -> Outcome {
+fn error_response(request: &ProduceRequest, error: ResponseError) -> Outcome {
     if request.acks == 0 {
         return Outcome::Close;
     }
     let topics = request.topic_data.iter().map(|topic| {
-        let partitions = topic.partition_data.iter().map(|partition| told(partition.index, Err(error.into())));
-        let answer = TopicProduceResponse::default().with_name(topic.name.clone()).with_topic_id(topic.topic_id);
-        answer.with_partition_responses(partitions.collect())
+        let partitions =
+            topic.partition_data.iter().map(|partition| partition_response(partition.index, Err(error.into())));
+        let response = TopicProduceResponse::default().with_name(topic.name.clone()).with_topic_id(topic.topic_id);
+        response.with_partition_responses(partitions.collect())
     });
     ProduceResponse::default().with_responses(topics.collect()).into()
 }
 
 fn target(machine: &mut Machine, cx: &Context, topic: &TopicProduceData) -> Result<Target, ResponseError> {
-    let (found, unknown) = if cx.version >= BY_ID {
+    let (found, unknown) = if cx.version >= TOPIC_ID_VERSION {
         (machine.metadata.topic_by_id(topic.topic_id), ResponseError::UnknownTopicId)
     } else {
         (machine.metadata.topic(&topic.name), ResponseError::UnknownTopicOrPartition)
     };
     let name = match found {
         Some(found) => StrBytes::from_string(found.name.clone()),
-        None if cx.version >= BY_ID => return Err(unknown),
+        None if cx.version >= TOPIC_ID_VERSION => return Err(unknown),
         None => topic.name.0.clone(),
     };
-    if !cx.may(machine, Operation::Write, ResourceType::Topic, &name) {
+    if !cx.is_authorized(machine, Operation::Write, ResourceType::Topic, &name) {
         return Err(ResponseError::TopicAuthorizationFailed);
     }
     let id = found.map(|found| found.id).ok_or(unknown)?;
@@ -157,45 +158,45 @@ fn last_of_each(partitions: &[PartitionProduceData]) -> Vec<&PartitionProduceDat
 fn append(
     machine: &mut Machine,
     cx: &Context,
-    asked: &Asked<'_>,
+    params: &RequestParams<'_>,
     target: &Target,
     data: &PartitionProduceData,
-) -> Result<Appended, Refused> {
+) -> Result<Appended, AppendError> {
     let key = TopicPartition { topic: target.id, partition: data.index };
     if machine.metadata.partition(key).is_none() {
         return Err(ResponseError::UnknownTopicOrPartition.into());
     }
-    if !(-1..=1).contains(&asked.acks) {
+    if !(-1..=1).contains(&params.acks) {
         return Err(ResponseError::InvalidRequiredAcks.into());
     }
     if is_internal(&target.name) && cx.client_id != ADMIN_CLIENT {
         return Err(ResponseError::InvalidTopicException.into());
     }
-    let (partition, log) = lookup::partition(machine, cx, Some(key), -1, Asks::Leader)?;
+    let (partition, log) = lookup::partition(machine, cx, Some(key), -1, ServedBy::Leader)?;
     let (leader_epoch, log_start) = (partition.leader_epoch, log.start_offset());
     let empty = Bytes::new();
     let payload = data.records.as_ref().unwrap_or(&empty);
-    admit(machine, cx, asked, key, payload)?;
+    admit(machine, cx, params, key, payload)?;
     let partition = machine.metadata.partition(key).ok_or(ResponseError::UnknownTopicOrPartition)?;
-    if asked.acks == -1 && !has_enough_replicas(partition, &target.config) {
-        return Err(Refused { refusal: ResponseError::NotEnoughReplicas.into(), log_start });
+    if params.acks == -1 && !has_enough_replicas(partition, &target.config) {
+        return Err(AppendError { rejection: ResponseError::NotEnoughReplicas.into(), log_start });
     }
-    let contracts = target.config.contracts;
-    if contracts.demand_anything() {
+    let schema_validation = target.config.schema_validation;
+    if schema_validation.is_enabled() {
         machine.schemas.catch_up(&machine.metadata, &machine.logs);
     }
-    let contract = contracts.demand_anything().then_some(Contract {
+    let schema_validator = schema_validation.is_enabled().then_some(SchemaValidator {
         topic: &target.name,
-        key: contracts.key,
-        value: contracts.value,
+        key: schema_validation.key,
+        value: schema_validation.value,
         schemas: &machine.schemas,
     });
-    let validator = contract.as_ref().map(|contract| contract as &dyn RecordValidator);
+    let validator = schema_validator.as_ref().map(|schema_validator| schema_validator as &dyn RecordValidator);
     let rules = Rules { validator, ..rules(cx, target, data.index) };
-    let valid = validate(payload, &rules).map_err(|refusal| with_start(refusal, log_start))?;
+    let valid = validate(payload, &rules).map_err(|rejection| with_start(rejection, log_start))?;
     let log = machine.logs.get_mut(key).ok_or(ResponseError::KafkaStorageError)?;
     let check = log.producers().check(&valid.header, cx.now);
-    match check.map_err(|error| Refused { refusal: error.into(), log_start })? {
+    match check.map_err(|error| AppendError { rejection: error.into(), log_start })? {
         Check::Duplicate { first_offset, timestamp } => {
             Ok(Appended { first_offset, log_append_time: timestamp, log_start })
         }
@@ -212,33 +213,33 @@ fn append(
 fn admit(
     machine: &mut Machine,
     cx: &Context,
-    asked: &Asked<'_>,
+    params: &RequestParams<'_>,
     key: TopicPartition,
     payload: &[u8],
-) -> Result<(), Refused> {
+) -> Result<(), AppendError> {
     let Ok(header) = Header::parse(payload) else { return Ok(()) };
     if !header.is_transactional() {
         return Ok(());
     }
     let writer = Writer {
-        transactional_id: asked.transactional_id.unwrap_or_default(),
+        transactional_id: params.transactional_id.unwrap_or_default(),
         producer_id: header.producer_id,
         producer_epoch: header.producer_epoch,
         first_sequence: header.base_sequence,
     };
     admission::admit(machine, key, writer, Support::of_produce(cx.version))
-        .map_err(|error| unadmitted(error, cx.version))
+        .map_err(|error| verification_error(error, cx.version))
 }
 
 /// Converts a failed transaction verification to Kafka's error and message. Errors that older clients would not retry
 /// are mapped to the retriable `NOT_ENOUGH_REPLICAS`.
-fn unadmitted(error: ResponseError, version: i16) -> Refused {
+fn verification_error(error: ResponseError, version: i16) -> AppendError {
     let why = |name: &str| {
         format!("Unable to verify the partition has been added to the transaction. Underlying error: {name}")
     };
     let (error, message) = match error {
         ResponseError::InvalidTxnState => (error, "Partition was not added to the transaction".to_owned()),
-        ResponseError::ConcurrentTransactions if version >= JOINS_TRANSACTIONS => {
+        ResponseError::ConcurrentTransactions if version >= IMPLICIT_ADD_VERSION => {
             (error, why("CONCURRENT_TRANSACTIONS"))
         }
         ResponseError::ConcurrentTransactions => (ResponseError::NotEnoughReplicas, why("CONCURRENT_TRANSACTIONS")),
@@ -249,8 +250,8 @@ fn unadmitted(error: ResponseError, version: i16) -> Refused {
         ResponseError::NotCoordinator => (ResponseError::NotEnoughReplicas, why("NOT_COORDINATOR")),
         error => return error.into(),
     };
-    let refusal = Refusal { message: Some(message), ..error.into() };
-    Refused { refusal, log_start: -1 }
+    let rejection = ValidationError { message: Some(message), ..error.into() };
+    AppendError { rejection, log_start: -1 }
 }
 
 /// Whether the ISR satisfies `min.insync.replicas`, which is capped at the replication factor.
@@ -290,33 +291,33 @@ fn rules<'a>(cx: &Context, target: &'a Target, partition: i32) -> Rules<'a> {
 
 /// Kafka omits the log start offset if the request failed before it reached the log, or if the batch is corrupt or too
 /// large.
-fn with_start(refusal: Refusal, log_start: i64) -> Refused {
+fn with_start(rejection: ValidationError, log_start: i64) -> AppendError {
     let silent = [ResponseError::CorruptMessage, ResponseError::MessageTooLarge, ResponseError::RecordListTooLarge];
-    let log_start = if refusal.at_the_door || silent.contains(&refusal.error) { -1 } else { log_start };
-    Refused { refusal, log_start }
+    let log_start = if rejection.in_request_parser || silent.contains(&rejection.error) { -1 } else { log_start };
+    AppendError { rejection, log_start }
 }
 
-fn told(index: i32, result: Result<Appended, Refused>) -> PartitionProduceResponse {
+fn partition_response(index: i32, result: Result<Appended, AppendError>) -> PartitionProduceResponse {
     let response = PartitionProduceResponse::default().with_index(index);
     match result {
         Ok(appended) => response
             .with_base_offset(appended.first_offset)
             .with_log_append_time_ms(appended.log_append_time)
             .with_log_start_offset(appended.log_start),
-        Err(Refused { refusal, log_start }) => {
-            let fault = |fault: crate::protocol::records::validate::RecordFault| {
-                let message = Some(StrBytes::from_string(fault.message));
+        Err(AppendError { rejection, log_start }) => {
+            let record_error = |record_error: crate::protocol::records::validate::RecordError| {
+                let message = Some(StrBytes::from_string(record_error.message));
                 BatchIndexAndErrorMessage::default()
-                    .with_batch_index(fault.index)
+                    .with_batch_index(record_error.index)
                     .with_batch_index_error_message(message)
             };
             response
-                .with_error_code(refusal.error.code())
+                .with_error_code(rejection.error.code())
                 .with_base_offset(-1)
                 .with_log_append_time_ms(-1)
                 .with_log_start_offset(log_start)
-                .with_error_message(refusal.message.map(StrBytes::from_string))
-                .with_record_errors(refusal.records.into_iter().map(fault).collect())
+                .with_error_message(rejection.message.map(StrBytes::from_string))
+                .with_record_errors(rejection.records.into_iter().map(record_error).collect())
         }
     }
 }
@@ -326,19 +327,19 @@ fn with_leader(
     machine: &Machine,
     cx: &Context,
     key: Option<(uuid::Uuid, i32)>,
-    told: PartitionProduceResponse,
+    response: PartitionProduceResponse,
     endpoints: &mut Vec<NodeEndpoint>,
 ) -> PartitionProduceResponse {
-    if cx.version < SAYS_LEADER || told.error_code != ResponseError::NotLeaderOrFollower.code() {
-        return told;
+    if cx.version < LEADER_HINT_VERSION || response.error_code != ResponseError::NotLeaderOrFollower.code() {
+        return response;
     }
-    let Some((topic, partition)) = key else { return told };
-    let Some(leader) = lookup::leader(machine, cx, TopicPartition { topic, partition }) else { return told };
+    let Some((topic, partition)) = key else { return response };
+    let Some(leader) = lookup::leader(machine, cx, TopicPartition { topic, partition }) else { return response };
     if let Some(node) = leader.node.filter(|node| endpoints.iter().all(|known| known.node_id.0 != node.id)) {
         let endpoint = NodeEndpoint::default().with_node_id(BrokerId(node.id)).with_port(i32::from(node.port));
         let rack = node.rack.map(StrBytes::from_string);
         endpoints.push(endpoint.with_host(StrBytes::from_string(node.host)).with_rack(rack));
     }
     let current = LeaderIdAndEpoch::default().with_leader_id(BrokerId(leader.id)).with_leader_epoch(leader.epoch);
-    told.with_current_leader(current)
+    response.with_current_leader(current)
 }

@@ -5,9 +5,9 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::fetch_response::{AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, PartitionData};
 use kafka_protocol::messages::{BrokerId, ProducerId};
 
-use super::lookup::{self, Asks, Node};
+use super::lookup::{self, Node, ServedBy};
 use super::offsets::epoch_end;
-use super::session::{PartitionRef, TopicRef, Want};
+use super::session::{FetchParams, PartitionRef, TopicRef};
 use crate::api::machine::{Context, Machine};
 use crate::protocol::records::Header;
 use crate::storage::log::Log;
@@ -15,9 +15,9 @@ use crate::storage::metadata::acl::{Operation, ResourceType};
 use crate::storage::metadata::{Partition, Topic, TopicPartition};
 
 /// The first version in which consumers may fetch from followers (KIP-392).
-pub(crate) const FROM_FOLLOWER: i16 = 11;
+pub(crate) const FOLLOWER_FETCH_VERSION: i16 = 11;
 /// The first version in which `NOT_LEADER_OR_FOLLOWER` includes the current leader (KIP-951).
-const SAYS_LEADER: i16 = 16;
+const LEADER_HINT_VERSION: i16 = 16;
 /// The replica selector with which a leader redirects consumers to a replica in their rack.
 const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 
@@ -30,7 +30,7 @@ pub(crate) enum Isolation {
 
 /// The parameters that apply to all partitions of a fetch.
 #[derive(Clone, Debug)]
-pub(crate) struct Bounds {
+pub(crate) struct FetchLimits {
     pub(crate) min_bytes: i32,
     pub(crate) max_bytes: i32,
     pub(crate) isolation: Isolation,
@@ -40,11 +40,11 @@ pub(crate) struct Bounds {
 
 /// The result of reading the partitions of a fetch.
 #[derive(Debug, Default)]
-pub(crate) struct Reading {
+pub(crate) struct ReadResult {
     pub(crate) partitions: Vec<(PartitionRef, PartitionData)>,
     /// Unknown or unauthorized partitions. Unlike other errors, they do not stop the fetch from waiting for the
     /// remaining partitions.
-    pub(crate) refused: Vec<(PartitionRef, PartitionData)>,
+    pub(crate) rejected: Vec<(PartitionRef, PartitionData)>,
     pub(crate) waits_for: Vec<TopicPartition>,
     pub(crate) endpoints: Vec<Node>,
     size: usize,
@@ -53,21 +53,21 @@ pub(crate) struct Reading {
     urgent: bool,
 }
 
-impl Reading {
+impl ReadResult {
     /// Whether the fetch should wait, because it has less than `min_bytes` and nothing urgent to report.
-    pub(crate) fn may_wait(&self, bounds: &Bounds) -> bool {
-        let enough = usize::try_from(bounds.min_bytes).is_ok_and(|min| self.size < min);
-        enough && !self.urgent && !self.waits_for.is_empty()
+    pub(crate) fn may_wait(&self, limits: &FetchLimits) -> bool {
+        let needs_more = usize::try_from(limits.min_bytes).is_ok_and(|min| self.size < min);
+        needs_more && !self.urgent && !self.waits_for.is_empty()
     }
 
-    fn refuse(&mut self, at: &PartitionRef, error: ResponseError) {
-        let data = nothing(at.partition).with_error_code(error.code());
-        self.refused.push((at.clone(), data.with_aborted_transactions(Some(Vec::new()))));
+    fn reject(&mut self, at: &PartitionRef, error: ResponseError) {
+        let data = empty_data(at.partition).with_error_code(error.code());
+        self.rejected.push((at.clone(), data.with_aborted_transactions(Some(Vec::new()))));
     }
 }
 
 /// Returns an empty response for a partition.
-fn nothing(partition: i32) -> PartitionData {
+fn empty_data(partition: i32) -> PartitionData {
     PartitionData::default()
         .with_partition_index(partition)
         .with_high_watermark(-1)
@@ -79,28 +79,28 @@ fn nothing(partition: i32) -> PartitionData {
 pub(crate) fn read<'a>(
     machine: &Machine,
     cx: &Context,
-    wants: impl Iterator<Item = &'a Want>,
-    bounds: &Bounds,
-) -> Reading {
-    let mut reading = Reading::default();
+    fetches: impl Iterator<Item = &'a FetchParams>,
+    limits: &FetchLimits,
+) -> ReadResult {
+    let mut result = ReadResult::default();
     let mut topic: Option<(&TopicRef, Result<&Topic, ResponseError>)> = None;
-    for want in wants {
+    for params in fetches {
         let found = match topic {
-            Some((known, found)) if *known == want.at.topic => found,
-            _ => find(machine, cx, &want.at.topic),
+            Some((known, found)) if *known == params.at.topic => found,
+            _ => find(machine, cx, &params.at.topic),
         };
-        topic = Some((&want.at.topic, found));
-        let key = found.map(|topic| TopicPartition { topic: topic.id, partition: want.at.partition });
+        topic = Some((&params.at.topic, found));
+        let key = found.map(|topic| TopicPartition { topic: topic.id, partition: params.at.partition });
         let known = key.and_then(|key| match machine.metadata.partition(key) {
             Some(_) => Ok(key),
             None => Err(ResponseError::UnknownTopicOrPartition),
         });
         match known {
-            Ok(key) => partition(machine, cx, key, want, bounds, &mut reading),
-            Err(error) => reading.refuse(&want.at, error),
+            Ok(key) => partition(machine, cx, key, params, limits, &mut result),
+            Err(error) => result.reject(&params.at, error),
         }
     }
-    reading
+    result
 }
 
 fn find<'a>(machine: &'a Machine, cx: &Context, topic: &TopicRef) -> Result<&'a Topic, ResponseError> {
@@ -111,7 +111,7 @@ fn find<'a>(machine: &'a Machine, cx: &Context, topic: &TopicRef) -> Result<&'a 
             (Some(found), found.name.as_str(), ResponseError::UnknownTopicId)
         }
     };
-    if cx.may(machine, Operation::Read, ResourceType::Topic, name) {
+    if cx.is_authorized(machine, Operation::Read, ResourceType::Topic, name) {
         found.ok_or(missing)
     } else {
         Err(ResponseError::TopicAuthorizationFailed)
@@ -122,26 +122,26 @@ fn partition(
     machine: &Machine,
     cx: &Context,
     key: TopicPartition,
-    want: &Want,
-    bounds: &Bounds,
-    reading: &mut Reading,
+    params: &FetchParams,
+    limits: &FetchLimits,
+    result: &mut ReadResult,
 ) {
-    let room = usize::try_from(bounds.max_bytes).unwrap_or(0).saturating_sub(reading.size);
-    let data = match take(machine, cx, key, want, bounds, (room, reading.size == 0)) {
-        Ok(Taken { data, urgent }) => {
-            reading.urgent |= urgent;
-            reading.size += data.records.as_ref().map_or(0, Bytes::len);
-            reading.waits_for.push(key);
+    let room = usize::try_from(limits.max_bytes).unwrap_or(0).saturating_sub(result.size);
+    let data = match take(machine, cx, key, params, limits, (room, result.size == 0)) {
+        Ok(PartitionRead { data, urgent }) => {
+            result.urgent |= urgent;
+            result.size += data.records.as_ref().map_or(0, Bytes::len);
+            result.waits_for.push(key);
             data
         }
         Err(error) => {
-            reading.urgent = true;
-            let data = nothing(want.at.partition).with_error_code(error.code());
-            let none = (bounds.isolation == Isolation::Committed).then(Vec::new);
-            with_leader(machine, cx, key, error, data.with_aborted_transactions(none), reading)
+            result.urgent = true;
+            let data = empty_data(params.at.partition).with_error_code(error.code());
+            let none = (limits.isolation == Isolation::Committed).then(Vec::new);
+            with_leader(machine, cx, key, error, data.with_aborted_transactions(none), result)
         }
     };
-    reading.partitions.push((want.at.clone(), data));
+    result.partitions.push((params.at.clone(), data));
 }
 
 fn with_leader(
@@ -150,23 +150,23 @@ fn with_leader(
     key: TopicPartition,
     error: ResponseError,
     data: PartitionData,
-    reading: &mut Reading,
+    result: &mut ReadResult,
 ) -> PartitionData {
     let moved = matches!(error, ResponseError::NotLeaderOrFollower | ResponseError::FencedLeaderEpoch);
-    if cx.version < SAYS_LEADER || !moved {
+    if cx.version < LEADER_HINT_VERSION || !moved {
         return data;
     }
     let Some(leader) = lookup::leader(machine, cx, key) else { return data };
-    let new = |node: &Node| reading.endpoints.iter().all(|known| known.id != node.id);
+    let new = |node: &Node| result.endpoints.iter().all(|known| known.id != node.id);
     if let Some(node) = leader.node.filter(new) {
-        reading.endpoints.push(node);
+        result.endpoints.push(node);
     }
     let current = LeaderIdAndEpoch::default().with_leader_id(BrokerId(leader.id)).with_leader_epoch(leader.epoch);
     data.with_current_leader(current)
 }
 
 /// The result of reading one partition.
-struct Taken {
+struct PartitionRead {
     data: PartitionData,
     /// Whether the response has a diverging epoch or a preferred replica, and must be sent without waiting.
     urgent: bool,
@@ -176,40 +176,40 @@ fn take(
     machine: &Machine,
     cx: &Context,
     key: TopicPartition,
-    want: &Want,
-    bounds: &Bounds,
+    params: &FetchParams,
+    limits: &FetchLimits,
     (room, first): (usize, bool),
-) -> Result<Taken, ResponseError> {
-    let asks = if bounds.rack.is_some() { Asks::AnyReplica } else { Asks::Leader };
-    let (partition, log) = lookup::partition(machine, cx, Some(key), want.leader_epoch, asks)?;
+) -> Result<PartitionRead, ResponseError> {
+    let served_by = if limits.rack.is_some() { ServedBy::AnyReplica } else { ServedBy::Leader };
+    let (partition, log) = lookup::partition(machine, cx, Some(key), params.leader_epoch, served_by)?;
     let (start, end, stable) = (log.start_offset(), log.end_offset(), log.last_stable_offset());
-    let committed = bounds.isolation == Isolation::Committed;
-    let data = nothing(want.at.partition)
+    let committed = limits.isolation == Isolation::Committed;
+    let data = empty_data(params.at.partition)
         .with_high_watermark(end)
         .with_last_stable_offset(stable)
         .with_log_start_offset(if cx.version >= 5 { start } else { -1 })
         .with_aborted_transactions(committed.then(Vec::new));
-    if let Some(replica) = preferred(machine, cx, partition, bounds.rack.as_deref()) {
+    if let Some(replica) = preferred(machine, cx, partition, limits.rack.as_deref()) {
         let data = data.with_preferred_read_replica(BrokerId(replica));
-        return Ok(Taken { data, urgent: true });
+        return Ok(PartitionRead { data, urgent: true });
     }
-    if let Some(diverging) = diverging(partition, log, want)? {
-        return Ok(Taken { data: data.with_diverging_epoch(diverging), urgent: true });
+    if let Some(diverging) = diverging(partition, log, params)? {
+        return Ok(PartitionRead { data: data.with_diverging_epoch(diverging), urgent: true });
     }
-    if want.offset < start || want.offset > end {
+    if params.offset < start || params.offset > end {
         return Err(ResponseError::OffsetOutOfRange);
     }
     let bound = if committed { stable } else { end };
-    let most = room.min(usize::try_from(want.max_bytes).unwrap_or(0));
-    if want.offset >= bound || (most == 0 && !first) {
-        return Ok(Taken { data, urgent: false });
+    let max = room.min(usize::try_from(params.max_bytes).unwrap_or(0));
+    if params.offset >= bound || (max == 0 && !first) {
+        return Ok(PartitionRead { data, urgent: false });
     }
-    let records = log.read(want.offset, bound, most).map_err(|_| ResponseError::KafkaStorageError)?;
-    if records.len() > most && !first {
-        return Ok(Taken { data, urgent: false });
+    let records = log.read(params.offset, bound, max).map_err(|_| ResponseError::KafkaStorageError)?;
+    if records.len() > max && !first {
+        return Ok(PartitionRead { data, urgent: false });
     }
-    let aborted = committed.then(|| aborted(log, want.offset, &records, bound));
-    Ok(Taken { data: data.with_aborted_transactions(aborted).with_records(Some(records)), urgent: false })
+    let aborted = committed.then(|| aborted(log, params.offset, &records, bound));
+    Ok(PartitionRead { data: data.with_aborted_transactions(aborted).with_records(Some(records)), urgent: false })
 }
 
 /// Returns the preferred read replica: an in-sync replica in the consumer's rack, if the rack-aware selector is
@@ -219,33 +219,33 @@ fn preferred(machine: &Machine, cx: &Context, partition: &Partition, rack: Optio
     if partition.leader != cx.broker || machine.config().broker_str("replica.selector.class") != RACK_AWARE {
         return None;
     }
-    let is_there =
+    let is_in_rack =
         |id: &i32| machine.metadata.brokers.get(id).is_some_and(|b| b.alive && b.rack.as_deref() == Some(rack));
-    if is_there(&partition.leader) {
+    if is_in_rack(&partition.leader) {
         return None;
     }
-    partition.isr.iter().copied().find(is_there)
+    partition.isr.iter().copied().find(is_in_rack)
 }
 
 /// Returns the epoch and the offset at which the client's log diverges from this log, if it does.
-fn diverging(partition: &Partition, log: &Log, want: &Want) -> Result<Option<EpochEndOffset>, ResponseError> {
-    if want.last_fetched_epoch < 0 {
+fn diverging(partition: &Partition, log: &Log, params: &FetchParams) -> Result<Option<EpochEndOffset>, ResponseError> {
+    if params.last_fetched_epoch < 0 {
         return Ok(None);
     }
-    let known = epoch_end(partition, log, want.last_fetched_epoch);
+    let known = epoch_end(partition, log, params.last_fetched_epoch);
     let (epoch, end) = known.ok_or(ResponseError::OffsetOutOfRange)?;
-    let parts = epoch < want.last_fetched_epoch || end < want.offset;
-    Ok(parts.then(|| EpochEndOffset::default().with_epoch(epoch).with_end_offset(end)))
+    let diverges = epoch < params.last_fetched_epoch || end < params.offset;
+    Ok(diverges.then(|| EpochEndOffset::default().with_epoch(epoch).with_end_offset(end)))
 }
 
 /// Returns the aborted transactions that overlap the fetched records.
 fn aborted(log: &Log, from: i64, records: &Bytes, bound: i64) -> Vec<AbortedTransaction> {
     let to = end_of(records).unwrap_or(bound).min(bound);
-    let told = |aborted: crate::storage::log::producer_state::Aborted| {
+    let response = |aborted: crate::storage::log::producer_state::AbortedTxn| {
         let id = ProducerId(aborted.producer_id);
         AbortedTransaction::default().with_producer_id(id).with_first_offset(aborted.first_offset)
     };
-    log.producers().aborted(from, to).into_iter().map(told).collect()
+    log.producers().aborted(from, to).into_iter().map(response).collect()
 }
 
 /// Returns the offset after the last batch.

@@ -29,7 +29,7 @@ pub(crate) struct PartitionRef {
 
 /// The fetch parameters of one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Want {
+pub(crate) struct FetchParams {
     pub(crate) at: PartitionRef,
     pub(crate) offset: i64,
     pub(crate) max_bytes: i32,
@@ -42,19 +42,19 @@ pub(crate) struct Want {
 /// A partition in a session, like Kafka's `CachedPartition`.
 #[derive(Clone, Debug)]
 struct Entry {
-    want: Want,
+    params: FetchParams,
     /// The last reported high watermark, or −1 after an error.
     high_watermark: i64,
     log_start: i64,
 }
 
 impl Entry {
-    fn new(want: Want) -> Self {
-        Self { want, high_watermark: -1, log_start: -1 }
+    fn new(params: FetchParams) -> Self {
+        Self { params, high_watermark: -1, log_start: -1 }
     }
 
     /// Updates the cached offsets, and returns whether the response must include this partition.
-    fn changes(&mut self, data: &PartitionData) -> bool {
+    fn must_respond(&mut self, data: &PartitionData) -> bool {
         let has_records = data.records.as_ref().is_some_and(|records| !records.is_empty());
         let moved = data.high_watermark != self.high_watermark || data.log_start_offset != self.log_start;
         self.high_watermark = data.high_watermark;
@@ -78,81 +78,89 @@ pub(crate) struct Session {
     used: Timestamp,
     /// The partitions in read order. For fairness, a partition that returns records moves to the end.
     order: BTreeMap<u64, Entry>,
-    places: HashMap<PartitionRef, u64>,
-    next_place: u64,
+    positions: HashMap<PartitionRef, u64>,
+    next_position: u64,
 }
 
 impl Session {
     fn new(by_id: bool, now: Timestamp) -> Self {
-        Self { epoch: 1, by_id, created: now, used: now, order: BTreeMap::new(), places: HashMap::new(), next_place: 0 }
+        Self {
+            epoch: 1,
+            by_id,
+            created: now,
+            used: now,
+            order: BTreeMap::new(),
+            positions: HashMap::new(),
+            next_position: 0,
+        }
     }
 
     /// Iterates over the partitions in read order.
-    pub(crate) fn wants(&self) -> impl Iterator<Item = &Want> {
-        self.order.values().map(|entry| &entry.want)
+    pub(crate) fn fetches(&self) -> impl Iterator<Item = &FetchParams> {
+        self.order.values().map(|entry| &entry.params)
     }
 
-    fn put(&mut self, want: Want) {
-        if let Some(known) = self.places.get(&want.at).and_then(|place| self.order.get_mut(place)) {
-            known.want = want;
+    fn put(&mut self, params: FetchParams) {
+        if let Some(known) = self.positions.get(&params.at).and_then(|position| self.order.get_mut(position)) {
+            known.params = params;
             return;
         }
-        self.push(Entry::new(want));
+        self.push(Entry::new(params));
     }
 
     fn push(&mut self, entry: Entry) {
-        self.places.insert(entry.want.at.clone(), self.next_place);
-        self.order.insert(self.next_place, entry);
-        self.next_place += 1;
+        self.positions.insert(entry.params.at.clone(), self.next_position);
+        self.order.insert(self.next_position, entry);
+        self.next_position += 1;
     }
 
-    fn forget(&mut self, at: &PartitionRef) {
-        if let Some(place) = self.places.remove(at) {
-            self.order.remove(&place);
+    fn remove(&mut self, at: &PartitionRef) {
+        if let Some(position) = self.positions.remove(at) {
+            self.order.remove(&position);
         }
     }
 
     /// Records a partition's response in the session, and returns whether the response must include it.
-    fn tell(&mut self, at: &PartitionRef, data: &PartitionData) -> bool {
-        let Some(place) = self.places.get(at).copied() else { return false };
-        let Some(entry) = self.order.get_mut(&place) else { return false };
-        let told = entry.changes(data);
+    fn update_response(&mut self, at: &PartitionRef, data: &PartitionData) -> bool {
+        let Some(position) = self.positions.get(at).copied() else { return false };
+        let Some(entry) = self.order.get_mut(&position) else { return false };
+        let response = entry.must_respond(data);
         if data.records.as_ref().is_some_and(|records| !records.is_empty())
-            && let Some(entry) = self.order.remove(&place)
+            && let Some(entry) = self.order.remove(&position)
         {
             self.push(entry);
         }
-        told
+        response
     }
 }
 
 /// The partitions that a request fetches, like Kafka's `FetchContext`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Plan {
+pub(crate) enum FetchContext {
     /// The partitions in the request, without a session.
-    Once(Vec<Want>),
+    Sessionless(Vec<FetchParams>),
     /// The partitions in the request, which start a new session.
-    Full(Vec<Want>),
+    Full(Vec<FetchParams>),
     /// The partitions of an existing session at this epoch.
     Incremental { id: i32, epoch: i32 },
 }
 
 /// The fields of a request that concern its session.
 #[derive(Debug, Default)]
-pub(crate) struct Said {
+pub(crate) struct SessionRequest {
     pub(crate) id: i32,
     pub(crate) epoch: i32,
     pub(crate) by_id: bool,
-    pub(crate) wants: Vec<Want>,
+    pub(crate) fetches: Vec<FetchParams>,
     pub(crate) forgotten: Vec<PartitionRef>,
 }
 
 /// The epoch of a request that opens a session.
-const INITIAL: i32 = 0;
+const INITIAL_EPOCH: i32 = 0;
 /// The epoch of a request that closes its session, or uses none.
-const FINAL: i32 = -1;
+const FINAL_EPOCH: i32 = -1;
 /// The time for which a session is protected from eviction, in milliseconds.
-const SAFE_FOR: i64 = 120_000;
+const EVICTION_MS: i64 = 120_000;
 
 /// The fetch session cache of one broker.
 #[derive(Debug, Default)]
@@ -168,31 +176,39 @@ impl Sessions {
     ///
     /// `FETCH_SESSION_ID_NOT_FOUND`, `INVALID_FETCH_SESSION_EPOCH` or `FETCH_SESSION_TOPIC_ID_ERROR`, after which the
     /// client opens a new session.
-    pub(crate) fn plan(&mut self, said: Said, now: Timestamp) -> Result<Plan, ResponseError> {
-        if said.epoch == INITIAL || said.epoch == FINAL {
-            self.sessions.remove(&said.id);
-            return Ok(if said.epoch == FINAL { Plan::Once(said.wants) } else { Plan::Full(said.wants) });
+    pub(crate) fn context(
+        &mut self,
+        session_request: SessionRequest,
+        now: Timestamp,
+    ) -> Result<FetchContext, ResponseError> {
+        if session_request.epoch == INITIAL_EPOCH || session_request.epoch == FINAL_EPOCH {
+            self.sessions.remove(&session_request.id);
+            return Ok(if session_request.epoch == FINAL_EPOCH {
+                FetchContext::Sessionless(session_request.fetches)
+            } else {
+                FetchContext::Full(session_request.fetches)
+            });
         }
-        let session = self.sessions.get_mut(&said.id).ok_or(ResponseError::FetchSessionIdNotFound)?;
-        if session.epoch != said.epoch {
+        let session = self.sessions.get_mut(&session_request.id).ok_or(ResponseError::FetchSessionIdNotFound)?;
+        if session.epoch != session_request.epoch {
             return Err(ResponseError::InvalidFetchSessionEpoch);
         }
-        if session.by_id != said.by_id {
+        if session.by_id != session_request.by_id {
             return Err(ResponseError::FetchSessionTopicIdError);
         }
-        for want in said.wants {
-            session.put(want);
+        for params in session_request.fetches {
+            session.put(params);
         }
-        for at in &said.forgotten {
-            session.forget(at);
+        for at in &session_request.forgotten {
+            session.remove(at);
         }
         if session.order.is_empty() {
-            self.sessions.remove(&said.id);
-            return Ok(Plan::Once(Vec::new()));
+            self.sessions.remove(&session_request.id);
+            return Ok(FetchContext::Sessionless(Vec::new()));
         }
         session.used = now;
         session.epoch = session.epoch.checked_add(1).unwrap_or(1);
-        Ok(Plan::Incremental { id: said.id, epoch: session.epoch })
+        Ok(FetchContext::Incremental { id: session_request.id, epoch: session.epoch })
     }
 
     /// Returns a session, unless another request has advanced its epoch.
@@ -201,29 +217,29 @@ impl Sessions {
     }
 
     /// Removes the partitions without changes from an incremental response.
-    pub(crate) fn tell(&mut self, id: i32, answer: &mut Vec<(PartitionRef, PartitionData)>) {
+    pub(crate) fn update_response(&mut self, id: i32, response: &mut Vec<(PartitionRef, PartitionData)>) {
         if let Some(session) = self.sessions.get_mut(&id) {
-            answer.retain(|(at, data)| session.tell(at, data));
+            response.retain(|(at, data)| session.update_response(at, data));
         }
     }
 
     /// Opens a session from a full fetch and its response. Returns the session id, or 0 if the cache is full.
     pub(crate) fn begin(
         &mut self,
-        wants: Vec<Want>,
+        fetches: Vec<FetchParams>,
         by_id: bool,
-        answer: &[(PartitionRef, PartitionData)],
-        (most, now): (usize, Timestamp),
+        response: &[(PartitionRef, PartitionData)],
+        (max, now): (usize, Timestamp),
     ) -> i32 {
-        if self.sessions.len() >= most && !self.evict(wants.len(), now) {
+        if self.sessions.len() >= max && !self.evict(fetches.len(), now) {
             return 0;
         }
         let mut session = Session::new(by_id, now);
-        for want in wants {
-            session.put(want);
+        for params in fetches {
+            session.put(params);
         }
-        for (at, data) in answer {
-            session.tell(at, data);
+        for (at, data) in response {
+            session.update_response(at, data);
         }
         let id = self.new_id();
         self.sessions.insert(id, session);
@@ -235,8 +251,8 @@ impl Sessions {
     /// smaller than the new one.
     fn evict(&mut self, size: usize, now: Timestamp) -> bool {
         let idle = self.sessions.iter().min_by_key(|(id, session)| (session.used, **id));
-        let idle = idle.filter(|(_, session)| now - session.used > SAFE_FOR).map(|(id, _)| *id);
-        let old = || self.sessions.iter().filter(|(_, session)| now - session.created > SAFE_FOR);
+        let idle = idle.filter(|(_, session)| now - session.used > EVICTION_MS).map(|(id, _)| *id);
+        let old = || self.sessions.iter().filter(|(_, session)| now - session.created > EVICTION_MS);
         let small = || old().map(|(id, session)| (session.order.len(), *id)).min().filter(|(small, _)| *small < size);
         match idle.or_else(|| small().map(|(_, id)| id)) {
             Some(id) => self.sessions.remove(&id).is_some(),

@@ -14,7 +14,7 @@ use crate::storage::metadata::{Metadata, TopicPartition};
 /// The active faults and their state.
 #[derive(Debug, Default)]
 pub(crate) struct Faults {
-    pub(super) standing: BTreeMap<u32, FaultInForce>,
+    pub(super) active: BTreeMap<u32, FaultInForce>,
     next: u32,
     /// The metadata that each isolated broker had when it became isolated.
     pub(super) stale: BTreeMap<i32, Metadata>,
@@ -22,19 +22,19 @@ pub(crate) struct Faults {
 
 impl Faults {
     pub(crate) fn list(&self) -> Vec<FaultInForce> {
-        self.standing.values().cloned().collect()
+        self.active.values().cloned().collect()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.standing.is_empty()
+        self.active.is_empty()
     }
 
-    fn number_of(&self, fault: &Fault) -> Option<u32> {
-        self.standing.iter().find(|(_, known)| known.fault == *fault).map(|(id, _)| *id)
+    fn id_of(&self, fault: &Fault) -> Option<u32> {
+        self.active.iter().find(|(_, active_fault)| active_fault.fault == *fault).map(|(id, _)| *id)
     }
 
     fn has(&self, fault: &Fault) -> bool {
-        self.number_of(fault).is_some()
+        self.id_of(fault).is_some()
     }
 
     pub(crate) fn is_stopped(&self, broker: i32) -> bool {
@@ -51,19 +51,19 @@ impl Faults {
 
     /// Whether a broker's appends must fail.
     fn is_disk_full(&self, broker: i32) -> bool {
-        self.standing.values().any(
-            |known| matches!(known.fault, Fault::DiskFull { broker: full } if full.is_none_or(|full| full == broker)),
+        self.active.values().any(
+            |active_fault| matches!(active_fault.fault, Fault::DiskFull { broker: full } if full.is_none_or(|full| full == broker)),
         )
     }
 
     fn any_disk_full(&self) -> bool {
-        self.standing.values().any(|known| matches!(known.fault, Fault::DiskFull { .. }))
+        self.active.values().any(|active_fault| matches!(active_fault.fault, Fault::DiskFull { .. }))
     }
 
     /// Returns each frozen broker with the time at which it was frozen.
     pub(crate) fn frozen(&self) -> impl Iterator<Item = (i32, i64)> {
-        self.standing.values().filter_map(|known| match known.fault {
-            Fault::BrokerFrozen { broker } => Some((broker, known.since)),
+        self.active.values().filter_map(|active_fault| match active_fault.fault {
+            Fault::BrokerFrozen { broker } => Some((broker, active_fault.since)),
             _ => None,
         })
     }
@@ -76,7 +76,7 @@ impl Faults {
 /// Fails without any change if the fault names an unknown broker, API or error code, or is already active.
 pub(crate) fn inject(machine: &mut Machine, fault: Fault) -> Result<u32, FaultError> {
     check(machine, &fault)?;
-    if let Some(id) = machine.faults.number_of(&fault) {
+    if let Some(id) = machine.faults.id_of(&fault) {
         return Err(FaultError::InForce { id });
     }
     machine.faults.next += 1;
@@ -88,35 +88,35 @@ pub(crate) fn inject(machine: &mut Machine, fault: Fault) -> Result<u32, FaultEr
         }
         Fault::BrokerFrozen { .. } | Fault::DiskFull { .. } | Fault::Requests(_) => {}
     }
-    machine.faults.standing.insert(id, FaultInForce { id, fault, since, hits: 0 });
+    machine.faults.active.insert(id, FaultInForce { id, fault, since, hits: 0 });
     fill_disks(machine);
-    settle(machine)?;
+    update_fencing(machine)?;
     Ok(id)
 }
 
 /// Lifts the active fault that equals `fault`.
 pub(crate) fn lift(machine: &mut Machine, fault: &Fault) -> Result<(), FaultError> {
-    let id = machine.faults.number_of(fault).ok_or(FaultError::NotInForce)?;
+    let id = machine.faults.id_of(fault).ok_or(FaultError::NotInForce)?;
     clear(machine, id)
 }
 
 /// Lifts the active fault with this id.
 pub(crate) fn clear(machine: &mut Machine, id: u32) -> Result<(), FaultError> {
-    let known = machine.faults.standing.remove(&id).ok_or(FaultError::NotInForce)?;
-    match known.fault {
+    let active_fault = machine.faults.active.remove(&id).ok_or(FaultError::NotInForce)?;
+    match active_fault.fault {
         Fault::BrokerStopped { broker } => machine.effect(Effect::StartBroker(broker)),
         Fault::BrokerIsolated { broker } => {
             machine.faults.stale.remove(&broker);
         }
-        Fault::DiskFull { .. } => refuse_appends(machine),
+        Fault::DiskFull { .. } => update_full_disks(machine),
         Fault::BrokerFrozen { .. } | Fault::Requests(_) => {}
     }
-    settle(machine)
+    update_fencing(machine)
 }
 
 /// Lifts every fault. A shifted clock stays shifted.
 pub(crate) fn clear_all(machine: &mut Machine) -> Result<(), FaultError> {
-    let all: Vec<u32> = machine.faults.standing.keys().copied().collect();
+    let all: Vec<u32> = machine.faults.active.keys().copied().collect();
     all.into_iter().try_for_each(|id| clear(machine, id))
 }
 
@@ -124,7 +124,7 @@ pub(crate) fn clear_all(machine: &mut Machine) -> Result<(), FaultError> {
 pub(crate) fn perform(machine: &mut Machine, action: Action) -> Result<(), FaultError> {
     match action {
         Action::MoveLeader { topic, partition, to } => elect::move_leader(machine, &topic, partition, to),
-        Action::ForgetCoordinator { coordinator, key } => forget(machine, coordinator, &key),
+        Action::ForgetCoordinator { coordinator, key } => reload_coordinator(machine, coordinator, &key),
         Action::ShiftClock { millis } => {
             machine.shift_clock(millis);
             Ok(())
@@ -142,9 +142,9 @@ fn check(machine: &Machine, fault: &Fault) -> Result<(), FaultError> {
             Some(*broker)
         }
         Fault::DiskFull { broker } => *broker,
-        Fault::Requests(chosen) => {
-            check_requests(chosen)?;
-            chosen.broker
+        Fault::Requests(filter) => {
+            check_requests(filter)?;
+            filter.broker
         }
     };
     match broker {
@@ -153,13 +153,13 @@ fn check(machine: &Machine, fault: &Fault) -> Result<(), FaultError> {
     }
 }
 
-fn check_requests(chosen: &RequestFault) -> Result<(), FaultError> {
-    if let Some(api) = &chosen.api
+fn check_requests(filter: &RequestFault) -> Result<(), FaultError> {
+    if let Some(api) = &filter.api
         && !ApiKey::iter().any(|key| format!("{key:?}") == *api)
     {
         return Err(FaultError::UnknownApi { api: api.clone() });
     }
-    match &chosen.mishap {
+    match &filter.mishap {
         FaultEffect::Fail { error } if error_response::error(error).is_none() => {
             Err(FaultError::UnknownErrorCode { code: error.clone() })
         }
@@ -168,33 +168,36 @@ fn check_requests(chosen: &RequestFault) -> Result<(), FaultError> {
 }
 
 /// Fences and unfences brokers according to the active faults.
-pub(crate) fn settle(machine: &mut Machine) -> Result<(), FaultError> {
-    let away: BTreeSet<i32> = machine.metadata.brokers.keys().copied().filter(|id| is_away(machine, *id)).collect();
-    brokers::set_away(machine, &away).map_err(|error| FaultError::Journal { reason: error.to_string() })
+pub(crate) fn update_fencing(machine: &mut Machine) -> Result<(), FaultError> {
+    let unreachable: BTreeSet<i32> =
+        machine.metadata.brokers.keys().copied().filter(|id| is_unreachable(machine, *id)).collect();
+    brokers::set_fenced(machine, &unreachable).map_err(|error| FaultError::Journal { reason: error.to_string() })
 }
 
 /// Makes appends fail on leaders whose disk is full. This runs again after metadata changes, which can move leaders and
 /// create logs.
 pub(crate) fn fill_disks(machine: &mut Machine) {
     if machine.faults.any_disk_full() {
-        refuse_appends(machine);
+        update_full_disks(machine);
     }
 }
 
-fn refuse_appends(machine: &mut Machine) {
+fn update_full_disks(machine: &mut Machine) {
     let (faults, metadata) = (&machine.faults, &machine.metadata);
-    machine.logs.set_full(|key| metadata.partition(key).is_some_and(|known| faults.is_disk_full(known.leader)));
+    machine
+        .logs
+        .set_full(|key| metadata.partition(key).is_some_and(|active_fault| faults.is_disk_full(active_fault.leader)));
 }
 
 /// Whether the other brokers cannot reach a broker: it is stopped, isolated, or frozen beyond its session timeout.
-fn is_away(machine: &Machine, broker: i32) -> bool {
+fn is_unreachable(machine: &Machine, broker: i32) -> bool {
     let faults = &machine.faults;
     let session = brokers::session_timeout(machine);
     let expired = faults.frozen().any(|(frozen, since)| frozen == broker && since + session <= machine.now());
     faults.is_stopped(broker) || faults.is_isolated(broker) || expired
 }
 
-fn forget(machine: &mut Machine, coordinator: Coordinator, key: &str) -> Result<(), FaultError> {
+fn reload_coordinator(machine: &mut Machine, coordinator: Coordinator, key: &str) -> Result<(), FaultError> {
     let kind = match coordinator {
         Coordinator::Group => CoordinatorKind::Group,
         Coordinator::Transaction => CoordinatorKind::Transaction,

@@ -5,7 +5,7 @@ use kafka_protocol::messages::RequestKind;
 use crate::api::machine::{Context, Machine, Outcome};
 
 /// Dispatches a request. An isolated broker describes the cluster as it was when the isolation began.
-pub(crate) fn answer(machine: &mut Machine, cx: &Context, mut body: RequestKind) -> Outcome {
+pub(crate) fn dispatch(machine: &mut Machine, cx: &Context, mut body: RequestKind) -> Outcome {
     let describes = match &mut body {
         RequestKind::Metadata(body) => {
             // A topic must not be auto-created in the stale copy of the metadata.
@@ -16,9 +16,9 @@ pub(crate) fn answer(machine: &mut Machine, cx: &Context, mut body: RequestKind)
         _ => false,
     };
     let stale = if describes { machine.faults.stale.remove(&cx.broker) } else { None };
-    let Some(stale) = stale else { return machine.answer(cx, body) };
+    let Some(stale) = stale else { return machine.dispatch(cx, body) };
     let current = std::mem::replace(&mut machine.metadata, stale);
-    let outcome = machine.answer(cx, body);
+    let outcome = machine.dispatch(cx, body);
     let stale = std::mem::replace(&mut machine.metadata, current);
     machine.faults.stale.insert(cx.broker, stale);
     outcome

@@ -12,7 +12,7 @@ use kafka_protocol::messages::{
     ShareGroupHeartbeatRequest, SyncGroupRequest, TxnOffsetCommitRequest,
 };
 
-use super::gate::{Asked, Gate, gate};
+use super::gate::{Gate, RequestInfo, gate};
 use super::{Fault, FaultEffect, RequestFault, error_response, inject};
 use crate::api::machine::Machine;
 use crate::protocol::frame;
@@ -30,29 +30,29 @@ fn machine() -> Machine {
     machine
 }
 
-fn ask(machine: &mut Machine, broker: i32, client_id: &str, body: &RequestKind) -> Gate {
+fn send(machine: &mut Machine, broker: i32, client_id: &str, body: &RequestKind) -> Gate {
     let api = match body {
         RequestKind::Produce(_) => ApiKey::Produce,
         RequestKind::CreateTopics(_) => ApiKey::CreateTopics,
         _ => ApiKey::Metadata,
     };
-    gate(machine, Asked { broker, client_id, api, version: 7, body })
+    gate(machine, RequestInfo { broker, client_id, api, version: 7, body })
 }
 
 #[test]
 fn only_what_was_chosen_meets_with_a_fault() {
     let mut machine = machine();
-    let chosen = RequestFault {
+    let filter = RequestFault {
         broker: Some(2),
         client_id: Some("shop".to_owned()),
         ..RequestFault::api("Produce", FaultEffect::Disconnect)
     };
-    inject::inject(&mut machine, Fault::Requests(chosen)).expect("all of it exists");
+    inject::inject(&mut machine, Fault::Requests(filter)).expect("all of it exists");
     let (produce, metadata) = (ProduceRequest::default().into(), MetadataRequest::default().into());
-    assert!(matches!(ask(&mut machine, 2, "shop", &produce), Gate::Close));
-    assert!(matches!(ask(&mut machine, 1, "shop", &produce), Gate::Pass));
-    assert!(matches!(ask(&mut machine, 2, "bank", &produce), Gate::Pass));
-    assert!(matches!(ask(&mut machine, 2, "shop", &metadata), Gate::Pass));
+    assert!(matches!(send(&mut machine, 2, "shop", &produce), Gate::Close));
+    assert!(matches!(send(&mut machine, 1, "shop", &produce), Gate::Pass));
+    assert!(matches!(send(&mut machine, 2, "bank", &produce), Gate::Pass));
+    assert!(matches!(send(&mut machine, 2, "shop", &metadata), Gate::Pass));
     assert_eq!(machine.faults.list()[0].hits, 1);
 }
 
@@ -62,11 +62,11 @@ fn a_frozen_broker_holds_everything_and_an_isolated_one_what_needs_the_controlle
     inject::inject(&mut machine, Fault::BrokerFrozen { broker: 1 }).expect("it exists");
     inject::inject(&mut machine, Fault::BrokerIsolated { broker: 2 }).expect("it exists");
     let (create, metadata) = (CreateTopicsRequest::default().into(), MetadataRequest::default().into());
-    assert!(matches!(ask(&mut machine, 1, "", &metadata), Gate::Hold));
-    assert!(matches!(ask(&mut machine, 2, "", &metadata), Gate::Pass));
-    assert!(matches!(ask(&mut machine, 2, "", &create), Gate::Hold));
+    assert!(matches!(send(&mut machine, 1, "", &metadata), Gate::Hold));
+    assert!(matches!(send(&mut machine, 2, "", &metadata), Gate::Pass));
+    assert!(matches!(send(&mut machine, 2, "", &create), Gate::Hold));
     inject::clear_all(&mut machine).expect("it is in memory");
-    assert!(matches!(ask(&mut machine, 1, "", &create), Gate::Pass));
+    assert!(matches!(send(&mut machine, 1, "", &create), Gate::Pass));
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn errors_have_kafkas_names_and_numbers() {
 }
 
 /// Returns an empty request for every API that has an error response.
-fn refusable() -> Vec<(ApiKey, RequestKind)> {
+fn apis_with_error_response() -> Vec<(ApiKey, RequestKind)> {
     macro_rules! every {
         ($($api:ident $request:ident),* $(,)?) => { vec![$((ApiKey::$api, $request::default().into())),*] };
     }
@@ -101,14 +101,14 @@ fn refusable() -> Vec<(ApiKey, RequestKind)> {
 
 #[test]
 fn every_refusal_can_be_written_in_every_version_that_is_served() {
-    for (api, request) in refusable() {
+    for (api, request) in apis_with_error_response() {
         let of = |(key, min, max): (i16, i16, i16)| (key == api as i16).then_some(min..=max);
         for version in SUPPORTED_APIS.iter().copied().filter_map(of).flatten() {
             let version = if api == ApiKey::Produce { version.max(3) } else { version };
-            let refused =
-                error_response::refuse(&request, version, ResponseError::NotController).expect("it can be refused");
+            let response =
+                error_response::build(&request, version, ResponseError::NotController).expect("it can be refused");
             let mut bytes = BytesMut::new();
-            frame::write(&mut bytes, api, version, 1, &refused)
+            frame::write(&mut bytes, api, version, 1, &response)
                 .unwrap_or_else(|error| panic!("{api:?} {version}: {error:#}"));
         }
     }

@@ -27,8 +27,8 @@ pub(crate) fn group(
 
 /// Checks that the principal may perform the operation on the group.
 pub(crate) fn allowed(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Result<(), ResponseError> {
-    let may = cx.may(machine, operation, ResourceType::Group, id);
-    if may { Ok(()) } else { Err(ResponseError::GroupAuthorizationFailed) }
+    let allowed = cx.is_authorized(machine, operation, ResourceType::Group, id);
+    if allowed { Ok(()) } else { Err(ResponseError::GroupAuthorizationFailed) }
 }
 
 /// Checks that the receiving broker is the group's coordinator, and returns the group's partition of

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::classic::group::{Classic, State};
+use super::classic::group::{ClassicGroup, State};
 use super::classic::response::text;
 use super::records::{Entry, classic as record, consumer as consumer_record};
 use super::{Kind, access, offsets, store};
@@ -24,7 +24,7 @@ pub(crate) const OPERATIONS_OMITTED: i32 = i32::MIN;
 
 /// Handles `ListGroups`: lists the groups that the receiving broker coordinates.
 pub(crate) fn list_groups(machine: &mut Machine, cx: &Context, request: &ListGroupsRequest) -> Outcome {
-    let everything = cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER);
+    let everything = cx.is_authorized(machine, Operation::Describe, ResourceType::Cluster, CLUSTER);
     let wanted = |filter: &[StrBytes], value: &str| {
         filter.is_empty() || filter.iter().any(|wanted| wanted.eq_ignore_ascii_case(value))
     };
@@ -97,7 +97,7 @@ fn absent(described: DescribedGroup, cx: &Context, message: String) -> Described
     dead.with_error_code(ResponseError::GroupIdNotFound.code()).with_error_message(Some(StrBytes::from_string(message)))
 }
 
-fn classic(described: DescribedGroup, group: &Classic) -> DescribedGroup {
+fn classic(described: DescribedGroup, group: &ClassicGroup) -> DescribedGroup {
     let stable = group.state == State::Stable;
     let protocol = group.protocol.as_deref().filter(|_| stable);
     let members = group.members.values().map(|member| {
@@ -139,8 +139,8 @@ pub(crate) fn delete_groups(machine: &mut Machine, cx: &Context, request: &Delet
 
 /// Deletes a group and its offsets, and writes their tombstones.
 pub(crate) fn remove(machine: &mut Machine, key: TopicPartition, id: &str) -> Result<(), ResponseError> {
-    let places = machine.groups.offsets(id).map(|known| known.keys().cloned().collect()).unwrap_or_default();
-    offsets::delete::forget(machine, key, id, places)?;
+    let partitions = machine.groups.offsets(id).map(|known| known.keys().cloned().collect()).unwrap_or_default();
+    offsets::delete::delete_offsets(machine, key, id, partitions)?;
     let tombstones = match machine.groups.kind(id) {
         Some(Kind::Classic(_)) => vec![Entry { key: record::key(id), value: None }],
         Some(Kind::Consumer(group)) => consumer_record::tombstones(id, group),

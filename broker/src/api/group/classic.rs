@@ -18,11 +18,11 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
-use self::group::{Classic, State, Step, Waiter};
+use self::group::{ClassicGroup, State, Step, Waiter};
 use self::join::Join;
-use self::response::{join_refused, sync_refused};
-use self::sync::{Left, Sync};
-use super::consumer::classic::handlers as guest;
+use self::response::{join_error, sync_error};
+use self::sync::{Departure, Sync};
+use super::consumer::classic::handlers as classic_member;
 use super::consumer::fresh_member_id;
 use super::records::{Entry, classic as record};
 use super::{Kind, access, store};
@@ -32,7 +32,7 @@ use crate::storage::metadata::acl::Operation;
 
 /// Handles `JoinGroup`, which is usually parked until the join phase completes.
 pub(crate) fn join_group(machine: &mut Machine, cx: &Context, request: JoinGroupRequest) -> Outcome {
-    let waiter = Waiter { ticket: cx.ticket, version: cx.version };
+    let waiter = Waiter { request_id: cx.request_id, version: cx.version };
     let (id, member) = (request.group_id.to_string(), request.member_id.clone());
     let timeout = i64::from(request.session_timeout_ms);
     let opened = access::group(machine, cx, &id, Operation::Read).and_then(|key| {
@@ -42,12 +42,12 @@ pub(crate) fn join_group(machine: &mut Machine, cx: &Context, request: JoinGroup
     match opened {
         Ok((key, Protocol::Consumer)) => {
             let join = Join { fresh_id: fresh_member_id(), ..joining(cx, request, waiter) };
-            guest::join(machine, key, &id, &join).into()
+            classic_member::join(machine, key, &id, &join).into()
         }
         Ok((key, Protocol::Classic)) => {
             step(machine, key, &id, Some(cx), |group, step| group.join(&joining(cx, request, waiter), step))
         }
-        Err(error) => join_refused(waiter, &member, error).into(),
+        Err(error) => join_error(waiter, &member, error).into(),
     }
 }
 
@@ -66,15 +66,15 @@ enum Protocol {
 }
 
 /// Ensures that the group to join exists. A new member creates a classic group, which replaces an empty consumer group.
-fn open(machine: &mut Machine, key: TopicPartition, id: &str, newcomer: bool) -> Result<Protocol, ResponseError> {
+fn open(machine: &mut Machine, key: TopicPartition, id: &str, is_new_member: bool) -> Result<Protocol, ResponseError> {
     match machine.groups.kind(id) {
         Some(Kind::Classic(_)) => return Ok(Protocol::Classic),
         Some(Kind::Consumer(group)) if !group.members.is_empty() => return Ok(Protocol::Consumer),
-        _ if !newcomer => return Err(ResponseError::UnknownMemberId),
+        _ if !is_new_member => return Err(ResponseError::UnknownMemberId),
         Some(Kind::Consumer(group)) => {
             let tombstones = super::records::consumer::tombstones(id, group);
             store::append(machine, key, &tombstones)?;
-            machine.groups.replace(id, Kind::Classic(Box::new(Classic::new(machine.now()))));
+            machine.groups.replace(id, Kind::Classic(Box::new(ClassicGroup::new(machine.now()))));
         }
         None => machine.groups.open_classic(id, machine.now()),
     }
@@ -104,7 +104,7 @@ fn joining(cx: &Context, request: JoinGroupRequest, waiter: Waiter) -> Join {
 pub(crate) fn sync_group(machine: &mut Machine, cx: &Context, request: SyncGroupRequest) -> Outcome {
     let id = request.group_id.to_string();
     let sync = Sync {
-        waiter: Waiter { ticket: cx.ticket, version: cx.version },
+        waiter: Waiter { request_id: cx.request_id, version: cx.version },
         member_id: request.member_id.to_string(),
         instance: request.group_instance_id.map(|instance| instance.to_string()),
         generation: request.generation_id,
@@ -113,12 +113,12 @@ pub(crate) fn sync_group(machine: &mut Machine, cx: &Context, request: SyncGroup
         assignments: request.assignments.into_iter().map(|to| (to.member_id.to_string(), to.assignment)).collect(),
     };
     if cx.version >= 5 && (sync.protocol_type.is_none() || sync.protocol.is_none()) {
-        return sync_refused(ResponseError::InconsistentGroupProtocol).into();
+        return sync_error(ResponseError::InconsistentGroupProtocol).into();
     }
     match member_of(machine, cx, &id) {
-        Ok((key, Protocol::Consumer)) => guest::sync(machine, key, &id, &sync).into(),
+        Ok((key, Protocol::Consumer)) => classic_member::sync(machine, key, &id, &sync).into(),
         Ok((key, Protocol::Classic)) => step(machine, key, &id, Some(cx), |group, step| group.sync(sync, step)),
-        Err(error) => sync_refused(error).into(),
+        Err(error) => sync_error(error).into(),
     }
 }
 
@@ -126,16 +126,16 @@ pub(crate) fn sync_group(machine: &mut Machine, cx: &Context, request: SyncGroup
 pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: &HeartbeatRequest) -> Outcome {
     let id = request.group_id.to_string();
     let response = HeartbeatResponse::default();
-    let waiter = Waiter { ticket: cx.ticket, version: cx.version };
+    let waiter = Waiter { request_id: cx.request_id, version: cx.version };
     match member_of(machine, cx, &id) {
         Ok((key, Protocol::Consumer)) => {
-            let alive = guest::heartbeat(machine, key, request);
+            let alive = classic_member::heartbeat(machine, key, request);
             response.with_error_code(alive.err().map_or(0, |error| error.code())).into()
         }
         Ok((key, Protocol::Classic)) => step(machine, key, &id, Some(cx), |group, step| {
             let instance = request.group_instance_id.as_deref();
             let alive = group.heartbeat(&request.member_id, instance, request.generation_id, step);
-            step.answer(waiter, response.with_error_code(alive.err().map_or(0, |error| error.code())));
+            step.respond(waiter, response.with_error_code(alive.err().map_or(0, |error| error.code())));
         }),
         Err(error) => response.with_error_code(error.code()).into(),
     }
@@ -144,20 +144,20 @@ pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: &Heartbeat
 /// Handles `LeaveGroup`, which has a single member before version 3 and a batch of members since then.
 pub(crate) fn leave_group(machine: &mut Machine, cx: &Context, request: LeaveGroupRequest) -> Outcome {
     let id = request.group_id.to_string();
-    let members: Vec<Leaver> = if cx.version >= 3 {
+    let members: Vec<LeavingMember> = if cx.version >= 3 {
         request.members.into_iter().map(|member| (member.member_id, member.group_instance_id)).collect()
     } else {
         vec![(request.member_id, None)]
     };
-    let waiter = Waiter { ticket: cx.ticket, version: cx.version };
+    let waiter = Waiter { request_id: cx.request_id, version: cx.version };
     match member_of(machine, cx, &id) {
         Ok((key, Protocol::Consumer)) => {
-            let left = guest::leave(machine, key, &id, &members);
+            let left = classic_member::leave(machine, key, &id, &members);
             left_response(cx.version, members, left).into()
         }
         Ok((key, Protocol::Classic)) => step(machine, key, &id, Some(cx), |group, step| {
             let left = leave_all(group, &members, step);
-            step.answer(waiter, left_response(cx.version, members, left));
+            step.respond(waiter, left_response(cx.version, members, left));
         }),
         Err(error @ ResponseError::UnknownMemberId) => {
             let left = vec![Err(error); members.len()];
@@ -168,16 +168,16 @@ pub(crate) fn leave_group(machine: &mut Machine, cx: &Context, request: LeaveGro
 }
 
 /// The member id and the instance id of a leaving member.
-type Leaver = (StrBytes, Option<StrBytes>);
+type LeavingMember = (StrBytes, Option<StrBytes>);
 
-fn leave_all(group: &mut Classic, members: &[Leaver], step: &mut Step) -> Vec<Result<(), ResponseError>> {
+fn leave_all(group: &mut ClassicGroup, members: &[LeavingMember], step: &mut Step) -> Vec<Result<(), ResponseError>> {
     let mut rebalance = false;
     let mut out = Vec::new();
     for (id, instance) in members {
         let left = group.leave(id, instance.as_deref(), step);
         rebalance |= left.is_ok();
         // Removing a pending member does not trigger a new rebalance.
-        if left == Ok(Left::Pending) && group.state != State::PreparingRebalance {
+        if left == Ok(Departure::Pending) && group.state != State::PreparingRebalance {
             rebalance = false;
         }
         out.push(left.map(drop));
@@ -188,7 +188,11 @@ fn leave_all(group: &mut Classic, members: &[Leaver], step: &mut Step) -> Vec<Re
     out
 }
 
-fn left_response(version: i16, members: Vec<Leaver>, left: Vec<Result<(), ResponseError>>) -> LeaveGroupResponse {
+fn left_response(
+    version: i16,
+    members: Vec<LeavingMember>,
+    left: Vec<Result<(), ResponseError>>,
+) -> LeaveGroupResponse {
     let mut codes = left.into_iter().map(|left| left.err().map_or(0, |error| error.code()));
     if version < 3 {
         return LeaveGroupResponse::default().with_error_code(codes.next().unwrap_or(0));
@@ -214,13 +218,13 @@ pub(crate) fn step(
     key: TopicPartition,
     id: &str,
     cx: Option<&Context>,
-    act: impl FnOnce(&mut Classic, &mut Step),
+    act: impl FnOnce(&mut ClassicGroup, &mut Step),
 ) -> Outcome {
     let mut step = Step {
         now: machine.now(),
         initial_delay: machine.config().broker_i64("group.initial.rebalance.delay.ms"),
         max_size: usize::try_from(machine.config().broker_i64("group.max.size")).unwrap_or(0),
-        answers: Vec::new(),
+        responses: Vec::new(),
         persist: false,
     };
     let Some(group) = machine.groups.classic_mut(id) else { return Outcome::Close };
@@ -236,24 +240,24 @@ pub(crate) fn step(
         super::due(machine, at);
     }
     let mut outcome = Outcome::Parked;
-    for (ticket, answer) in step.answers {
-        if cx.is_some_and(|cx| cx.ticket == ticket) {
-            outcome = Outcome::Reply(Box::new(answer));
+    for (request_id, response) in step.responses {
+        if cx.is_some_and(|cx| cx.request_id == request_id) {
+            outcome = Outcome::Reply(Box::new(response));
         } else {
-            machine.reply(ticket, answer);
+            machine.reply(request_id, response);
         }
     }
     outcome
 }
 
 /// Fails the parked requests of a group that moves to another coordinator or converts to the other protocol.
-pub(crate) fn dismiss(machine: &mut Machine, group: &Classic, why: ResponseError) {
+pub(crate) fn fail_parked_requests(machine: &mut Machine, group: &ClassicGroup, why: ResponseError) {
     for member in group.members.values() {
         if let Some(waiter) = member.joining {
-            machine.reply(waiter.ticket, join_refused(waiter, &member.id, why));
+            machine.reply(waiter.request_id, join_error(waiter, &member.id, why));
         }
         if let Some(waiter) = member.syncing {
-            machine.reply(waiter.ticket, sync_refused(why));
+            machine.reply(waiter.request_id, sync_error(why));
         }
     }
 }

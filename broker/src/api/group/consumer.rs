@@ -18,30 +18,30 @@ use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeart
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
-use self::group::{Consumer, Facts, LEAVE, LEAVE_FOR_NOW};
-use self::heartbeat::{Beat, Heartbeat};
+use self::group::{ConsumerGroup, LEAVE, STATIC_LEAVE, StepContext};
+use self::heartbeat::{Heartbeat, HeartbeatResult};
 use super::assign::{Assignor, Partitions};
 use super::records::consumer as record;
 use super::{Group, Kind, access, due, migration, store};
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::{ConfigResource, TopicPartition};
 
 /// Handles `ConsumerGroupHeartbeat`.
 pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: ConsumerGroupHeartbeatRequest) -> Outcome {
     let id = request.group_id.to_string();
-    let answer = check::heartbeat(machine, cx, request).and_then(|beat| {
-        let key = access::coordinated(machine, cx, &id).map_err(plain)?;
+    let result = check::heartbeat(machine, cx, request).and_then(|beat| {
+        let key = access::coordinated(machine, cx, &id).map_err(without_message)?;
         check::subscription(machine, cx, beat).and_then(|beat| take(machine, key, &beat))
     });
     let response = ConsumerGroupHeartbeatResponse::default();
-    match answer {
-        Ok(beat) if beat.epoch < 0 => answered(response, beat),
+    match result {
+        Ok(beat) if beat.epoch < 0 => with_result(response, beat),
         Ok(beat) => {
             let interval = interval(machine, &id, "consumer.heartbeat.interval.ms");
-            answered(response, beat).with_heartbeat_interval_ms(i32::try_from(interval).unwrap_or(i32::MAX))
+            with_result(response, beat).with_heartbeat_interval_ms(i32::try_from(interval).unwrap_or(i32::MAX))
         }
-        Err(Refusal { error, message }) => response
+        Err(ApiError { error, message }) => response
             .with_error_code(error.code())
             .with_error_message(Some(message).filter(|message| !message.is_empty()).map(StrBytes::from_string)),
     }
@@ -54,11 +54,11 @@ pub(crate) fn fresh_member_id() -> String {
 }
 
 /// Creates an error without a message.
-pub(crate) fn plain(error: ResponseError) -> Refusal {
-    Refusal::new(error, "")
+pub(crate) fn without_message(error: ResponseError) -> ApiError {
+    ApiError::new(error, "")
 }
 
-fn answered(response: ConsumerGroupHeartbeatResponse, beat: Beat) -> ConsumerGroupHeartbeatResponse {
+fn with_result(response: ConsumerGroupHeartbeatResponse, beat: HeartbeatResult) -> ConsumerGroupHeartbeatResponse {
     let response = response.with_member_epoch(beat.epoch).with_member_id(Some(StrBytes::from_string(beat.member)));
     response.with_assignment(beat.assignment.map(|partitions| {
         let topics = by_topic(&partitions)
@@ -80,20 +80,20 @@ pub(crate) fn by_topic(partitions: &Partitions) -> Vec<(uuid::Uuid, Vec<i32>)> {
     out
 }
 
-fn take(machine: &mut Machine, key: TopicPartition, beat: &Heartbeat) -> Result<Beat, Refusal> {
+fn take(machine: &mut Machine, key: TopicPartition, beat: &Heartbeat) -> Result<HeartbeatResult, ApiError> {
     open(machine, key, beat)?;
-    step(machine, key, &beat.group, |group, facts| match beat.epoch {
-        LEAVE | LEAVE_FOR_NOW => group.leave(beat, facts),
-        _ => group.beat(beat, facts),
+    step(machine, key, &beat.group, |group, context| match beat.epoch {
+        LEAVE | STATIC_LEAVE => group.leave(beat, context),
+        _ => group.beat(beat, context),
     })
-    .unwrap_or_else(|| Err(plain(ResponseError::UnknownServerError)))
+    .unwrap_or_else(|| Err(without_message(ResponseError::UnknownServerError)))
 }
 
 /// Ensures that the consumer group exists. A joining member creates it, or converts a classic group of the same id.
-fn open(machine: &mut Machine, key: TopicPartition, beat: &Heartbeat) -> Result<(), Refusal> {
+fn open(machine: &mut Machine, key: TopicPartition, beat: &Heartbeat) -> Result<(), ApiError> {
     let id = &beat.group;
     let joins = beat.epoch == 0;
-    let missing = |message: String| Refusal::new(ResponseError::GroupIdNotFound, message);
+    let missing = |message: String| ApiError::new(ResponseError::GroupIdNotFound, message);
     match machine.groups.kind(id) {
         Some(Kind::Consumer(_)) => return Ok(()),
         None if !joins && beat.epoch < 0 => return Err(missing(format!("Group {id} not found."))),
@@ -104,7 +104,7 @@ fn open(machine: &mut Machine, key: TopicPartition, beat: &Heartbeat) -> Result<
         }
         Some(Kind::Classic(_)) => {
             let tombstone = super::records::Entry { key: super::records::classic::key(id), value: None };
-            store::append(machine, key, &[tombstone]).map_err(plain)?;
+            store::append(machine, key, &[tombstone]).map_err(without_message)?;
         }
         None => {}
     }
@@ -128,7 +128,7 @@ pub(crate) fn step<R>(
     machine: &mut Machine,
     key: TopicPartition,
     id: &str,
-    act: impl FnOnce(&mut Consumer, &Facts<'_>) -> R,
+    act: impl FnOnce(&mut ConsumerGroup, &StepContext<'_>) -> R,
 ) -> Option<R> {
     let assignors: Vec<Assignor> = machine
         .config()
@@ -139,7 +139,7 @@ pub(crate) fn step<R>(
     let session_timeout = interval(machine, id, "consumer.session.timeout.ms");
     let assignment_interval = interval(machine, id, "consumer.assignment.interval.ms");
     let max_size = usize::try_from(machine.config().broker_i64("group.consumer.max.size")).unwrap_or(usize::MAX);
-    let facts = Facts {
+    let context = StepContext {
         now: machine.now(),
         metadata: &machine.metadata,
         session_timeout,
@@ -149,9 +149,9 @@ pub(crate) fn step<R>(
     };
     let Some(Group { kind: Kind::Consumer(group), .. }) = machine.groups.all.get_mut(id) else { return None };
     let before = group.clone();
-    let out = act(group, &facts);
+    let out = act(group, &context);
     let Some(Kind::Consumer(group)) = machine.groups.kind(id) else { return None };
-    if migration::is_over(machine, &before, group) {
+    if migration::should_downgrade(machine, &before, group) {
         migration::downgrade(machine, key, id, &before);
         return Some(out);
     }

@@ -1,7 +1,7 @@
 //! The properties that classic groups and consumer groups have in common.
 
 use super::Kind;
-use super::classic::group::Classic;
+use super::classic::group::ClassicGroup;
 use super::subscription::Subscription;
 
 impl Kind {
@@ -44,7 +44,7 @@ impl Kind {
 }
 
 /// A member whose subscription cannot be parsed counts as subscribed to every topic.
-fn classic_is_subscribed(group: &Classic, topic: &str) -> bool {
+fn classic_is_subscribed(group: &ClassicGroup, topic: &str) -> bool {
     if group.members.is_empty() || group.protocol_type.as_deref() != Some("consumer") {
         return false;
     }

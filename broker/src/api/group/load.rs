@@ -12,7 +12,7 @@ use crate::storage::metadata::TopicPartition;
 /// Replays one partition from its start to its end, as a coordinator does when it becomes the leader.
 pub(crate) fn partition(machine: &mut Machine, partition: i32) {
     let name = CoordinatorKind::Group.topic();
-    let source = Source { topic: name, partition, keeps: "groups and committed offsets" };
+    let source = Source { topic: name, partition, contents: "groups and committed offsets" };
     let Some(topic) = machine.metadata.topic(name).map(|topic| topic.id) else { return };
     let key = TopicPartition { topic, partition };
     let Some((mut at, end)) = machine.logs.get(key).map(|log| (log.start_offset(), log.end_offset())) else { return };
@@ -44,11 +44,11 @@ fn replay(machine: &mut Machine, partition: i32, header: &Header, records: Vec<R
 
 fn replay_offset(machine: &mut Machine, partition: i32, header: &Header, record: &Record) {
     let Some((group, topic, index)) = record.key.as_deref().and_then(offset::read_key) else { return };
-    let place = (topic, index);
+    let key = (topic, index);
     match record.value.as_deref() {
         None => {
             if let Some(group) = machine.groups.all.get_mut(&group) {
-                group.offsets.remove(&place);
+                group.offsets.remove(&key);
             }
         }
         Some(value) => {
@@ -56,10 +56,10 @@ fn replay_offset(machine: &mut Machine, partition: i32, header: &Header, record:
             committed.record_offset = record.offset;
             if header.is_transactional() {
                 let pending = machine.groups.pending.entry((partition, header.producer_id)).or_default();
-                pending.insert((group, place), committed);
+                pending.insert((group, key), committed);
             } else {
                 machine.groups.open_classic(&group, machine.now());
-                machine.groups.commit(&group, place, committed);
+                machine.groups.commit(&group, key, committed);
             }
         }
     }
@@ -68,7 +68,7 @@ fn replay_offset(machine: &mut Machine, partition: i32, header: &Header, record:
 fn replay_classic(machine: &mut Machine, record: &Record) {
     let Some(id) = record.key.as_deref().and_then(classic::read_key) else { return };
     let Some(value) = record.value.as_deref() else {
-        return dissolve(machine, &id);
+        return remove_group(machine, &id);
     };
     let Some(group) = classic::read_value(value, machine.now()) else { return };
     if let Some(at) = group.deadline() {
@@ -79,10 +79,10 @@ fn replay_classic(machine: &mut Machine, record: &Record) {
 
 /// Applies a group's tombstone. Offsets have their own records and are retained, because the group may only have
 /// changed its protocol.
-fn dissolve(machine: &mut Machine, id: &str) {
+fn remove_group(machine: &mut Machine, id: &str) {
     let now = machine.now();
     match machine.groups.all.get_mut(id) {
-        Some(known) if !known.offsets.is_empty() => known.kind = Kind::Classic(Box::new(super::Classic::new(now))),
+        Some(known) if !known.offsets.is_empty() => known.kind = Kind::Classic(Box::new(super::ClassicGroup::new(now))),
         _ => _ = machine.groups.all.remove(id),
     }
 }
@@ -92,8 +92,8 @@ fn replay_consumer(machine: &mut Machine, record: &Record) {
     let Some((id, change)) = record.key.as_deref().and_then(|key| consumer::read(key, record.value.as_deref())) else {
         return;
     };
-    if change == consumer::Change::Gone {
-        return dissolve(machine, &id);
+    if change == consumer::Change::Deleted {
+        return remove_group(machine, &id);
     }
     let group = machine
         .groups
@@ -114,8 +114,8 @@ pub(crate) fn start_sessions(machine: &mut Machine, groups: &[String]) {
     for id in groups {
         let Some(key) = known_partition(machine, CoordinatorKind::Group, id) else { continue };
         match machine.groups.kind(id) {
-            Some(Kind::Consumer(_)) => _ = consumer_group::step(machine, key, id, super::Consumer::resume),
-            Some(Kind::Classic(_)) => _ = classic_group::step(machine, key, id, None, super::Classic::resume),
+            Some(Kind::Consumer(_)) => _ = consumer_group::step(machine, key, id, super::ConsumerGroup::resume),
+            Some(Kind::Classic(_)) => _ = classic_group::step(machine, key, id, None, super::ClassicGroup::resume),
             None => {}
         }
     }

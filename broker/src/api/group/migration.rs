@@ -6,16 +6,16 @@
 
 use kafka_protocol::error::ResponseError;
 
-use super::classic::group::{Classic, Member as OfClassic, State};
-use super::consumer::classic::{by_id, written};
-use super::consumer::group::{ClassicMember, Consumer, Member, State as ConsumerState, Timers};
+use super::classic::group::{ClassicGroup, Member as ClassicGroupMember, State};
+use super::consumer::classic::{by_id, encode_assignment};
+use super::consumer::group::{ClassicMember, ConsumerGroup, Member, State as ConsumerState, Timers};
 use super::consumer::heartbeat::full;
 use super::records::{Entry, classic as classic_record, consumer as consumer_record};
 use super::subscription::{Assignment, Subscription};
 use super::{Kind, classic, consumer, store};
 use crate::api::machine::Machine;
 use crate::protocol::Timestamp;
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::{Metadata, TopicPartition};
 
 /// The allowed directions of migration, from `group.consumer.migration.policy`.
@@ -44,7 +44,7 @@ impl Policy {
 /// # Errors
 ///
 /// `GROUP_ID_NOT_FOUND` with Kafka's reason if the group cannot be converted. The group is then unchanged.
-pub(crate) fn upgrade(machine: &mut Machine, key: TopicPartition, id: &str) -> Result<(), Refusal> {
+pub(crate) fn upgrade(machine: &mut Machine, key: TopicPartition, id: &str) -> Result<(), ApiError> {
     let Some(Kind::Classic(known)) = machine.groups.kind(id) else { return Ok(()) };
     let max_size = usize::try_from(machine.config().broker_i64("group.consumer.max.size")).unwrap_or(usize::MAX);
     let upgraded = if !matches!(Policy::of(machine), Policy::Bidirectional | Policy::Upgrade) {
@@ -60,27 +60,27 @@ pub(crate) fn upgrade(machine: &mut Machine, key: TopicPartition, id: &str) -> R
     };
     let group = upgraded.map_err(|why| {
         let message = format!("Cannot upgrade classic group {id} to consumer group because {why}");
-        Refusal::new(ResponseError::GroupIdNotFound, message)
+        ApiError::new(ResponseError::GroupIdNotFound, message)
     })?;
     let mut entries = vec![Entry { key: classic_record::key(id), value: None }];
     entries.extend(consumer_record::whole(id, &group));
-    store::append(machine, key, &entries).map_err(consumer::plain)?;
+    store::append(machine, key, &entries).map_err(consumer::without_message)?;
     let Some(known) = machine.groups.all.get_mut(id) else { return Ok(()) };
     if let Kind::Classic(group) = std::mem::replace(&mut known.kind, Kind::Consumer(Box::new(group))) {
-        classic::dismiss(machine, &group, ResponseError::RebalanceInProgress);
+        classic::fail_parked_requests(machine, &group, ResponseError::RebalanceInProgress);
     }
     tracing::info!(group = id, "upgraded a classic group to a consumer group");
     Ok(())
 }
 
 /// Builds a consumer group with the same members and partitions, or returns the reason why that is impossible.
-fn upgraded(group: &Classic, metadata: &Metadata, now: Timestamp) -> Result<Consumer, &'static str> {
+fn upgraded(group: &ClassicGroup, metadata: &Metadata, now: Timestamp) -> Result<ConsumerGroup, &'static str> {
     const MALFORMED: &str = "the embedded consumer protocol is malformed.";
     const CUSTOM: &str = "an unsupported custom assignor is in use. Please refer to the documentation or switch to a \
                           default assignor before re-attempting the upgrade.";
     let protocol = group.protocol.clone().or_else(|| group.select_protocol());
     let epoch = group.generation;
-    let mut out = Consumer { epoch, assignment_epoch: epoch, ..Consumer::default() };
+    let mut out = ConsumerGroup { epoch, assignment_epoch: epoch, ..ConsumerGroup::default() };
     for known in group.members.values() {
         let subscription = Subscription::read(&known.metadata(protocol.as_deref())).ok_or(MALFORMED)?;
         let details = subscription.details.ok_or(MALFORMED)?;
@@ -119,7 +119,7 @@ fn upgraded(group: &Classic, metadata: &Metadata, now: Timestamp) -> Result<Cons
 }
 
 /// Whether a step has removed a member, only classic members remain, and the group may be downgraded.
-pub(crate) fn is_over(machine: &Machine, before: &Consumer, after: &Consumer) -> bool {
+pub(crate) fn should_downgrade(machine: &Machine, before: &ConsumerGroup, after: &ConsumerGroup) -> bool {
     let max_size = usize::try_from(machine.config().broker_i64("group.max.size")).unwrap_or(usize::MAX);
     before.members.keys().any(|id| !after.members.contains_key(id))
         && !after.members.is_empty()
@@ -130,7 +130,7 @@ pub(crate) fn is_over(machine: &Machine, before: &Consumer, after: &Consumer) ->
 
 /// Converts a consumer group with only classic members to a classic group. `before` is the group's persisted state. The
 /// members must rejoin unless the group was stable.
-pub(crate) fn downgrade(machine: &mut Machine, key: TopicPartition, id: &str, before: &Consumer) {
+pub(crate) fn downgrade(machine: &mut Machine, key: TopicPartition, id: &str, before: &ConsumerGroup) {
     let Some(Kind::Consumer(known)) = machine.groups.kind(id) else { return };
     let settled = known.state() == ConsumerState::Stable;
     let group = downgraded(known, settled, &machine.metadata, machine.now());
@@ -142,18 +142,18 @@ pub(crate) fn downgrade(machine: &mut Machine, key: TopicPartition, id: &str, be
     if let Some(known) = machine.groups.all.get_mut(id) {
         known.kind = Kind::Classic(Box::new(group));
     }
-    classic::step(machine, key, id, None, Classic::resume);
+    classic::step(machine, key, id, None, ClassicGroup::resume);
     tracing::info!(group = id, "downgraded a consumer group to a classic group");
 }
 
 /// Builds a classic group in which each member has every partition that it may still read, so that no other member gets
 /// it. A group that must rebalance has no leader, which also triggers the rebalance after a restart.
-fn downgraded(group: &Consumer, settled: bool, metadata: &Metadata, now: Timestamp) -> Classic {
-    let mut out = Classic::new(now);
+fn downgraded(group: &ConsumerGroup, settled: bool, metadata: &Metadata, now: Timestamp) -> ClassicGroup {
+    let mut out = ClassicGroup::new(now);
     out.generation = group.assignment_epoch;
     for known in group.members.values() {
         let classic = known.classic.clone().unwrap_or_default();
-        let member = OfClassic {
+        let member = ClassicGroupMember {
             id: known.id.clone(),
             instance: known.instance.clone(),
             client_id: known.client_id.clone(),
@@ -162,7 +162,7 @@ fn downgraded(group: &Consumer, settled: bool, metadata: &Metadata, now: Timesta
             session_timeout: classic.session_timeout,
             protocols: classic.protocols,
             expires: Some(now + classic.session_timeout),
-            ..OfClassic::default()
+            ..ClassicGroupMember::default()
         };
         out.add(member, "consumer");
     }
@@ -170,8 +170,8 @@ fn downgraded(group: &Consumer, settled: bool, metadata: &Metadata, now: Timesta
     out.enter(State::Stable, now);
     for known in group.members.values() {
         let Some(member) = out.members.get_mut(&known.id) else { continue };
-        let held = known.assigned.union(&known.revoking).copied().collect();
-        member.assignment = written(&held, &member.metadata(out.protocol.as_deref()), metadata);
+        let owned = known.assigned.union(&known.revoking).copied().collect();
+        member.assignment = encode_assignment(&owned, &member.metadata(out.protocol.as_deref()), metadata);
     }
     if !settled {
         out.leader = None;

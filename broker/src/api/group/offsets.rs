@@ -46,7 +46,7 @@ fn name_topic(machine: &Machine, version: i16, id: Uuid, name: &mut TopicName) -
 }
 
 /// A partition, identified by topic name and partition index.
-pub(crate) type Place = (String, i32);
+pub(crate) type NamedPartition = (String, i32);
 
 /// A group's offsets.
-pub(crate) type Offsets = BTreeMap<Place, Committed>;
+pub(crate) type Offsets = BTreeMap<NamedPartition, Committed>;

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use super::records::bytes::{Reader, Writer};
 
 /// The latest version. Each version only appends fields to the previous one.
-const NEWEST: i16 = 3;
+const LATEST_VERSION: i16 = 3;
 
 /// The subscription that a member sends in `JoinGroup`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,28 +31,28 @@ pub(crate) struct Details {
 impl Subscription {
     /// Parses a subscription. Returns `None` only if the fields of version 0 are invalid.
     pub(crate) fn read(metadata: &[u8]) -> Option<Self> {
-        let mut reader = Reader(metadata);
-        let version = reader.i16()?;
-        let topics = (0..reader.count()?).map(|_| reader.string()).collect::<Option<_>>()?;
-        reader.nullable_blob()?;
-        Some(Self { topics, details: Details::read(&mut reader, version) })
+        let mut subscriber = Reader(metadata);
+        let version = subscriber.i16()?;
+        let topics = (0..subscriber.count()?).map(|_| subscriber.string()).collect::<Option<_>>()?;
+        subscriber.nullable_blob()?;
+        Some(Self { topics, details: Details::read(&mut subscriber, version) })
     }
 }
 
 impl Details {
-    fn read(reader: &mut Reader<'_>, version: i16) -> Option<Self> {
+    fn read(subscriber: &mut Reader<'_>, version: i16) -> Option<Self> {
         let mut details = Self::default();
         if version < 0 {
             return None;
         }
         if version >= 1 {
-            details.owned = partitions(reader)?;
+            details.owned = partitions(subscriber)?;
         }
         if version >= 2 {
-            let _generation = reader.i32()?;
+            let _generation = subscriber.i32()?;
         }
         if version >= 3 {
-            details.rack = reader.nullable()?;
+            details.rack = subscriber.nullable()?;
         }
         Some(details)
     }
@@ -69,14 +69,17 @@ pub(crate) struct Assignment {
 impl Assignment {
     /// Parses an assignment, or returns `None` if it is malformed.
     pub(crate) fn read(bytes: &[u8]) -> Option<Self> {
-        let mut reader = Reader(bytes);
-        reader.i16().filter(|version| *version >= 0)?;
-        Some(Self { partitions: partitions(&mut reader)?, user_data: reader.nullable_blob()?.unwrap_or_default() })
+        let mut subscriber = Reader(bytes);
+        subscriber.i16().filter(|version| *version >= 0)?;
+        Some(Self {
+            partitions: partitions(&mut subscriber)?,
+            user_data: subscriber.nullable_blob()?.unwrap_or_default(),
+        })
     }
 
     /// Encodes the assignment in the version of the member's subscription.
     pub(crate) fn write(&self, subscription: &[u8]) -> Bytes {
-        let version = Reader(subscription).i16().unwrap_or(0).clamp(0, NEWEST);
+        let version = Reader(subscription).i16().unwrap_or(0).clamp(0, LATEST_VERSION);
         let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
         for (topic, partition) in &self.partitions {
             topics.entry(topic).or_default().push(*partition);
@@ -90,12 +93,12 @@ impl Assignment {
     }
 }
 
-fn partitions(reader: &mut Reader<'_>) -> Option<Vec<(String, i32)>> {
+fn partitions(subscriber: &mut Reader<'_>) -> Option<Vec<(String, i32)>> {
     let mut partitions = Vec::new();
-    for _ in 0..reader.count()? {
-        let topic = reader.string()?;
-        for _ in 0..reader.count()? {
-            partitions.push((topic.clone(), reader.i32()?));
+    for _ in 0..subscriber.count()? {
+        let topic = subscriber.string()?;
+        for _ in 0..subscriber.count()? {
+            partitions.push((topic.clone(), subscriber.i32()?));
         }
     }
     Some(partitions)
@@ -142,9 +145,9 @@ mod tests {
     fn an_assignment_is_written_in_the_version_of_the_subscription() {
         let partitions = vec![("b".to_owned(), 1), ("a".to_owned(), 2), ("b".to_owned(), 0)];
         let assignment = Assignment { partitions, user_data: Vec::new() };
-        for (said, written) in [(0, 0), (1, 1), (3, 3), (9, 3)] {
-            let bytes = assignment.write(&short(said));
-            assert_eq!(bytes[..2], [0, written]);
+        for (declared, encoded) in [(0, 0), (1, 1), (3, 3), (9, 3)] {
+            let bytes = assignment.write(&short(declared));
+            assert_eq!(bytes[..2], [0, encoded]);
             let read = Assignment::read(&bytes).expect("it was just written");
             assert_eq!(read.partitions, [("a".to_owned(), 2), ("b".to_owned(), 1), ("b".to_owned(), 0)]);
         }

@@ -25,7 +25,7 @@ use super::records::{Entry, classic as classic_record, consumer as consumer_reco
 use super::{Group, Groups, Kind, offsets, store};
 use crate::api::controller::coordinator::{CoordinatorKind, known_partition, partition_of};
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{ConnectionId, Machine, Outcome, Ticket};
+use crate::api::machine::{ConnectionId, Machine, Outcome, RequestId};
 use crate::protocol::Timestamp;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
 use crate::storage::config::Settings;
@@ -41,7 +41,7 @@ const DAY: i64 = 86_400_000;
 struct World {
     machine: Machine,
     now: Timestamp,
-    tickets: u64,
+    request_ids: u64,
 }
 
 fn text(value: &str) -> StrBytes {
@@ -71,7 +71,7 @@ impl World {
         machine.commit(vec![created]).expect("it is in memory");
         partition_of(&mut machine, CoordinatorKind::Group, "any").expect("it is in memory");
         machine.recover();
-        Self { machine, now, tickets: 0 }
+        Self { machine, now, request_ids: 0 }
     }
 
     fn key(&self, id: &str) -> TopicPartition {
@@ -83,14 +83,15 @@ impl World {
     }
 
     fn outcome(&mut self, broker: i32, version: i16, body: RequestKind) -> Outcome {
-        self.tickets += 1;
+        self.request_ids += 1;
         let mut connection =
             self.machine.connected(ConnectionId(1), broker, "PLAINTEXT", IpAddr::V4(Ipv4Addr::LOCALHOST));
-        let request = Request { ticket: Ticket(self.tickets), version, client_id: "client".to_owned(), body };
+        let request =
+            Request { request_id: RequestId(self.request_ids), version, client_id: "client".to_owned(), body };
         self.machine.handle(self.now, &mut connection, request)
     }
 
-    fn ask(&mut self, id: &str, version: i16, body: RequestKind) -> ResponseKind {
+    fn call(&mut self, id: &str, version: i16, body: RequestKind) -> ResponseKind {
         match self.outcome(self.coordinator(id), version, body) {
             Outcome::Reply(reply) => *reply,
             other => panic!("no reply but {other:?}"),
@@ -106,7 +107,7 @@ impl World {
             .with_group_id(group(id))
             .with_topics(vec![topic])
             .with_generation_id_or_member_epoch(-1);
-        match self.ask(id, 8, request.into()) {
+        match self.call(id, 8, request.into()) {
             ResponseKind::OffsetCommit(response) => response.topics[0].partitions[0].error_code,
             other => panic!("another kind of reply: {other:?}"),
         }
@@ -116,9 +117,9 @@ impl World {
     fn fetch(&mut self, id: &str, partition: i32, require_stable: bool) -> (i64, i16) {
         let topic =
             OffsetFetchRequestTopics::default().with_name(TopicName(text("t"))).with_partition_indexes(vec![partition]);
-        let asked = OffsetFetchRequestGroup::default().with_group_id(group(id)).with_topics(Some(vec![topic]));
-        let request = OffsetFetchRequest::default().with_groups(vec![asked]).with_require_stable(require_stable);
-        match self.ask(id, 8, request.into()) {
+        let requested = OffsetFetchRequestGroup::default().with_group_id(group(id)).with_topics(Some(vec![topic]));
+        let request = OffsetFetchRequest::default().with_groups(vec![requested]).with_require_stable(require_stable);
+        match self.call(id, 8, request.into()) {
             ResponseKind::OffsetFetch(response) => {
                 let found = &response.groups[0].topics[0].partitions[0];
                 (found.committed_offset, found.error_code)
@@ -153,7 +154,7 @@ impl World {
             .with_rebalance_timeout_ms(10_000)
             .with_protocol_type(text("consumer"))
             .with_protocols(vec![protocol]);
-        match self.ask(id, 3, request.into()) {
+        match self.call(id, 3, request.into()) {
             ResponseKind::JoinGroup(response) => response,
             other => panic!("another kind of reply: {other:?}"),
         }
@@ -168,7 +169,7 @@ impl World {
             .with_generation_id(1)
             .with_member_id(text(member))
             .with_assignments(vec![assigned]);
-        match self.ask(id, 3, request.into()) {
+        match self.call(id, 3, request.into()) {
             ResponseKind::SyncGroup(response) => response.assignment,
             other => panic!("another kind of reply: {other:?}"),
         }
@@ -179,7 +180,7 @@ impl World {
             .with_group_id(group(id))
             .with_member_id(text(member))
             .with_generation_id(generation);
-        match self.ask(id, 3, request.into()) {
+        match self.call(id, 3, request.into()) {
             ResponseKind::Heartbeat(response) => response.error_code,
             other => panic!("another kind of reply: {other:?}"),
         }
@@ -194,7 +195,7 @@ impl World {
             .with_rebalance_timeout_ms(if joins { 1000 } else { -1 })
             .with_subscribed_topic_names(joins.then(|| vec![TopicName(text("t"))]))
             .with_topic_partitions(joins.then(Vec::new));
-        match self.ask(id, 1, request.into()) {
+        match self.call(id, 1, request.into()) {
             ResponseKind::ConsumerGroupHeartbeat(response) => (response.error_code, response.member_epoch),
             other => panic!("another kind of reply: {other:?}"),
         }
@@ -202,7 +203,7 @@ impl World {
 
     fn delete(&mut self, id: &str) -> i16 {
         let request = DeleteGroupsRequest::default().with_groups_names(vec![group(id)]);
-        match self.ask(id, 2, request.into()) {
+        match self.call(id, 2, request.into()) {
             ResponseKind::DeleteGroups(response) => response.results[0].error_code,
             other => panic!("another kind of reply: {other:?}"),
         }
@@ -219,7 +220,7 @@ impl World {
         super::recover(&mut self.machine);
     }
 
-    fn pend(&mut self, id: &str, offset: i64) {
+    fn commit_in_transaction(&mut self, id: &str, offset: i64) {
         let key = self.key(id);
         let committed = offsets::Committed { offset, timestamp: self.now, ..offsets::Committed::default() };
         let entry = Entry { key: offset_record::key(id, "t", 0), value: Some(offset_record::value(&committed)) };
@@ -306,7 +307,7 @@ fn offsets_of_a_transaction_count_when_it_commits() {
     for (commit, offset) in [(true, 9), (false, 5)] {
         let mut world = World::new();
         world.commit("g", 0, 5);
-        world.pend("g", 9);
+        world.commit_in_transaction("g", 9);
         world.restart();
         assert_eq!(world.fetch("g", 0, false), (5, 0));
         assert_eq!(world.fetch("g", 0, true), (-1, ResponseError::UnstableOffsetCommit.code()));
@@ -319,7 +320,7 @@ fn offsets_of_a_transaction_count_when_it_commits() {
 #[test]
 fn a_later_plain_commit_outlives_an_older_pending_one() {
     let mut world = World::new();
-    world.pend("g", 9);
+    world.commit_in_transaction("g", 9);
     world.restart();
     world.commit("g", 0, 11);
     let partition = world.key("g").partition;
@@ -354,7 +355,7 @@ fn old_offsets_expire_with_their_group() {
 #[test]
 fn offsets_of_a_group_that_had_members_count_from_when_the_last_one_left() {
     let group = |since, committed| {
-        let mut classic = super::Classic::new(since);
+        let mut classic = super::ClassicGroup::new(since);
         classic.protocol_type = Some("consumer".to_owned());
         let committed = offsets::Committed { timestamp: committed, ..offsets::Committed::default() };
         let offsets = BTreeMap::from([(("t".to_owned(), 0), committed)]);
@@ -407,21 +408,23 @@ fn lists_and_describes_what_the_broker_coordinates() {
     let member = world.join("g");
     world.sync("g", &member);
     let request = ListGroupsRequest::default().with_states_filter(vec![text("STABLE")]);
-    let ResponseKind::ListGroups(listed) = world.ask("g", 5, request.into()) else { panic!("another kind of reply") };
+    let ResponseKind::ListGroups(listed) = world.call("g", 5, request.into()) else { panic!("another kind of reply") };
     assert_eq!((listed.groups.len(), listed.groups[0].group_type.as_str()), (1, "classic"));
     let request = DescribeGroupsRequest::default().with_groups(vec![group("g")]);
-    let ResponseKind::DescribeGroups(told) = world.ask("g", 6, request.into()) else { panic!("another kind of reply") };
-    let told = &told.groups[0];
-    assert_eq!((told.group_state.as_str(), told.protocol_data.as_str()), ("Stable", "range"));
-    assert_eq!(told.members[0].client_host.as_str(), "/127.0.0.1");
-    assert_eq!(told.members[0].member_assignment, "everything");
+    let ResponseKind::DescribeGroups(response) = world.call("g", 6, request.into()) else {
+        panic!("another kind of reply")
+    };
+    let response = &response.groups[0];
+    assert_eq!((response.group_state.as_str(), response.protocol_data.as_str()), ("Stable", "range"));
+    assert_eq!(response.members[0].client_host.as_str(), "/127.0.0.1");
+    assert_eq!(response.members[0].member_assignment, "everything");
 }
 
 #[test]
 fn an_internal_topic_is_made_with_kafkas_configs() {
     let mut world = World::new();
     let request = FindCoordinatorRequest::default().with_key_type(1).with_coordinator_keys(vec![text("x")]);
-    world.ask("g", 6, request.into());
+    world.call("g", 6, request.into());
     let config = |name: &str, key: &str| world.machine.metadata.config(2, name, key).map(ToOwned::to_owned);
     assert_eq!(config("__transaction_state", "cleanup.policy").as_deref(), Some("compact"));
     assert_eq!(config("__transaction_state", "min.insync.replicas").as_deref(), Some("2"));
@@ -450,12 +453,12 @@ fn an_offset_is_written_as_kafka_writes_it() {
 
 #[test]
 fn a_member_is_written_as_kafka_writes_it_whichever_protocol_it_speaks() {
-    let said = b"\0\0\0\x03az\x02c\x03/h\x02\x02t\x01\0\0\xea\x60\0";
+    let declared = b"\0\0\0\x03az\x02c\x03/h\x02\x02t\x01\0\0\xea\x60\0";
     let new = b"\x01\0\x01\0";
     let classic = b"\x01\0\x12\x01\0\0\x27\x10\x02\x06range\x04\0\x01\x02\0\0";
     let range = ("range".to_owned(), Bytes::from_static(&[0, 1, 2]));
     let protocols = ClassicMember { session_timeout: 10_000, protocols: vec![range] };
-    for (written, speaks) in [(&new[..], None), (&classic[..], Some(protocols))] {
+    for (encoded, classic_metadata) in [(&new[..], None), (&classic[..], Some(protocols))] {
         let member = Member {
             id: "m".to_owned(),
             rack: Some("az".to_owned()),
@@ -464,20 +467,20 @@ fn a_member_is_written_as_kafka_writes_it_whichever_protocol_it_speaks() {
             topics: ["t".to_owned()].into(),
             regex: Some(String::new()),
             rebalance_timeout: 60_000,
-            classic: speaks,
+            classic: classic_metadata,
             ..Member::default()
         };
-        let mut after = super::Consumer::default();
+        let mut after = super::ConsumerGroup::default();
         after.members.insert("m".to_owned(), member.clone());
-        let entry = consumer_record::changes("g", &super::Consumer::default(), &after).remove(0);
-        assert_eq!(entry.value.as_deref(), Some(&[&said[..], written].concat()[..]));
+        let entry = consumer_record::changes("g", &super::ConsumerGroup::default(), &after).remove(0);
+        assert_eq!(entry.value.as_deref(), Some(&[&declared[..], encoded].concat()[..]));
         let read = consumer_record::read(&entry.key, entry.value.as_deref());
         assert_eq!(read, Some(("g".to_owned(), consumer_record::Change::Member(Box::new(member)))));
     }
     // Earlier releases, which had no classic members in consumer groups, wrote no tagged fields.
     let key = [&[0, 5, 0, 1, b'g', 0, 1, b'm'][..]].concat();
     let Some((_, consumer_record::Change::Member(old))) =
-        consumer_record::read(&key, Some(&[&said[..], b"\0"].concat()))
+        consumer_record::read(&key, Some(&[&declared[..], b"\0"].concat()))
     else {
         panic!("it can be read")
     };

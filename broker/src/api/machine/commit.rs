@@ -13,8 +13,8 @@ impl Machine {
             created |= matches!(change, Change::TopicCreated { .. } | Change::PartitionsAdded { .. });
             moved.extend(crate::api::controller::moved_coordinator(self, &change));
             self.metadata.apply(&change);
-            self.follow(&change)?;
-            crate::api::log_cleaner::follow(self, &change);
+            self.on_metadata_change(&change)?;
+            crate::api::log_cleaner::on_metadata_change(self, &change);
         }
         // The changes are already committed, so a failure to compact the journal must not fail them.
         if self.journal.has_grown()
@@ -26,13 +26,13 @@ impl Machine {
         crate::api::controller::move_coordinators(self, &moved);
         if created {
             // Replicas may have been placed on brokers that are down.
-            crate::api::controller::brokers::settle_new(self)?;
+            crate::api::controller::brokers::elect_for_new_partitions(self)?;
         }
         Ok(())
     }
 
     /// Updates the logs and the other components after a metadata change.
-    fn follow(&mut self, change: &Change) -> std::io::Result<()> {
+    fn on_metadata_change(&mut self, change: &Change) -> std::io::Result<()> {
         match change {
             Change::TopicCreated { id, name, partitions } => {
                 for index in 0..partitions.len() {
@@ -55,7 +55,7 @@ impl Machine {
             Change::PartitionChanged { id, partition, to } => {
                 let key = TopicPartition { topic: *id, partition: *partition };
                 if let Some(log) = self.logs.get_mut(key).filter(|_| to.leader >= 0) {
-                    log.lead(to.leader_epoch);
+                    log.start_leader_epoch(to.leader_epoch);
                 }
                 crate::api::data::partition_changed(self, *id, *partition);
             }

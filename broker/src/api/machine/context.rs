@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::{Machine, Ticket};
+use super::{Machine, RequestId};
 use crate::api::security::{Principal, sasl};
 use crate::protocol::Timestamp;
 use crate::storage::metadata::acl::{Operation, ResourceType};
@@ -24,13 +24,13 @@ pub(crate) struct Connection {
     /// The request handling time that has not yet been charged to the request quota, in nanoseconds.
     pub(crate) spent: u64,
     /// How long to mute the connection after a throttled request that has no response, in milliseconds.
-    pub(crate) muted: i64,
+    pub(crate) mute_ms: i64,
 }
 
 impl Connection {
     pub(crate) fn new(id: ConnectionId, broker: i32, listener: &str, peer: IpAddr) -> Self {
         let (principal, sasl) = (Principal::anonymous(), sasl::Exchange::default());
-        Self { id, broker, listener: listener.to_owned(), peer, principal, sasl, spent: 0, muted: 0 }
+        Self { id, broker, listener: listener.to_owned(), peer, principal, sasl, spent: 0, mute_ms: 0 }
     }
 }
 
@@ -38,7 +38,7 @@ impl Connection {
 #[derive(Clone, Debug)]
 pub(crate) struct Context {
     pub(crate) now: Timestamp,
-    pub(crate) ticket: Ticket,
+    pub(crate) request_id: RequestId,
     pub(crate) connection: ConnectionId,
     /// The broker that received the request. It rejects partitions that it does not lead and keys that it does not
     /// coordinate.
@@ -52,7 +52,13 @@ pub(crate) struct Context {
 
 impl Context {
     /// Whether the ACLs allow the principal to perform the operation on the named resource.
-    pub(crate) fn may(&self, machine: &Machine, operation: Operation, kind: ResourceType, name: &str) -> bool {
+    pub(crate) fn is_authorized(
+        &self,
+        machine: &Machine,
+        operation: Operation,
+        kind: ResourceType,
+        name: &str,
+    ) -> bool {
         crate::api::security::authorizer::allows(machine, self, operation, kind, name)
     }
 }

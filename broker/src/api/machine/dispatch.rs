@@ -2,7 +2,7 @@
 
 use kafka_protocol::messages::RequestKind;
 
-use super::{Connection, Context, Machine, Outcome, Ticket};
+use super::{Connection, Context, Machine, Outcome, RequestId};
 use crate::api::quota::{self, enforce};
 use crate::api::{admin, controller, data, group, security, share, transaction};
 use crate::protocol::Timestamp;
@@ -10,7 +10,7 @@ use crate::protocol::Timestamp;
 /// A decoded request.
 #[derive(Debug)]
 pub(crate) struct Request {
-    pub(crate) ticket: Ticket,
+    pub(crate) request_id: RequestId,
     pub(crate) version: i16,
     pub(crate) client_id: String,
     pub(crate) body: RequestKind,
@@ -19,10 +19,10 @@ pub(crate) struct Request {
 impl Machine {
     /// Handles one request at the wall-clock time `wall`.
     pub(crate) fn handle(&mut self, wall: Timestamp, connection: &mut Connection, mut request: Request) -> Outcome {
-        self.arrive(wall);
+        self.advance_time(wall);
         let cx = Context {
             now: self.now,
-            ticket: request.ticket,
+            request_id: request.request_id,
             connection: connection.id,
             broker: connection.broker,
             listener: connection.listener.clone(),
@@ -39,7 +39,7 @@ impl Machine {
             return self.route(connection, &cx, request.body);
         };
         let mut outcome = self.route(connection, &cx, request.body);
-        connection.muted = enforce::end(self, cx.ticket, pending, &mut outcome);
+        connection.mute_ms = enforce::end(self, cx.request_id, pending, &mut outcome);
         outcome
     }
 
@@ -48,12 +48,12 @@ impl Machine {
             RequestKind::ApiVersions(body) => admin::versions::api_versions(self, connection, cx, &body),
             RequestKind::SaslHandshake(body) => security::sasl::handshake(self, connection, cx, &body),
             RequestKind::SaslAuthenticate(body) => security::sasl::authenticate(self, connection, cx, &body),
-            body => crate::api::fault::isolation::answer(self, cx, body),
+            body => crate::api::fault::isolation::dispatch(self, cx, body),
         }
     }
 
     /// Calls the handler of a request that does not change the connection's state.
-    pub(crate) fn answer(&mut self, cx: &Context, body: RequestKind) -> Outcome {
+    pub(crate) fn dispatch(&mut self, cx: &Context, body: RequestKind) -> Outcome {
         match body {
             RequestKind::Metadata(body) => admin::metadata::metadata(self, cx, &body),
             RequestKind::DescribeCluster(body) => admin::cluster::describe_cluster(self, cx, &body),

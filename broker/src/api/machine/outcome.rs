@@ -6,7 +6,7 @@ use kafka_protocol::messages::ResponseKind;
 
 /// Identifies a request, so that it can be answered after it was parked. Unique for the life of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Ticket(pub(crate) u64);
+pub(crate) struct RequestId(pub(crate) u64);
 
 /// The result of handling a request.
 #[derive(Debug)]
@@ -16,11 +16,11 @@ pub(crate) enum Outcome {
     /// The handler responds later, by calling [`Machine::reply`](super::Machine::reply) with the request's id.
     Parked,
     /// Send no response, as for `Produce` with `acks=0`.
-    Silent,
+    NoResponse,
     /// Close the connection without a response.
     Close,
     /// Send the response after a delay, then close the connection. Used when authentication fails.
-    Last { response: Box<ResponseKind>, after: Duration },
+    ReplyThenClose { response: Box<ResponseKind>, after: Duration },
 }
 
 impl<R: Into<ResponseKind>> From<R> for Outcome {
@@ -33,7 +33,7 @@ impl<R: Into<ResponseKind>> From<R> for Outcome {
 #[derive(Debug)]
 pub(crate) enum Effect {
     /// Send the response to a parked request.
-    Reply(Ticket, Box<ResponseKind>),
+    Reply(RequestId, Box<ResponseKind>),
     /// Close a broker's listeners and connections.
     StopBroker(i32),
     /// Reopen a broker's listeners on the same ports.

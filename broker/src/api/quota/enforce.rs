@@ -13,11 +13,11 @@ use kafka_protocol::messages::{FetchResponse, ProduceRequest, RequestKind, Respo
 use super::limits::{self, Limit};
 use super::rate::{Bucket, Rate};
 use super::throttle;
-use crate::api::machine::{Context, Machine, Outcome, Ticket};
+use crate::api::machine::{Context, Machine, Outcome, RequestId};
 
 /// The type of a quota.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Use {
+enum QuotaType {
     Produce,
     Fetch,
     /// Request handling time, as a percentage of one thread.
@@ -26,7 +26,7 @@ enum Use {
     Connections,
 }
 
-impl Use {
+impl QuotaType {
     fn key(self) -> &'static str {
         match self {
             Self::Produce => "producer_byte_rate",
@@ -41,9 +41,9 @@ impl Use {
 /// Identifies the clients that share a quota. Each broker measures separately, except that the controller measures all
 /// mutations.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Meter {
+pub(super) struct QuotaKey {
     broker: i32,
-    of: Use,
+    of: QuotaType,
     user: Option<String>,
     client_id: Option<String>,
 }
@@ -67,7 +67,7 @@ pub(crate) fn begin(machine: &mut Machine, cx: &Context, body: &mut RequestKind,
     machine.quotas.mutation_throttle = 0;
     if spent > 0 {
         #[expect(clippy::cast_precision_loss, reason = "a share of time needs no precision")]
-        charge(machine, cx, Use::Time, spent as f64 * PERCENT);
+        charge(machine, cx, QuotaType::Time, spent as f64 * PERCENT);
     }
     let produced = match body {
         RequestKind::Produce(body) => produced_bytes(body),
@@ -86,33 +86,33 @@ pub(crate) fn begin(machine: &mut Machine, cx: &Context, body: &mut RequestKind,
 
 /// Records the usage of a handled request. Returns how many milliseconds to mute the connection if the request has no
 /// response.
-pub(crate) fn end(machine: &mut Machine, ticket: Ticket, pending: Pending, outcome: &mut Outcome) -> i64 {
+pub(crate) fn end(machine: &mut Machine, request_id: RequestId, pending: Pending, outcome: &mut Outcome) -> i64 {
     match outcome {
         Outcome::Reply(response) => {
-            settle(machine, &pending, response);
+            record_and_throttle(machine, &pending, response);
             0
         }
         Outcome::Parked => {
-            machine.quotas.parked.insert(ticket, pending);
+            machine.quotas.parked.insert(request_id, pending);
             0
         }
-        Outcome::Silent => bytes(machine, &pending.cx, Use::Produce, pending.produced),
-        Outcome::Close | Outcome::Last { .. } => 0,
+        Outcome::NoResponse => bytes(machine, &pending.cx, QuotaType::Produce, pending.produced),
+        Outcome::Close | Outcome::ReplyThenClose { .. } => 0,
     }
 }
 
 /// Records the usage of a parked request when it completes.
-pub(crate) fn end_parked(machine: &mut Machine, ticket: Ticket, response: &mut ResponseKind) {
+pub(crate) fn end_parked(machine: &mut Machine, request_id: RequestId, response: &mut ResponseKind) {
     if machine.quotas.parked.is_empty() {
         return;
     }
-    if let Some(pending) = machine.quotas.parked.remove(&ticket) {
-        settle(machine, &pending, response);
+    if let Some(pending) = machine.quotas.parked.remove(&request_id) {
+        record_and_throttle(machine, &pending, response);
     }
 }
 
 /// Drops the parked requests of a closed connection.
-pub(crate) fn forget(machine: &mut Machine, connection: crate::api::machine::ConnectionId) {
+pub(crate) fn disconnected(machine: &mut Machine, connection: crate::api::machine::ConnectionId) {
     machine.quotas.parked.retain(|_, pending| pending.cx.connection != connection);
 }
 
@@ -122,25 +122,25 @@ pub(crate) fn fetched(machine: &mut Machine, cx: &Context, count: usize) -> i64 
     if machine.metadata.quotas.is_empty() {
         return 0;
     }
-    let millis = bytes(machine, cx, Use::Fetch, count).max(time(machine, cx));
+    let millis = bytes(machine, cx, QuotaType::Fetch, count).max(time(machine, cx));
     if millis > 0 {
-        take_back(machine, cx, Use::Fetch, count);
+        unrecord(machine, cx, QuotaType::Fetch, count);
     }
     millis
 }
 
 /// Returns the throttle time of the request quota, in milliseconds. It is at most one window.
 fn time(machine: &mut Machine, cx: &Context) -> i64 {
-    standing(machine, cx, Use::Time).min(machine.quotas.windows.size)
+    current_throttle(machine, cx, QuotaType::Time).min(machine.quotas.windows.size)
 }
 
 /// Records a request's usage, and sets the throttle time of its response. A share fetch has already recorded its bytes
 /// when it acquired the records.
-fn settle(machine: &mut Machine, pending: &Pending, response: &mut ResponseKind) {
+fn record_and_throttle(machine: &mut Machine, pending: &Pending, response: &mut ResponseKind) {
     let cx = &pending.cx;
     let time = time(machine, cx);
     let own = match response {
-        ResponseKind::Produce(_) => bytes(machine, cx, Use::Produce, pending.produced),
+        ResponseKind::Produce(_) => bytes(machine, cx, QuotaType::Produce, pending.produced),
         ResponseKind::Fetch(fetch) => {
             let millis = fetched(machine, cx, fetched_bytes(fetch));
             if millis > 0 {
@@ -155,14 +155,14 @@ fn settle(machine: &mut Machine, pending: &Pending, response: &mut ResponseKind)
     };
     let millis = own.max(time);
     if millis > 0 {
-        throttle::say(response, i32::try_from(millis).unwrap_or(i32::MAX));
+        throttle::set_throttle_time(response, i32::try_from(millis).unwrap_or(i32::MAX));
     }
 }
 
 /// Returns the maximum size of a fetch, which is the most that the client can get in a full quota window without being
 /// throttled.
 fn fetch_bound(machine: &Machine, cx: &Context) -> i32 {
-    let Some(limit) = limit(machine, cx, Use::Fetch) else { return i32::MAX };
+    let Some(limit) = limit(machine, cx, QuotaType::Fetch) else { return i32::MAX };
     let bytes = limit.value * machine.quotas.windows.whole_seconds();
     #[expect(clippy::cast_possible_truncation, reason = "a bound beyond the type's range is none")]
     let bound = (bytes as i64).clamp(0, i64::from(i32::MAX)) as i32;
@@ -179,12 +179,12 @@ pub(crate) fn mutate(machine: &mut Machine, cx: &Context, strict_from: i16, coun
     if machine.metadata.quotas.is_empty() {
         return Ok(());
     }
-    let Some(limit) = limit(machine, cx, Use::Mutations) else { return Ok(()) };
+    let Some(limit) = limit(machine, cx, QuotaType::Mutations) else { return Ok(()) };
     let (now, value) = (machine.now(), limit.value);
-    let meter = Meter { broker: 0, of: Use::Mutations, user: limit.user, client_id: limit.client_id };
+    let quota_key = QuotaKey { broker: 0, of: QuotaType::Mutations, user: limit.user, client_id: limit.client_id };
     let quotas = &mut machine.quotas;
     let windows = quotas.mutation_windows;
-    let bucket = quotas.buckets.entry(meter).or_insert_with(|| Bucket::new(windows, now, value));
+    let bucket = quotas.buckets.entry(quota_key).or_insert_with(|| Bucket::new(windows, now, value));
     let before = bucket.throttle(windows, now, value);
     if cx.version >= strict_from && before > 0 {
         quotas.mutation_throttle = quotas.mutation_throttle.max(before);
@@ -206,8 +206,8 @@ pub(crate) fn connection_delay(machine: &mut Machine, broker: i32, peer: IpAddr)
     let address = peer.to_string();
     let limit = limits::of_address(&machine.metadata.quotas, &address)?;
     let (now, windows) = (machine.now(), machine.quotas.windows);
-    let meter = Meter { broker, of: Use::Connections, user: None, client_id: Some(address) };
-    let rate = machine.quotas.rates.entry(meter).or_default();
+    let quota_key = QuotaKey { broker, of: QuotaType::Connections, user: None, client_id: Some(address) };
+    let rate = machine.quotas.rates.entry(quota_key).or_default();
     rate.record(windows, now, 1.0);
     let millis = rate.throttle(windows, now, limit).min(windows.size);
     if millis == 0 {
@@ -220,41 +220,41 @@ pub(crate) fn connection_delay(machine: &mut Machine, broker: i32, peer: IpAddr)
 impl Machine {
     /// Whether any `request_percentage` quota is set, so that requests must be timed.
     pub(crate) fn times_requests(&self) -> bool {
-        self.metadata.quotas.values().any(|quotas| quotas.contains_key(Use::Time.key()))
+        self.metadata.quotas.values().any(|quotas| quotas.contains_key(QuotaType::Time.key()))
     }
 }
 
-fn limit(machine: &Machine, cx: &Context, of: Use) -> Option<Limit> {
+fn limit(machine: &Machine, cx: &Context, of: QuotaType) -> Option<Limit> {
     limits::of(&machine.metadata.quotas, of.key(), &cx.principal.name, &cx.client_id)
 }
 
 /// Returns the client's rate and its limit, or `None` if no quota applies.
-fn meter<'a>(machine: &'a mut Machine, cx: &Context, of: Use) -> Option<(&'a mut Rate, f64)> {
+fn rate_and_limit<'a>(machine: &'a mut Machine, cx: &Context, of: QuotaType) -> Option<(&'a mut Rate, f64)> {
     let limit = limit(machine, cx, of)?;
-    let meter = Meter { broker: cx.broker, of, user: limit.user, client_id: limit.client_id };
-    Some((machine.quotas.rates.entry(meter).or_default(), limit.value))
+    let quota_key = QuotaKey { broker: cx.broker, of, user: limit.user, client_id: limit.client_id };
+    Some((machine.quotas.rates.entry(quota_key).or_default(), limit.value))
 }
 
 /// Records bytes, and returns the throttle time in milliseconds.
-fn bytes(machine: &mut Machine, cx: &Context, of: Use, count: usize) -> i64 {
+fn bytes(machine: &mut Machine, cx: &Context, of: QuotaType, count: usize) -> i64 {
     charge(machine, cx, of, amount(count))
 }
 
-fn charge(machine: &mut Machine, cx: &Context, of: Use, amount: f64) -> i64 {
+fn charge(machine: &mut Machine, cx: &Context, of: QuotaType, amount: f64) -> i64 {
     let (now, windows) = (machine.now(), machine.quotas.windows);
-    let Some((rate, limit)) = meter(machine, cx, of) else { return 0 };
+    let Some((rate, limit)) = rate_and_limit(machine, cx, of) else { return 0 };
     rate.record(windows, now, amount);
     rate.throttle(windows, now, limit)
 }
 
-fn take_back(machine: &mut Machine, cx: &Context, of: Use, count: usize) {
+fn unrecord(machine: &mut Machine, cx: &Context, of: QuotaType, count: usize) {
     charge(machine, cx, of, -amount(count));
 }
 
 /// Returns the throttle time for the usage so far, in milliseconds, without recording any.
-fn standing(machine: &mut Machine, cx: &Context, of: Use) -> i64 {
+fn current_throttle(machine: &mut Machine, cx: &Context, of: QuotaType) -> i64 {
     let (now, windows) = (machine.now(), machine.quotas.windows);
-    meter(machine, cx, of).map_or(0, |(rate, limit)| rate.throttle(windows, now, limit))
+    rate_and_limit(machine, cx, of).map_or(0, |(rate, limit)| rate.throttle(windows, now, limit))
 }
 
 #[expect(clippy::cast_precision_loss, reason = "bytes of one request are far below the precise range")]

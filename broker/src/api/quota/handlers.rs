@@ -16,13 +16,13 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::protocol::api_error::Refusal;
-use crate::storage::metadata::Entity;
+use crate::protocol::api_error::ApiError;
+use crate::storage::metadata::QuotaEntity;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 use crate::storage::metadata::change::Change;
 
-fn wrong<T>(message: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(ResponseError::InvalidRequest, message))
+fn invalid<T>(message: impl Into<String>) -> Result<T, ApiError> {
+    Err(ApiError::new(ResponseError::InvalidRequest, message))
 }
 
 /// The filter for one entity type.
@@ -38,19 +38,19 @@ pub(crate) fn describe_client_quotas(
     request: &DescribeClientQuotasRequest,
 ) -> Outcome {
     let response = DescribeClientQuotasResponse::default();
-    let allowed = cx.may(machine, Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER);
-    let denied = || Refusal::new(ResponseError::ClusterAuthorizationFailed, "");
+    let allowed = cx.is_authorized(machine, Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER);
+    let denied = || ApiError::new(ResponseError::ClusterAuthorizationFailed, "");
     let filter = if allowed { filter(&request.components) } else { Err(denied()) };
     let filter = match filter {
         Ok(filter) => filter,
         Err(why) => {
             // Kafka sends no message with an authorization error.
-            let words = why.text().filter(|text| !text.is_empty());
-            let response = response.with_error_code(why.code()).with_error_message(words);
+            let message = why.text().filter(|text| !text.is_empty());
+            let response = response.with_error_code(why.code()).with_error_message(message);
             return response.with_entries(None).into();
         }
     };
-    let means = |(entity, _): &(&Entity, _)| {
+    let matches = |(entity, _): &(&QuotaEntity, _)| {
         (!request.strict || entity.len() == filter.len())
             && filter.iter().all(|(kind, component)| {
                 let part = entity.iter().find(|(known, _)| known == kind);
@@ -60,11 +60,11 @@ pub(crate) fn describe_client_quotas(
                 })
             })
     };
-    let entries = machine.metadata.quotas.iter().filter(means).map(described).collect();
+    let entries = machine.metadata.quotas.iter().filter(matches).map(described).collect();
     response.with_entries(Some(entries)).into()
 }
 
-fn described((entity, quotas): (&Entity, &BTreeMap<String, f64>)) -> Described {
+fn described((entity, quotas): (&QuotaEntity, &BTreeMap<String, f64>)) -> Described {
     let part = |(kind, name): &(String, Option<String>)| {
         let name = name.clone().map(StrBytes::from_string);
         DescribedEntity::default().with_entity_type(StrBytes::from_string(kind.clone())).with_entity_name(name)
@@ -75,33 +75,33 @@ fn described((entity, quotas): (&Entity, &BTreeMap<String, f64>)) -> Described {
     Described::default().with_entity(entity.iter().map(part).collect()).with_values(quotas.iter().map(value).collect())
 }
 
-fn filter(components: &[ComponentData]) -> Result<BTreeMap<String, Component>, Refusal> {
+fn filter(components: &[ComponentData]) -> Result<BTreeMap<String, Component>, ApiError> {
     let mut filter: BTreeMap<String, Component> = BTreeMap::new();
     for component in components {
         let kind = component.entity_type.as_str();
         if kind.is_empty() {
-            return wrong("Invalid empty entity type.");
+            return invalid("Invalid empty entity type.");
         }
         if filter.contains_key(kind) {
-            return wrong(format!("Entity type {kind} cannot appear more than once in the filter."));
+            return invalid(format!("Entity type {kind} cannot appear more than once in the filter."));
         }
         if !["ip", "user", "client-id"].contains(&kind) {
-            return Err(Refusal::new(ResponseError::UnsupportedVersion, format!("Unsupported entity type {kind}")));
+            return Err(ApiError::new(ResponseError::UnsupportedVersion, format!("Unsupported entity type {kind}")));
         }
-        let also = |what: &str| wrong(format!("Request specified {what}, but also specified a match string."));
+        let also = |what: &str| invalid(format!("Request specified {what}, but also specified a match string."));
         let part = match (component.match_type, &component._match) {
             (0, Some(name)) => Component::Is(Some(name.to_string())),
-            (0, None) => return wrong("Request specified MATCH_TYPE_EXACT, but set match string to null."),
+            (0, None) => return invalid("Request specified MATCH_TYPE_EXACT, but set match string to null."),
             (1, None) => Component::Is(None),
             (1, Some(_)) => return also("MATCH_TYPE_DEFAULT"),
             (2, None) => Component::Any,
             (2, Some(_)) => return also("MATCH_TYPE_SPECIFIED"),
-            (other, _) => return wrong(format!("Unknown match type {other}")),
+            (other, _) => return invalid(format!("Unknown match type {other}")),
         };
         filter.insert(kind.to_owned(), part);
     }
     if filter.contains_key("ip") && filter.len() > 1 {
-        return wrong(
+        return invalid(
             "Invalid entity filter component combination. IP filter component should not be used with user or clientId \
              filter component.",
         );
@@ -111,19 +111,19 @@ fn filter(components: &[ComponentData]) -> Result<BTreeMap<String, Component>, R
 
 /// Handles `AlterClientQuotas`. Each entity succeeds or fails independently.
 pub(crate) fn alter_client_quotas(machine: &mut Machine, cx: &Context, request: &AlterClientQuotasRequest) -> Outcome {
-    let allowed = cx.may(machine, Operation::AlterConfigs, ResourceType::Cluster, CLUSTER);
-    let mut results: BTreeMap<Entity, Result<(), Refusal>> = BTreeMap::new();
+    let allowed = cx.is_authorized(machine, Operation::AlterConfigs, ResourceType::Cluster, CLUSTER);
+    let mut results: BTreeMap<QuotaEntity, Result<(), ApiError>> = BTreeMap::new();
     let mut changes = Vec::new();
     for entry in &request.entries {
         let entity = entity(entry);
-        let judged = if !allowed {
+        let result = if !allowed {
             Err(ResponseError::ClusterAuthorizationFailed.into())
         } else if results.contains_key(&entity) || has_duplicate_key(entry) {
-            wrong(format!("Ignoring duplicate entity ClientQuotaEntity(entries={})", shown(&entity)))
+            invalid(format!("Ignoring duplicate entity ClientQuotaEntity(entries={})", java_map(&entity)))
         } else {
-            judge(machine, &entity, entry).map(|wanted| changes.extend(wanted))
+            validate(machine, &entity, entry).map(|wanted| changes.extend(wanted))
         };
-        results.insert(entity, judged);
+        results.insert(entity, result);
     }
     if !request.validate_only && machine.commit(changes).is_err() {
         return Outcome::Close;
@@ -131,7 +131,7 @@ pub(crate) fn alter_client_quotas(machine: &mut Machine, cx: &Context, request: 
     AlterClientQuotasResponse::default().with_entries(results.into_iter().map(altered).collect()).into()
 }
 
-fn altered((entity, result): (Entity, Result<(), Refusal>)) -> Altered {
+fn altered((entity, result): (QuotaEntity, Result<(), ApiError>)) -> Altered {
     let part = |(kind, name): (String, Option<String>)| {
         let name = name.map(StrBytes::from_string);
         AlteredEntity::default().with_entity_type(StrBytes::from_string(kind)).with_entity_name(name)
@@ -144,7 +144,7 @@ fn altered((entity, result): (Entity, Result<(), Refusal>)) -> Altered {
 }
 
 /// Returns the entity of an alteration. If an entity type appears twice, the last name wins.
-fn entity(entry: &Alteration) -> Entity {
+fn entity(entry: &Alteration) -> QuotaEntity {
     let name = |name: &Option<StrBytes>| name.as_ref().map(StrBytes::to_string);
     let parts = entry.entity.iter().map(|part| (part.entity_type.to_string(), name(&part.entity_name)));
     parts.collect::<BTreeMap<_, _>>().into_iter().collect()
@@ -157,13 +157,13 @@ fn has_duplicate_key(entry: &Alteration) -> bool {
 }
 
 /// Formats an entity as Java formats a map.
-fn shown(entity: &Entity) -> String {
+fn java_map(entity: &QuotaEntity) -> String {
     let part = |(kind, name): &(String, Option<String>)| format!("{kind}={}", name.as_deref().unwrap_or("null"));
     format!("{{{}}}", entity.iter().map(part).collect::<Vec<_>>().join(", "))
 }
 
 /// Validates an alteration, and returns its metadata changes.
-fn judge(machine: &Machine, entity: &Entity, entry: &Alteration) -> Result<Vec<Change>, Refusal> {
+fn validate(machine: &Machine, entity: &QuotaEntity, entry: &Alteration) -> Result<Vec<Change>, ApiError> {
     let keys = keys(entity)?;
     let known = machine.metadata.quotas.get(entity);
     let mut changes = Vec::new();
@@ -198,24 +198,24 @@ const CLIENT_KEYS: &[(&str, Kind)] = &[
 const ADDRESS_KEYS: &[(&str, Kind)] = &[("connection_creation_rate", Kind::Int)];
 
 /// Validates an entity, and returns the quota keys that it supports.
-fn keys(entity: &Entity) -> Result<&'static [(&'static str, Kind)], Refusal> {
+fn keys(entity: &QuotaEntity) -> Result<&'static [(&'static str, Kind)], ApiError> {
     for (kind, name) in entity {
         if !["ip", "user", "client-id"].contains(&kind.as_str()) {
-            return wrong(format!("Unhandled client quota entity type: {kind}"));
+            return invalid(format!("Unhandled client quota entity type: {kind}"));
         }
         if name.as_ref().is_some_and(String::is_empty) {
-            return wrong(format!("Empty {kind} not supported"));
+            return invalid(format!("Empty {kind} not supported"));
         }
     }
     let Some((_, address)) = entity.iter().find(|(kind, _)| kind == "ip") else {
-        return if entity.is_empty() { wrong("Invalid empty client quota entity") } else { Ok(CLIENT_KEYS) };
+        return if entity.is_empty() { invalid("Invalid empty client quota entity") } else { Ok(CLIENT_KEYS) };
     };
     if entity.len() > 1 {
-        return wrong("Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId");
+        return invalid("Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId");
     }
     match address {
         Some(address) if address.parse::<IpAddr>().is_err() && address != "localhost" => {
-            wrong(format!("{address} is not a valid IP or resolvable host."))
+            invalid(format!("{address} is not a valid IP or resolvable host."))
         }
         _ => Ok(ADDRESS_KEYS),
     }
@@ -224,24 +224,24 @@ fn keys(entity: &Entity) -> Result<&'static [(&'static str, Kind)], Refusal> {
 /// The tolerance within which a value counts as an integer.
 const EPSILON: f64 = 1e-6;
 
-fn check(keys: &[(&str, Kind)], key: &str, value: f64) -> Result<(), Refusal> {
+fn check(keys: &[(&str, Kind)], key: &str, value: f64) -> Result<(), ApiError> {
     let Some((_, kind)) = keys.iter().find(|(known, _)| *known == key) else {
-        return wrong(format!("Invalid configuration key {key}"));
+        return invalid(format!("Invalid configuration key {key}"));
     };
     if value <= 0.0 {
-        return wrong(format!("Quota {key} must be greater than 0"));
+        return invalid(format!("Quota {key} must be greater than 0"));
     }
-    let (most, named) = match kind {
+    let (max, named) = match kind {
         Kind::Double => return Ok(()),
         #[expect(clippy::cast_precision_loss, reason = "the nearest double is what Kafka compares with")]
         Kind::Long => (i64::MAX as f64, "a LONG"),
         Kind::Int => (f64::from(i32::MAX), "an INT"),
     };
-    if value > most {
-        return wrong(format!("Proposed value for {key} is too large for {named}."));
+    if value > max {
+        return invalid(format!("Proposed value for {key} is too large for {named}."));
     }
     if (value - value.round()).abs() > EPSILON {
-        return wrong(format!("{key} cannot be a fractional value."));
+        return invalid(format!("{key} cannot be a fractional value."));
     }
     Ok(())
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::storage::metadata::Entity;
+use crate::storage::metadata::QuotaEntity;
 
 /// All configured quotas.
-pub(super) type Set = BTreeMap<Entity, BTreeMap<String, f64>>;
+pub(super) type QuotaConfigs = BTreeMap<QuotaEntity, BTreeMap<String, f64>>;
 
 /// A quota and the clients that share it. `user` and `client_id` are set if the quota is measured separately for each
 /// of their values.
@@ -18,7 +18,7 @@ pub(super) struct Limit {
 
 /// Returns the most specific quota of a key. A quota for both the user and the client id takes precedence over one for
 /// the user, and that over one for the client id. At each level, a name takes precedence over the default.
-pub(super) fn of(set: &Set, key: &str, user: &str, client_id: &str) -> Option<Limit> {
+pub(super) fn of(set: &QuotaConfigs, key: &str, user: &str, client_id: &str) -> Option<Limit> {
     let named = |name: &str| Some(name.to_owned());
     let entities = [
         (Some(named(user)), Some(named(client_id))),
@@ -31,7 +31,7 @@ pub(super) fn of(set: &Set, key: &str, user: &str, client_id: &str) -> Option<Li
         (None, Some(None)),
     ];
     entities.into_iter().find_map(|(for_user, for_client)| {
-        let mut entity: Entity = Vec::with_capacity(2);
+        let mut entity: QuotaEntity = Vec::with_capacity(2);
         entity.extend(for_client.clone().map(|name| ("client-id".to_owned(), name)));
         entity.extend(for_user.clone().map(|name| ("user".to_owned(), name)));
         let value = *set.get(&entity)?.get(key)?;
@@ -44,7 +44,7 @@ pub(super) fn of(set: &Set, key: &str, user: &str, client_id: &str) -> Option<Li
 }
 
 /// Returns the limit of new connections per second for an IP address.
-pub(super) fn of_address(set: &Set, address: &str) -> Option<f64> {
+pub(super) fn of_address(set: &QuotaConfigs, address: &str) -> Option<f64> {
     let entity = |name: Option<&str>| vec![("ip".to_owned(), name.map(str::to_owned))];
     let find = |name| set.get(&entity(name))?.get("connection_creation_rate").copied();
     find(Some(address)).or_else(|| find(None))
@@ -52,12 +52,12 @@ pub(super) fn of_address(set: &Set, address: &str) -> Option<f64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Limit, Set, of, of_address};
+    use super::{Limit, QuotaConfigs, of, of_address};
 
     type Parts = [(&'static str, Option<&'static str>)];
 
-    fn set(entities: &[(&Parts, f64)]) -> Set {
-        let mut set = Set::new();
+    fn set(entities: &[(&Parts, f64)]) -> QuotaConfigs {
+        let mut set = QuotaConfigs::new();
         for (parts, value) in entities {
             let own = |(kind, name): &(&str, Option<&str>)| ((*kind).to_owned(), name.map(str::to_owned));
             set.insert(parts.iter().map(own).collect(), [("rate".to_owned(), *value)].into());

@@ -7,7 +7,7 @@ use kafka_protocol::messages::ResponseKind;
 macro_rules! throttle_times {
     ($($kind:ident)*) => {
         /// Raises the throttle time of a response to at least `millis`.
-        pub(super) fn say(response: &mut ResponseKind, millis: i32) {
+        pub(super) fn set_throttle_time(response: &mut ResponseKind, millis: i32) {
             match response {
                 $(ResponseKind::$kind(response) => response.throttle_time_ms = response.throttle_time_ms.max(millis),)*
                 _ => {}

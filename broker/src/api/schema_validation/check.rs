@@ -12,7 +12,7 @@ use crate::storage::config::subject_strategy::{Part, Strategy};
 
 /// Validates the schema ids in the records of one topic.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Contract<'a> {
+pub(crate) struct SchemaValidator<'a> {
     pub(crate) topic: &'a str,
     /// `None` if keys are not validated.
     pub(crate) key: Option<Strategy>,
@@ -23,35 +23,35 @@ pub(crate) struct Contract<'a> {
 
 /// How a record identifies its schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Named {
+enum SchemaRef {
     Id(i32),
     Guid(Uuid),
 }
 
-impl RecordValidator for Contract<'_> {
+impl RecordValidator for SchemaValidator<'_> {
     /// Null keys and values have no schema and are always valid, so tombstones are accepted.
     fn record_error(&self, record: &RecordView<'_>) -> Option<String> {
-        let halves = [(Part::Key, self.key, record.key), (Part::Value, self.value, record.value)];
-        halves.into_iter().find_map(|(part, strategy, bytes)| self.half(part, strategy?, bytes?, record))
+        let parts = [(Part::Key, self.key, record.key), (Part::Value, self.value, record.value)];
+        parts.into_iter().find_map(|(part, strategy, bytes)| self.check_part(part, strategy?, bytes?, record))
     }
 }
 
-impl Contract<'_> {
-    fn half(&self, part: Part, strategy: Strategy, bytes: &[u8], record: &RecordView<'_>) -> Option<String> {
+impl SchemaValidator<'_> {
+    fn check_part(&self, part: Part, strategy: Strategy, bytes: &[u8], record: &RecordView<'_>) -> Option<String> {
         let (topic, name) = (self.topic, part.name());
-        let Some(named) = in_headers(part, record).or_else(|| in_front(bytes)) else {
+        let Some(schema) = in_headers(part, record).or_else(|| in_prefix(bytes)) else {
             return Some(format!(
                 "The {name} has no schema id, but topic '{topic}' requires one: it must begin with the magic byte 0 \
                  and a 4-byte schema id, as Schema Registry serializers write it. It begins with {}",
-                shown(bytes)
+                leading_bytes(bytes)
             ));
         };
-        let (id, text) = match named {
-            Named::Id(id) => (Some(id), format!("id {id}")),
-            Named::Guid(guid) => (self.schemas.id_of(guid), format!("GUID {guid}")),
+        let (id, text) = match schema {
+            SchemaRef::Id(id) => (Some(id), format!("id {id}")),
+            SchemaRef::Guid(guid) => (self.schemas.id_of(guid), format!("GUID {guid}")),
         };
         let subjects = id.map_or(&[][..], |id| self.schemas.subjects_of(id));
-        if subjects.iter().any(|subject| strategy.admits(topic, part, subject)) {
+        if subjects.iter().any(|subject| strategy.accepts(topic, part, subject)) {
             return None;
         }
         let wanted = strategy.describe(topic, part);
@@ -67,12 +67,12 @@ impl Contract<'_> {
     }
 }
 
-fn in_front(bytes: &[u8]) -> Option<Named> {
+fn in_prefix(bytes: &[u8]) -> Option<SchemaRef> {
     let (&[0, a, b, c, d], _) = bytes.split_first_chunk::<5>()? else { return None };
-    Some(Named::Id(i32::from_be_bytes([a, b, c, d])))
+    Some(SchemaRef::Id(i32::from_be_bytes([a, b, c, d])))
 }
 
-fn in_headers(part: Part, record: &RecordView<'_>) -> Option<Named> {
+fn in_headers(part: Part, record: &RecordView<'_>) -> Option<SchemaRef> {
     let wanted: &[u8] = match part {
         Part::Key => b"__key_schema_id",
         Part::Value => b"__value_schema_id",
@@ -82,8 +82,8 @@ fn in_headers(part: Part, record: &RecordView<'_>) -> Option<Named> {
         let (name, value) = walk::header(&mut rest).ok()?;
         if name == wanted {
             return match value?.split_first()? {
-                (0, id) => Some(Named::Id(i32::from_be_bytes(id.try_into().ok()?))),
-                (1, guid) => Uuid::from_slice(guid).ok().map(Named::Guid),
+                (0, id) => Some(SchemaRef::Id(i32::from_be_bytes(id.try_into().ok()?))),
+                (1, guid) => Uuid::from_slice(guid).ok().map(SchemaRef::Guid),
                 _ => None,
             };
         }
@@ -91,7 +91,7 @@ fn in_headers(part: Part, record: &RecordView<'_>) -> Option<Named> {
     None
 }
 
-fn shown(bytes: &[u8]) -> String {
+fn leading_bytes(bytes: &[u8]) -> String {
     if bytes.is_empty() {
         return "nothing: it is empty".to_owned();
     }

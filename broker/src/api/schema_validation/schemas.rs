@@ -70,7 +70,7 @@ impl Schemas {
     }
 
     fn read(&mut self, log: &Log) {
-        let source = Source { topic: TOPIC, partition: 0, keeps: "schemas used for validation" };
+        let source = Source { topic: TOPIC, partition: 0, contents: "schemas used for validation" };
         let end = log.last_stable_offset();
         self.next_offset = self.next_offset.max(log.start_offset());
         while self.next_offset < end {
@@ -106,10 +106,10 @@ impl Schemas {
         }
     }
 
-    fn remove(&mut self, subject: &str, gone: impl Fn(i32) -> bool) {
+    fn remove(&mut self, subject: &str, is_deleted: impl Fn(i32) -> bool) {
         let Some(versions) = self.subjects.get_mut(subject) else { return };
         let ids: Vec<i32> = versions.values().map(|registered| registered.id).collect();
-        versions.retain(|version, _| !gone(*version));
+        versions.retain(|version, _| !is_deleted(*version));
         for id in ids {
             let stays = versions.values().any(|registered| registered.id == id);
             if let Some(subjects) = self.by_id.get_mut(&id).filter(|_| !stays) {

@@ -68,8 +68,8 @@ fn a_value_needs_a_schema_of_the_topics_subject() {
     registered(&mut world, "payments-value", 1, 5);
     assert_eq!(code(&mut world, Some(&framed(4))), 0);
     assert_eq!(code(&mut world, None), 0, "a tombstone carries no schema");
-    for refused in [framed(5), framed(6), b"text".to_vec(), Vec::new(), vec![0, 0, 0, 4]] {
-        assert_eq!(code(&mut world, Some(&refused)), E::InvalidRecord.code(), "{refused:?}");
+    for invalid in [framed(5), framed(6), b"text".to_vec(), Vec::new(), vec![0, 0, 0, 4]] {
+        assert_eq!(code(&mut world, Some(&invalid)), E::InvalidRecord.code(), "{invalid:?}");
     }
 }
 
@@ -81,11 +81,11 @@ fn the_refusal_says_which_record_and_why() {
     for value in [&framed(5)[..], &framed(6), b"{\"id\""] {
         batch.push(&NewRecord { timestamp: world.now, key: None, value: Some(value), headers: Vec::new() });
     }
-    let answer = world.produce(0, &batch.finish());
-    let texts: Vec<String> = answer
+    let response = world.produce(0, &batch.finish());
+    let texts: Vec<String> = response
         .record_errors
         .iter()
-        .map(|fault| format!("{}: {}", fault.batch_index, fault.batch_index_error_message.as_deref().unwrap_or("-")))
+        .map(|error| format!("{}: {}", error.batch_index, error.batch_index_error_message.as_deref().unwrap_or("-")))
         .collect();
     let expected = [
         "0: The value has the schema id 5 of subject 'payments-value'; expected a schema of subject 'orders-value'",
@@ -94,7 +94,7 @@ fn the_refusal_says_which_record_and_why() {
              4-byte schema id, as Schema Registry serializers write it. It begins with 7b 22 69 64 22",
     ];
     assert_eq!(texts, expected);
-    assert!(answer.error_message.is_some_and(|message| message.contains("3 record errors in total")));
+    assert!(response.error_message.is_some_and(|message| message.contains("3 record errors in total")));
 }
 
 #[test]
@@ -108,8 +108,8 @@ fn schemas_in_headers_count() {
         (&[0, 0, 0, 0, 9], E::InvalidRecord.code()),
         (&[7], E::InvalidRecord.code()),
     ] {
-        let answer = send(&mut world, Some(b"payload"), vec![("__value_schema_id", Some(header))]);
-        assert_eq!(answer.error_code, expected, "{header:?}");
+        let response = send(&mut world, Some(b"payload"), vec![("__value_schema_id", Some(header))]);
+        assert_eq!(response.error_code, expected, "{header:?}");
     }
 }
 
@@ -163,7 +163,7 @@ fn only_what_is_committed_counts_and_a_new_registry_starts_anew() {
     assert_eq!(code(&mut world, Some(&framed(5))), 87, "it is behind the open transaction");
     let deleted = Change::TopicDeleted { id: REGISTRY.topic, name: "_schemas".to_owned() };
     world.machine.commit(vec![deleted]).expect("it is in memory");
-    let answer = send(&mut world, Some(&framed(4)), Vec::new());
-    let text = answer.record_errors[0].batch_index_error_message.as_deref().unwrap_or_default();
+    let response = send(&mut world, Some(&framed(4)), Vec::new());
+    let text = response.record_errors[0].batch_index_error_message.as_deref().unwrap_or_default();
     assert!(text.ends_with("no schema registry stores its schemas in this cluster"), "{text}");
 }

@@ -15,30 +15,30 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::acl::filter::Filter;
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::acl::{ALLOW, AclBinding, CLUSTER, DENY, LITERAL, Operation, PREFIXED, ResourceType};
 use crate::storage::metadata::change::Change;
 
 /// Returns an error if the principal is not authorized, or if no authorizer is configured.
-fn refusal(machine: &Machine, cx: &Context, operation: Operation, disabled: &str) -> Option<Refusal> {
-    if !cx.may(machine, operation, ResourceType::Cluster, CLUSTER) {
+fn check_access(machine: &Machine, cx: &Context, operation: Operation, disabled: &str) -> Option<ApiError> {
+    if !cx.is_authorized(machine, operation, ResourceType::Cluster, CLUSTER) {
         return Some(ResponseError::ClusterAuthorizationFailed.into());
     }
     let enabled = machine.security.authorizer.is_enabled();
-    (!enabled).then(|| Refusal::new(ResponseError::SecurityDisabled, disabled))
+    (!enabled).then(|| ApiError::new(ResponseError::SecurityDisabled, disabled))
 }
 
 /// Handles `DescribeAcls`: lists the ACLs that match a filter, grouped by resource pattern.
 pub(crate) fn describe_acls(machine: &mut Machine, cx: &Context, request: DescribeAclsRequest) -> Outcome {
     let Ok(filter) = Filter::describe(request) else { return Outcome::Close };
     let disabled = "No Authorizer is configured on the broker";
-    if let Some(why) = refusal(machine, cx, Operation::Describe, disabled) {
+    if let Some(why) = check_access(machine, cx, Operation::Describe, disabled) {
         let response = DescribeAclsResponse::default().with_error_code(why.code());
         return response.with_error_message(why.text()).into();
     }
     let mut resources: Vec<DescribeAclsResource> = Vec::new();
     let mut last: Option<&AclBinding> = None;
-    for acl in machine.metadata.acls.iter().filter(|acl| filter.means(acl)) {
+    for acl in machine.metadata.acls.iter().filter(|acl| filter.matches(acl)) {
         let pattern = |acl: &AclBinding| (acl.resource_type, acl.pattern_type);
         if last.is_none_or(|last| pattern(last) != pattern(acl) || last.name != acl.name) {
             resources.push(
@@ -66,10 +66,12 @@ pub(crate) fn create_acls(machine: &mut Machine, cx: &Context, request: &CreateA
     if request.creations.iter().any(has_unknown) {
         return Outcome::Close;
     }
-    let refused = refusal(machine, cx, Operation::Alter, "No Authorizer is configured.");
-    let bindings: Vec<Result<AclBinding, Refusal>> = match refused {
-        Some(refusal) => request.creations.iter().map(|_| Err(refusal.clone())).collect(),
-        None if request.creations.iter().any(is_filter) => return not_an_acl(request.creations.len()).into(),
+    let refused = check_access(machine, cx, Operation::Alter, "No Authorizer is configured.");
+    let bindings: Vec<Result<AclBinding, ApiError>> = match refused {
+        Some(error) => request.creations.iter().map(|_| Err(error.clone())).collect(),
+        None if request.creations.iter().any(is_filter) => {
+            return unknown_error_response(request.creations.len()).into();
+        }
         None => request.creations.iter().map(binding).collect(),
     };
     let new = bindings.iter().flatten().filter(|acl| !machine.metadata.acls.contains(acl));
@@ -77,7 +79,7 @@ pub(crate) fn create_acls(machine: &mut Machine, cx: &Context, request: &CreateA
     if machine.commit(changes).is_err() {
         return Outcome::Close;
     }
-    let result = |binding: Result<AclBinding, Refusal>| match binding {
+    let result = |binding: Result<AclBinding, ApiError>| match binding {
         Ok(_) => AclCreationResult::default(),
         Err(why) => AclCreationResult::default().with_error_code(why.code()).with_error_message(why.text()),
     };
@@ -85,7 +87,7 @@ pub(crate) fn create_acls(machine: &mut Machine, cx: &Context, request: &CreateA
 }
 
 /// If any creation has a filter-only value, Kafka creates no ACL, and returns `UNKNOWN_SERVER_ERROR` without a message.
-fn not_an_acl(count: usize) -> CreateAclsResponse {
+fn unknown_error_response(count: usize) -> CreateAclsResponse {
     let result = AclCreationResult::default().with_error_code(ResponseError::UnknownServerError.code());
     CreateAclsResponse::default().with_results(vec![result.with_error_message(None); count])
 }
@@ -95,16 +97,16 @@ pub(crate) fn delete_acls(machine: &mut Machine, cx: &Context, request: DeleteAc
     let Ok(filters) = request.filters.into_iter().map(Filter::delete).collect::<Result<Vec<_>, _>>() else {
         return Outcome::Close;
     };
-    if let Some(why) = refusal(machine, cx, Operation::Alter, "No Authorizer is configured.") {
+    if let Some(why) = check_access(machine, cx, Operation::Alter, "No Authorizer is configured.") {
         let result = DeleteAclsFilterResult::default().with_error_code(why.code()).with_error_message(why.text());
         return DeleteAclsResponse::default().with_filter_results(vec![result; filters.len()]).into();
     }
-    let meant = |filter: &Filter| machine.metadata.acls.iter().filter(|acl| filter.means(acl)).cloned().collect();
-    let found: Vec<Vec<AclBinding>> = filters.iter().map(meant).collect();
-    let mut gone: Vec<AclBinding> = found.iter().flatten().cloned().collect();
-    gone.sort_unstable();
-    gone.dedup();
-    if machine.commit(gone.into_iter().map(Change::AclRemoved).collect()).is_err() {
+    let matching = |filter: &Filter| machine.metadata.acls.iter().filter(|acl| filter.matches(acl)).cloned().collect();
+    let found: Vec<Vec<AclBinding>> = filters.iter().map(matching).collect();
+    let mut removed: Vec<AclBinding> = found.iter().flatten().cloned().collect();
+    removed.sort_unstable();
+    removed.dedup();
+    if machine.commit(removed.into_iter().map(Change::AclRemoved).collect()).is_err() {
         return Outcome::Close;
     }
     let result = |acls: Vec<AclBinding>| {
@@ -142,29 +144,29 @@ fn is_filter(creation: &AclCreation) -> bool {
 }
 
 /// Validates a creation, and returns its ACL.
-fn binding(creation: &AclCreation) -> Result<AclBinding, Refusal> {
-    let wrong = |message: String| Err(Refusal::new(ResponseError::InvalidRequest, message));
+fn binding(creation: &AclCreation) -> Result<AclBinding, ApiError> {
+    let invalid = |message: String| Err(ApiError::new(ResponseError::InvalidRequest, message));
     if creation.resource_type == ResourceType::Cluster as i8 && *creation.resource_name != *CLUSTER {
-        return wrong(format!("The only valid name for the CLUSTER resource is {CLUSTER}"));
+        return invalid(format!("The only valid name for the CLUSTER resource is {CLUSTER}"));
     }
     if creation.resource_name.is_empty() {
-        return wrong("Invalid empty resource name".to_owned());
+        return invalid("Invalid empty resource name".to_owned());
     }
     let Some(resource_type) = ResourceType::from_code(creation.resource_type) else {
-        return wrong("Invalid resourceType UNKNOWN".to_owned());
+        return invalid("Invalid resourceType UNKNOWN".to_owned());
     };
     let pattern_type @ (LITERAL | PREFIXED) = creation.resource_pattern_type else {
-        return wrong("Invalid patternType UNKNOWN".to_owned());
+        return invalid("Invalid patternType UNKNOWN".to_owned());
     };
     let Some(operation) = Operation::from_code(creation.operation) else {
-        return wrong("Invalid operation UNKNOWN".to_owned());
+        return invalid("Invalid operation UNKNOWN".to_owned());
     };
     if ![DENY, ALLOW].contains(&creation.permission_type) {
-        return wrong("Invalid permissionType UNKNOWN".to_owned());
+        return invalid("Invalid permissionType UNKNOWN".to_owned());
     }
     if !creation.principal.contains(':') {
         let why = "no colon is present separating the principal type from the principal name";
-        return wrong(format!("Could not parse principal from `{}` ({why})", creation.principal.as_str()));
+        return invalid(format!("Could not parse principal from `{}` ({why})", creation.principal.as_str()));
     }
     Ok(AclBinding {
         resource_type,

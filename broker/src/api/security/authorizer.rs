@@ -38,15 +38,15 @@ impl Authorizer {
     }
 
     /// Whether the client may perform the operation on the resource.
-    fn decide(&self, acls: &Acls, who: Who<'_>, operation: Operation, kind: ResourceType, name: &str) -> bool {
-        if !self.enabled || self.super_users.contains(who.principal) {
+    fn decide(&self, acls: &Acls, client: Client<'_>, operation: Operation, kind: ResourceType, name: &str) -> bool {
+        if !self.enabled || self.super_users.contains(client.principal) {
             return true;
         }
         let mut none = true;
         let mut allowed = false;
-        for acl in acls.about(kind, name) {
+        for acl in acls.matching(kind, name) {
             none = false;
-            if who.is_meant_by(acl) && covers(acl, operation) {
+            if client.is_matched_by(acl) && covers(acl, operation) {
                 if acl.permission == DENY {
                     return false;
                 }
@@ -57,15 +57,15 @@ impl Authorizer {
     }
 
     /// Whether the client may perform the operation on at least one resource of a type, which need not exist.
-    fn decide_any(&self, acls: &Acls, who: Who<'_>, operation: Operation, kind: ResourceType) -> bool {
-        if self.decide(acls, who, operation, kind, "hardcode") {
+    fn decide_any(&self, acls: &Acls, client: Client<'_>, operation: Operation, kind: ResourceType) -> bool {
+        if self.decide(acls, client, operation, kind, "hardcode") {
             return true;
         }
-        let meant = |acl: &&AclBinding| {
+        let matching = |acl: &&AclBinding| {
             let fits = acl.operation == operation || acl.operation == Operation::All;
-            acl.resource_type == kind && fits && who.is_meant_by(acl)
+            acl.resource_type == kind && fits && client.is_matched_by(acl)
         };
-        let (denied, allowed): (Vec<_>, Vec<_>) = acls.iter().filter(meant).partition(|acl| acl.permission == DENY);
+        let (denied, allowed): (Vec<_>, Vec<_>) = acls.iter().filter(matching).partition(|acl| acl.permission == DENY);
         let denies = |prefixed: bool, name: &str| {
             denied.iter().any(|acl| (acl.pattern_type == PREFIXED) == prefixed && acl.name == name)
         };
@@ -74,28 +74,28 @@ impl Authorizer {
         }
         allowed.iter().any(|acl| {
             let prefixed = acl.pattern_type == PREFIXED;
-            let outweighed = || {
-                let mut beginnings = acl.name.char_indices().map(|(at, c)| &acl.name[..at + c.len_utf8()]);
-                !prefixed && denies(false, &acl.name) || beginnings.any(|start| denies(true, start))
+            let overridden = || {
+                let mut prefixes = acl.name.char_indices().map(|(at, c)| &acl.name[..at + c.len_utf8()]);
+                !prefixed && denies(false, &acl.name) || prefixes.any(|start| denies(true, start))
             };
-            !prefixed && acl.name == WILDCARD || !outweighed()
+            !prefixed && acl.name == WILDCARD || !overridden()
         })
     }
 }
 
 /// The principal and the address of a client.
 #[derive(Clone, Copy, Debug)]
-struct Who<'a> {
+struct Client<'a> {
     principal: &'a Principal,
     peer: IpAddr,
 }
 
-impl<'a> Who<'a> {
+impl<'a> Client<'a> {
     fn of(cx: &'a Context) -> Self {
         Self { principal: &cx.principal, peer: cx.peer }
     }
 
-    fn is_meant_by(self, acl: &AclBinding) -> bool {
+    fn is_matched_by(self, acl: &AclBinding) -> bool {
         let Some((kind, name)) = acl.principal.split_once(':') else { return false };
         let everyone = kind == "User" && name == WILDCARD;
         let principal = everyone || self.principal.kind == kind && self.principal.name == name;
@@ -117,20 +117,20 @@ fn covers(acl: &AclBinding, operation: Operation) -> bool {
 
 /// Whether a request's principal may perform the operation on the resource.
 pub(crate) fn allows(machine: &Machine, cx: &Context, operation: Operation, kind: ResourceType, name: &str) -> bool {
-    machine.security.authorizer.decide(&machine.metadata.acls, Who::of(cx), operation, kind, name)
+    machine.security.authorizer.decide(&machine.metadata.acls, Client::of(cx), operation, kind, name)
 }
 
 /// Whether a request's principal may perform the operation on any resource of the type, like Kafka's
 /// `authorizeByResourceType`. This admits idempotent producers without `IdempotentWrite` (KIP-679).
 pub(crate) fn allows_any(machine: &Machine, cx: &Context, operation: Operation, kind: ResourceType) -> bool {
-    machine.security.authorizer.decide_any(&machine.metadata.acls, Who::of(cx), operation, kind)
+    machine.security.authorizer.decide_any(&machine.metadata.acls, Client::of(cx), operation, kind)
 }
 
 /// Returns the `authorized_operations` bit field of `Metadata`, `DescribeGroups` and similar responses. Bit `n` is set
 /// if the principal may perform the operation with code `n` (KIP-430).
 pub(crate) fn authorized_operations(machine: &Machine, cx: &Context, kind: ResourceType, name: &str) -> i32 {
-    let may = |operation: &&Operation| allows(machine, cx, **operation, kind, name);
-    supported(kind).iter().filter(may).fold(0, |bits, operation| bits | 1 << *operation as i32)
+    let allowed = |operation: &&Operation| allows(machine, cx, **operation, kind, name);
+    supported(kind).iter().filter(allowed).fold(0, |bits, operation| bits | 1 << *operation as i32)
 }
 
 /// Returns the operations that apply to a resource type.

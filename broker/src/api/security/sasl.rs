@@ -37,7 +37,7 @@ pub(crate) enum Mechanism {
 
 impl Mechanism {
     /// All mechanisms, in the order in which Kafka lists them.
-    pub(crate) const EACH: [Self; 4] = [Self::Plain, Self::Scram512, Self::Scram256, Self::OauthBearer];
+    pub(crate) const ALL: [Self; 4] = [Self::Plain, Self::Scram512, Self::Scram256, Self::OauthBearer];
 
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -51,11 +51,11 @@ impl Mechanism {
 
 /// A failed authentication.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Refused {
+pub(crate) enum AuthFailure {
     /// A failure whose message is sent to the client.
-    Told(String),
+    Reported(String),
     /// A failure that is reported only as invalid credentials, because details could help an attacker.
-    Untold,
+    InvalidCredentials,
 }
 
 /// The result of evaluating a client's token.
@@ -79,7 +79,7 @@ enum Stage {
     #[default]
     Open,
     /// Expects `SaslHandshake`, or a single `ApiVersions` before it.
-    Beginning,
+    Initial,
     /// Expects `SaslHandshake`.
     Handshake,
     Exchanging {
@@ -105,18 +105,18 @@ struct Session {
     mechanism: Mechanism,
     ends: Option<Timestamp>,
     /// The time at which the last re-authentication started.
-    renewed: Option<Timestamp>,
+    reauthenticated_at: Option<Timestamp>,
 }
 
 /// The minimum time between two re-authentications, in milliseconds.
-const RENEWAL_INTERVAL: Timestamp = 1000;
+const MIN_REAUTHENTICATION_INTERVAL: Timestamp = 1000;
 /// The maximum request size during authentication, which is Kafka's default `sasl.server.max.receive.size`.
 const FRAME_LIMIT: usize = 512 * 1024;
 
 impl Exchange {
     /// Returns the initial state for a listener that requires SASL.
     pub(crate) fn required() -> Self {
-        Self { stage: Stage::Beginning, session: None }
+        Self { stage: Stage::Initial, session: None }
     }
 
     /// Whether the next frame is a token without a Kafka request header.
@@ -144,23 +144,23 @@ pub(crate) fn gate(
             let ends = exchange.session.as_ref().and_then(|session| session.ends);
             ends.is_some_and(|ends| ends < cx.now).then_some(Outcome::Close)
         }
-        (Stage::Beginning, RequestKind::ApiVersions(_)) => {
+        (Stage::Initial, RequestKind::ApiVersions(_)) => {
             exchange.stage = Stage::Handshake;
             None
         }
-        (Stage::Open | Stage::Beginning | Stage::Handshake, RequestKind::SaslHandshake(_))
+        (Stage::Open | Stage::Initial | Stage::Handshake, RequestKind::SaslHandshake(_))
         | (Stage::Exchanging { .. }, RequestKind::SaslAuthenticate(_)) => None,
         (Stage::Exchanging { .. }, RequestKind::SaslHandshake(_)) => {
             let response = SaslHandshakeResponse::default();
-            Some(refuse(machine, response.with_error_code(ResponseError::IllegalSaslState.code())))
+            Some(fail_and_close(machine, response.with_error_code(ResponseError::IllegalSaslState.code())))
         }
         (Stage::Exchanging { .. }, RequestKind::ApiVersions(_)) => {
             let response = ApiVersionsResponse::default();
-            Some(refuse(machine, response.with_error_code(ResponseError::IllegalSaslState.code())))
+            Some(fail_and_close(machine, response.with_error_code(ResponseError::IllegalSaslState.code())))
         }
         (Stage::Exchanging { .. }, body) => Some(
-            error_response::refuse(body, cx.version, ResponseError::IllegalSaslState)
-                .map_or(Outcome::Close, |response| refuse(machine, response)),
+            error_response::build(body, cx.version, ResponseError::IllegalSaslState)
+                .map_or(Outcome::Close, |response| fail_and_close(machine, response)),
         ),
         _ => Some(Outcome::Close),
     }
@@ -174,7 +174,7 @@ pub(crate) fn handshake(
     request: &SaslHandshakeRequest,
 ) -> Outcome {
     let exchange = &mut connection.sasl;
-    if matches!(exchange.stage, Stage::Open) && !renews(exchange, cx.now) {
+    if matches!(exchange.stage, Stage::Open) && !may_reauthenticate(exchange, cx.now) {
         let response = SaslHandshakeResponse::default();
         return response.with_error_code(ResponseError::IllegalSaslState.code()).into();
     }
@@ -183,7 +183,7 @@ pub(crate) fn handshake(
         settings.mechanisms.iter().map(|mechanism| StrBytes::from_static_str(mechanism.name())).collect(),
     );
     let Some(mechanism) = settings.mechanisms.iter().copied().find(|known| *known.name() == *request.mechanism) else {
-        return refuse(machine, response.with_error_code(ResponseError::UnsupportedSaslMechanism.code()));
+        return fail_and_close(machine, response.with_error_code(ResponseError::UnsupportedSaslMechanism.code()));
     };
     exchange.stage = if exchange.session.as_ref().is_some_and(|session| session.mechanism != mechanism) {
         Stage::OtherMechanism
@@ -199,11 +199,11 @@ pub(crate) fn handshake(
 }
 
 /// Whether an authenticated client may start a re-authentication now. If so, records the start time.
-fn renews(exchange: &mut Exchange, now: Timestamp) -> bool {
+fn may_reauthenticate(exchange: &mut Exchange, now: Timestamp) -> bool {
     let Some(session) = exchange.session.as_mut().filter(|session| session.ends.is_some()) else { return false };
-    let due = session.renewed.is_none_or(|at| now - at >= RENEWAL_INTERVAL);
+    let due = session.reauthenticated_at.is_none_or(|at| now - at >= MIN_REAUTHENTICATION_INTERVAL);
     if due {
-        session.renewed = Some(now);
+        session.reauthenticated_at = Some(now);
     }
     due
 }
@@ -223,8 +223,8 @@ pub(crate) fn authenticate(
             .into();
     }
     match take(machine, connection, cx.now, &request.auth_bytes) {
-        Ok((answer, lifetime)) => SaslAuthenticateResponse::default()
-            .with_auth_bytes(Bytes::from(answer))
+        Ok((result, lifetime)) => SaslAuthenticateResponse::default()
+            .with_auth_bytes(Bytes::from(result))
             .with_session_lifetime_ms(lifetime)
             .into(),
         Err(message) => {
@@ -232,7 +232,7 @@ pub(crate) fn authenticate(
             let response = SaslAuthenticateResponse::default()
                 .with_error_code(ResponseError::SaslAuthenticationFailed.code())
                 .with_error_message(Some(StrBytes::from_string(message)));
-            refuse(machine, response)
+            fail_and_close(machine, response)
         }
     }
 }
@@ -244,7 +244,7 @@ pub(crate) fn raw_token(
     now: Timestamp,
     token: &[u8],
 ) -> Option<Vec<u8>> {
-    take(machine, connection, now, token).ok().map(|(answer, _)| answer)
+    take(machine, connection, now, token).ok().map(|(response, _)| response)
 }
 
 /// Evaluates a token. Returns the response token and the session lifetime, which is 0 if unlimited, or else the error
@@ -266,11 +266,11 @@ fn take(
         Server::Scram(server) => server.evaluate(&machine.metadata.scram, token),
         Server::OauthBearer(server) => server.evaluate(&settings.validator, now, token),
     };
-    let renewal = connection.sasl.session.is_some();
-    let during = if renewal { "re-authentication" } else { "authentication" };
-    let step = step.map_err(|refused| match refused {
-        Refused::Told(message) => message,
-        Refused::Untold => format!(
+    let is_reauthentication = connection.sasl.session.is_some();
+    let during = if is_reauthentication { "re-authentication" } else { "authentication" };
+    let step = step.map_err(|error| match error {
+        AuthFailure::Reported(message) => message,
+        AuthFailure::InvalidCredentials => format!(
             "Authentication failed during {during} due to invalid credentials with SASL mechanism {}",
             mechanism.name()
         ),
@@ -280,26 +280,26 @@ fn take(
         Step::Done { last, name, credential_ends } => (last, name, credential_ends),
     };
     let principal = Principal::user(&name);
-    if renewal && connection.principal != principal {
+    if is_reauthentication && connection.principal != principal {
         let (was, is) = (&connection.principal, &principal);
         let (was_kind, was_name, kind, name) = (&was.kind, &was.name, &is.kind, &is.name);
         return Err(format!(
             "Cannot change principals during re-authentication from {was_kind}.{was_name}: {kind}.{name}"
         ));
     }
-    let longest = settings.longest_session(mechanism);
-    let lifetime = match (credential_ends.map(|ends| ends - now), longest) {
-        (Some(left), Some(longest)) => Some(left.min(longest).max(0)),
-        (left, longest) => left.or(longest).map(|lifetime| lifetime.max(0)),
+    let max_lifetime_of = settings.max_lifetime(mechanism);
+    let lifetime = match (credential_ends.map(|ends| ends - now), max_lifetime_of) {
+        (Some(left), Some(max_lifetime_of)) => Some(left.min(max_lifetime_of).max(0)),
+        (left, max_lifetime_of) => left.or(max_lifetime_of).map(|lifetime| lifetime.max(0)),
     };
-    let renewed = connection.sasl.session.as_ref().and_then(|session| session.renewed);
-    let session = Session { mechanism, ends: lifetime.map(|lifetime| now + lifetime), renewed };
+    let reauthenticated_at = connection.sasl.session.as_ref().and_then(|session| session.reauthenticated_at);
+    let session = Session { mechanism, ends: lifetime.map(|lifetime| now + lifetime), reauthenticated_at };
     connection.sasl = Exchange { stage: Stage::Open, session: Some(session) };
     connection.principal = principal;
     Ok((last, lifetime.unwrap_or(0)))
 }
 
 /// Sends a response after the delay for failed authentication, and then closes the connection.
-fn refuse(machine: &Machine, response: impl Into<ResponseKind>) -> Outcome {
-    Outcome::Last { response: Box::new(response.into()), after: machine.security.failure_delay }
+fn fail_and_close(machine: &Machine, response: impl Into<ResponseKind>) -> Outcome {
+    Outcome::ReplyThenClose { response: Box::new(response.into()), after: machine.security.failure_delay }
 }

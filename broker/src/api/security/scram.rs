@@ -19,7 +19,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use self::hash::Hash;
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 use crate::storage::metadata::change::Change;
 use crate::storage::metadata::scram::ScramCredential;
@@ -63,14 +63,14 @@ pub(crate) fn of_users(machine: &Machine) -> Vec<Change> {
 /// Handles `DescribeUserScramCredentials`, which returns mechanisms and iteration counts, but never keys.
 pub(crate) fn describe(machine: &mut Machine, cx: &Context, request: &DescribeUserScramCredentialsRequest) -> Outcome {
     let response = DescribeUserScramCredentialsResponse::default();
-    if !cx.may(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
+    if !cx.is_authorized(machine, Operation::Describe, ResourceType::Cluster, CLUSTER) {
         let denied = ResponseError::ClusterAuthorizationFailed;
         return response.with_error_code(denied.code()).with_error_message(None).into();
     }
-    let asked = request.users.as_ref().filter(|users| !users.is_empty());
+    let requested = request.users.as_ref().filter(|users| !users.is_empty());
     let mut users: BTreeMap<String, usize> = BTreeMap::new();
-    match asked {
-        Some(asked) => asked.iter().for_each(|user| *users.entry(user.name.to_string()).or_default() += 1),
+    match requested {
+        Some(requested) => requested.iter().for_each(|user| *users.entry(user.name.to_string()).or_default() += 1),
         None => users.extend(machine.metadata.scram.keys().map(|(user, _)| (user.clone(), 1))),
     }
     let results = users.into_iter().map(|(user, times)| described(machine, user, times)).collect();
@@ -83,17 +83,17 @@ fn described(machine: &Machine, user: String, times: usize) -> DescribeUserScram
         CredentialInfo::default().with_mechanism(*mechanism).with_iterations(credential.iterations)
     };
     let infos: Vec<CredentialInfo> = known.map(info).collect();
-    let refusal = if times > 1 {
+    let error = if times > 1 {
         let what = "Cannot describe SCRAM credentials for the same user twice in a single request";
-        Some(Refusal::new(ResponseError::DuplicateResource, format!("{what}: {user}")))
+        Some(ApiError::new(ResponseError::DuplicateResource, format!("{what}: {user}")))
     } else if infos.is_empty() {
         let what = "Attempt to describe a user credential that does not exist";
-        Some(Refusal::new(ResponseError::ResourceNotFound, format!("{what}: {user}")))
+        Some(ApiError::new(ResponseError::ResourceNotFound, format!("{what}: {user}")))
     } else {
         None
     };
     let result = DescribeUserScramCredentialsResult::default().with_user(StrBytes::from_string(user));
-    match refusal {
+    match error {
         None => result.with_credential_infos(infos),
         Some(why) => result.with_error_code(why.code()).with_error_message(why.text()),
     }
@@ -108,8 +108,8 @@ pub(crate) fn alter(machine: &mut Machine, cx: &Context, request: &AlterUserScra
             order.push(upsertion.name.to_string());
         }
     }
-    let allowed = cx.may(machine, Operation::Alter, ResourceType::Cluster, CLUSTER);
-    let mut outcomes = if allowed { judge(machine, request) } else { BTreeMap::new() };
+    let allowed = cx.is_authorized(machine, Operation::Alter, ResourceType::Cluster, CLUSTER);
+    let mut outcomes = if allowed { validate(machine, request) } else { BTreeMap::new() };
     let mut changes = Vec::new();
     let mut results = Vec::new();
     for user in order {
@@ -133,14 +133,17 @@ pub(crate) fn alter(machine: &mut Machine, cx: &Context, request: &AlterUserScra
 }
 
 /// Validates the request, and returns a change or an error for each user. A user may appear only once.
-fn judge(machine: &Machine, request: &AlterUserScramCredentialsRequest) -> BTreeMap<String, Result<Change, Refusal>> {
-    let mut outcomes: BTreeMap<String, Result<Change, Refusal>> = BTreeMap::new();
+fn validate(
+    machine: &Machine,
+    request: &AlterUserScramCredentialsRequest,
+) -> BTreeMap<String, Result<Change, ApiError>> {
+    let mut outcomes: BTreeMap<String, Result<Change, ApiError>> = BTreeMap::new();
     let deletions = request.deletions.iter().map(|deletion| {
         let change = check(&deletion.name, deletion.mechanism).and_then(|_| {
             let user = deletion.name.to_string();
             if !machine.metadata.scram.contains_key(&(user.clone(), deletion.mechanism)) {
                 let message = "Attempt to delete a user credential that does not exist";
-                return Err(Refusal::new(ResponseError::ResourceNotFound, message));
+                return Err(ApiError::new(ResponseError::ResourceNotFound, message));
             }
             Ok(Change::ScramChanged { user, mechanism: deletion.mechanism, credential: None })
         });
@@ -151,16 +154,16 @@ fn judge(machine: &Machine, request: &AlterUserScramCredentialsRequest) -> BTree
         let twice = "A user credential cannot be altered twice in the same request";
         match outcomes.get(&user) {
             None => outcomes.insert(user, change),
-            Some(Ok(_)) => outcomes.insert(user, Err(Refusal::new(ResponseError::DuplicateResource, twice))),
+            Some(Ok(_)) => outcomes.insert(user, Err(ApiError::new(ResponseError::DuplicateResource, twice))),
             Some(Err(_)) => None,
         };
     }
     outcomes
 }
 
-fn upserted(upsertion: &ScramCredentialUpsertion) -> Result<Change, Refusal> {
+fn upserted(upsertion: &ScramCredentialUpsertion) -> Result<Change, ApiError> {
     let hash = check(&upsertion.name, upsertion.mechanism)?;
-    let unacceptable = |message: &str| Err(Refusal::new(ResponseError::UnacceptableCredential, message));
+    let unacceptable = |message: &str| Err(ApiError::new(ResponseError::UnacceptableCredential, message));
     if upsertion.iterations < MIN_ITERATIONS {
         return unacceptable("Too few iterations");
     }
@@ -169,17 +172,17 @@ fn upserted(upsertion: &ScramCredentialUpsertion) -> Result<Change, Refusal> {
     }
     if upsertion.salted_password.is_empty() {
         // Kafka rejects an empty salted password with `UNKNOWN_SERVER_ERROR` and no message.
-        return Err(Refusal::new(ResponseError::UnknownServerError, ""));
+        return Err(ApiError::new(ResponseError::UnknownServerError, ""));
     }
     let credential = ScramCredential::new(hash, upsertion.iterations, &upsertion.salt, &upsertion.salted_password);
     let (user, mechanism) = (upsertion.name.to_string(), upsertion.mechanism);
     Ok(Change::ScramChanged { user, mechanism, credential: Some(credential) })
 }
 
-fn check(name: &str, mechanism: i8) -> Result<Hash, Refusal> {
+fn check(name: &str, mechanism: i8) -> Result<Hash, ApiError> {
     if name.is_empty() {
-        return Err(Refusal::new(ResponseError::UnacceptableCredential, "Username must not be empty"));
+        return Err(ApiError::new(ResponseError::UnacceptableCredential, "Username must not be empty"));
     }
-    let unknown = || Refusal::new(ResponseError::UnsupportedSaslMechanism, "Unknown SCRAM mechanism");
+    let unknown = || ApiError::new(ResponseError::UnsupportedSaslMechanism, "Unknown SCRAM mechanism");
     Hash::from_code(mechanism).ok_or_else(unknown)
 }

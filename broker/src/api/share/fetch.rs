@@ -11,11 +11,11 @@ use kafka_protocol::messages::share_fetch_response::{
 use kafka_protocol::messages::{ShareFetchRequest, ShareFetchResponse};
 use uuid::Uuid;
 
-use super::acknowledge::{apply, check, is_set, names, words};
-use super::queue::{Acquired, Queue, Verdict};
+use super::acknowledge::{apply, check, error_message, is_set, names};
+use super::queue::{AckBatch, Acquired, Queue};
 use super::session::{self, Phase};
-use super::{Part, PartKey, SessionKey, settings, store};
-use crate::api::machine::{ConnectionId, Context, Machine, Outcome, Ticket};
+use super::{SessionKey, SharePartition, SharePartitionKey, settings, store};
+use crate::api::machine::{ConnectionId, Context, Machine, Outcome, RequestId};
 use crate::api::quota::enforce;
 use crate::protocol::Timestamp;
 use crate::protocol::records::Header;
@@ -43,41 +43,44 @@ pub(crate) struct Parked {
 
 /// Handles `ShareFetch`.
 pub(crate) fn fetch(machine: &mut Machine, cx: &Context, request: &ShareFetchRequest) -> Outcome {
-    let refuse = |error: ResponseError| ShareFetchResponse::default().with_error_code(error.code()).into();
+    let reject = |error: ResponseError| ShareFetchResponse::default().with_error_code(error.code()).into();
     let (group, member) =
         match names(machine, cx, request.group_id.as_ref().map(|id| &id.0), request.member_id.as_ref()) {
             Ok(names) => names,
-            Err(error) => return refuse(error),
+            Err(error) => return reject(error),
         };
     let key: SessionKey = (cx.broker, group, member);
-    let asked = || request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|asked| (topic.topic_id, asked)));
-    if request.share_session_epoch == 0 && asked().any(|(_, asked)| !asked.acknowledgement_batches.is_empty()) {
-        return refuse(ResponseError::InvalidRequest);
+    let requested =
+        || request.topics.iter().flat_map(|topic| topic.partitions.iter().map(|requested| (topic.topic_id, requested)));
+    if request.share_session_epoch == 0
+        && requested().any(|(_, requested)| !requested.acknowledgement_batches.is_empty())
+    {
+        return reject(ResponseError::InvalidRequest);
     }
     let may_renew = is_set(&request.unknown_tagged_fields, IS_RENEWAL);
     if may_renew && [request.max_wait_ms, request.min_bytes, request.max_bytes, request.max_records] != [0; 4] {
-        return refuse(ResponseError::InvalidRequest);
+        return reject(ResponseError::InvalidRequest);
     }
     let phase = match session::enter(machine, &key, cx.connection, request.share_session_epoch) {
         Ok(phase) => phase,
-        Err(error) => return refuse(error),
+        Err(error) => return reject(error),
     };
     let mut acknowledged = Acknowledged::new();
-    for (topic, asked) in asked().filter(|(_, asked)| !asked.acknowledgement_batches.is_empty()) {
-        let verdict = |batch: &kafka_protocol::messages::share_fetch_request::AcknowledgementBatch| Verdict {
+    for (topic, requested) in requested().filter(|(_, requested)| !requested.acknowledgement_batches.is_empty()) {
+        let ack = |batch: &kafka_protocol::messages::share_fetch_request::AcknowledgementBatch| AckBatch {
             first: batch.first_offset,
             last: batch.last_offset,
             kinds: batch.acknowledge_types.clone(),
         };
-        let verdicts: Vec<Verdict> = asked.acknowledgement_batches.iter().map(verdict).collect();
-        let place = TopicPartition { topic, partition: asked.partition_index };
-        acknowledged.insert(place, apply(machine, cx, &key, place, &verdicts, may_renew));
+        let acks: Vec<AckBatch> = requested.acknowledgement_batches.iter().map(ack).collect();
+        let tp = TopicPartition { topic, partition: requested.partition_index };
+        acknowledged.insert(tp, apply(machine, cx, &key, tp, &acks, may_renew));
     }
     if let Some(session) = machine.shares.sessions.get_mut(&key) {
-        let place = |topic: Uuid, partition: i32| TopicPartition { topic, partition };
-        session.partitions.extend(asked().map(|(topic, asked)| place(topic, asked.partition_index)));
+        let tp = |topic: Uuid, partition: i32| TopicPartition { topic, partition };
+        session.partitions.extend(requested().map(|(topic, requested)| tp(topic, requested.partition_index)));
         for topic in &request.forgotten_topics_data {
-            topic.partitions.iter().for_each(|index| _ = session.partitions.remove(&place(topic.topic_id, *index)));
+            topic.partitions.iter().for_each(|index| _ = session.partitions.remove(&tp(topic.topic_id, *index)));
         }
     }
     let wait = i64::from(request.max_wait_ms.max(0));
@@ -87,20 +90,20 @@ pub(crate) fn fetch(machine: &mut Machine, cx: &Context, request: &ShareFetchReq
         acknowledged,
         full: phase == Phase::Open,
         max_bytes: usize::try_from(request.max_bytes).unwrap_or(0),
-        max_records: usize::try_from(request.max_records).ok().filter(|most| *most > 0).unwrap_or(usize::MAX),
+        max_records: usize::try_from(request.max_records).ok().filter(|max| *max > 0).unwrap_or(usize::MAX),
         is_strict: is_set(&request.unknown_tagged_fields, ACQUIRE_MODE),
         until: cx.now + wait,
     };
     if phase == Phase::Close {
         close(machine, &parked.key);
-        return answer(machine, &parked, BTreeMap::new()).into();
+        return respond(machine, &parked, BTreeMap::new()).into();
     }
     let found = read(machine, &parked);
     if !found.is_empty() || wait == 0 {
-        return answer(machine, &parked, found).into();
+        return respond(machine, &parked, found).into();
     }
     machine.wake_at(parked.until);
-    machine.shares.parked.insert(cx.ticket, parked);
+    machine.shares.parked.insert(cx.request_id, parked);
     Outcome::Parked
 }
 
@@ -111,24 +114,24 @@ type Found = BTreeMap<TopicPartition, Result<(Bytes, Vec<Acquired>), ResponseErr
 fn read(machine: &mut Machine, parked: &Parked) -> Found {
     let mut found = Found::new();
     let Some(session) = machine.shares.sessions.get(&parked.key) else { return found };
-    let mut places: Vec<TopicPartition> = session.partitions.iter().copied().collect();
-    let first = usize::try_from(session.epoch).unwrap_or(0) % places.len().max(1);
-    places.rotate_left(first);
+    let mut keys: Vec<TopicPartition> = session.partitions.iter().copied().collect();
+    let first = usize::try_from(session.epoch).unwrap_or(0) % keys.len().max(1);
+    keys.rotate_left(first);
     let (mut bytes, mut records) = (parked.max_bytes, parked.max_records);
-    for place in places {
-        if let Err(error) = check(machine, &parked.cx, place) {
-            found.insert(place, Err(error));
+    for partition in keys {
+        if let Err(error) = check(machine, &parked.cx, partition) {
+            found.insert(partition, Err(error));
             continue;
         }
         if records == 0 || bytes == 0 {
             continue;
         }
-        let Ok((batches, acquired)) = acquire(machine, parked, place, bytes, records) else { continue };
+        let Ok((batches, acquired)) = acquire(machine, parked, partition, bytes, records) else { continue };
         if !acquired.is_empty() {
             let count = |range: &Acquired| usize::try_from(range.last - range.first + 1).unwrap_or(0);
             records = records.saturating_sub(acquired.iter().map(count).sum());
             bytes = bytes.saturating_sub(batches.len());
-            found.insert(place, Ok((batches, acquired)));
+            found.insert(partition, Ok((batches, acquired)));
         }
     }
     found
@@ -137,32 +140,34 @@ fn read(machine: &mut Machine, parked: &Parked) -> Found {
 fn acquire(
     machine: &mut Machine,
     parked: &Parked,
-    place: TopicPartition,
+    partition: TopicPartition,
     max_bytes: usize,
     max_records: usize,
 ) -> std::io::Result<(Bytes, Vec<Acquired>)> {
     let (_, group, member) = &parked.key;
-    let key: PartKey = (group.clone(), place);
+    let key: SharePartitionKey = (group.clone(), partition);
     open(machine, &key);
-    let (most, committed) = (settings::max_locks(machine, group), settings::reads_committed(machine, group));
+    let (max, committed) = (settings::max_locks(machine, group), settings::reads_committed(machine, group));
     let until = machine.now() + i64::from(settings::lock_ms(machine, group));
     let Machine { shares, logs, .. } = &mut *machine;
-    let (Some(log), Some(part)) = (logs.get(place), shares.parts.get_mut(&key)) else { return Ok(Default::default()) };
-    part.queue.trim(log.start_offset());
+    let (Some(log), Some(share_partition)) = (logs.get(partition), shares.partitions.get_mut(&key)) else {
+        return Ok(Default::default());
+    };
+    share_partition.queue.trim(log.start_offset());
     let bound = if committed { log.last_stable_offset() } else { log.end_offset() };
     let member: Arc<str> = Arc::from(member.as_str());
     let bounds = Bounds { max_records, is_strict: parked.is_strict, committed };
     let mut taken = (Bytes::new(), Vec::new());
-    while let Some(from) = part.queue.next(most).filter(|from| *from < bound) {
+    while let Some(from) = share_partition.queue.next(max).filter(|from| *from < bound) {
         let bytes = log.read(from, bound, max_bytes)?;
         let Ok(first) = Header::parse(&bytes) else { break };
-        part.queue.archive(from..first.base_offset.max(from));
-        let (length, acquired) = take(&mut part.queue, log, &bytes, (&member, until), &bounds);
+        share_partition.queue.archive(from..first.base_offset.max(from));
+        let (length, acquired) = take(&mut share_partition.queue, log, &bytes, (&member, until), &bounds);
         if !acquired.is_empty() {
             taken = (bytes.slice(..length), acquired);
             break;
         }
-        if part.queue.next(most) == Some(from) {
+        if share_partition.queue.next(max) == Some(from) {
             break;
         }
     }
@@ -203,8 +208,11 @@ fn take(
         if bounds.committed && (hidden || header.is_control()) {
             queue.archive(offsets);
         } else {
-            let end =
-                if bounds.is_strict { queue.reach(offsets.clone(), bounds.max_records - count) } else { offsets.end };
+            let end = if bounds.is_strict {
+                queue.limit_end(offsets.clone(), bounds.max_records - count)
+            } else {
+                offsets.end
+            };
             let ranges = queue.acquire(member, until, offsets.start..end);
             count +=
                 ranges.iter().map(|range| usize::try_from(range.last - range.first + 1).unwrap_or(0)).sum::<usize>();
@@ -216,8 +224,8 @@ fn take(
 }
 
 /// Initializes a share partition at the offset that the group's `share.auto.offset.reset` selects, unless it exists.
-fn open(machine: &mut Machine, key: &PartKey) {
-    if machine.shares.parts.contains_key(key) {
+fn open(machine: &mut Machine, key: &SharePartitionKey) {
+    if machine.shares.partitions.contains_key(key) {
         return;
     }
     let now = machine.now();
@@ -230,8 +238,11 @@ fn open(machine: &mut Machine, key: &PartKey) {
         },
     };
     machine.shares.groups.entry(key.0.clone()).or_default();
-    machine.shares.parts.insert(key.clone(), Part { queue: Queue::new(start), kept: None, snapshot_epoch: -1 });
-    store::keep(machine, key);
+    machine
+        .shares
+        .partitions
+        .insert(key.clone(), SharePartition { queue: Queue::new(start), persisted: None, snapshot_epoch: -1 });
+    store::persist(machine, key);
 }
 
 /// Parses an ISO-8601 duration of days, hours, minutes and seconds into milliseconds.
@@ -256,33 +267,37 @@ fn milliseconds(text: &str) -> Option<i64> {
 
 /// Builds the response. A throttled client gets only the throttle time, and the records that were acquired for it are
 /// released.
-fn answer(machine: &mut Machine, parked: &Parked, mut found: Found) -> ShareFetchResponse {
+fn respond(machine: &mut Machine, parked: &Parked, mut found: Found) -> ShareFetchResponse {
     let bytes = found.values().flatten().map(|(records, _)| records.len()).sum();
     let throttle = enforce::fetched(machine, &parked.cx, bytes);
     if throttle > 0 {
-        give_back(machine, &parked.key, std::mem::take(&mut found));
+        undo_acquisition(machine, &parked.key, std::mem::take(&mut found));
     }
     let full = parked.full && throttle == 0;
     let mut topics: BTreeMap<Uuid, Vec<PartitionData>> = BTreeMap::new();
-    let mut places: Vec<TopicPartition> = found.keys().chain(parked.acknowledged.keys()).copied().collect();
+    let mut keys: Vec<TopicPartition> = found.keys().chain(parked.acknowledged.keys()).copied().collect();
     if let Some(session) = machine.shares.sessions.get(&parked.key).filter(|_| full) {
-        places.extend(session.partitions.iter().copied());
+        keys.extend(session.partitions.iter().copied());
     }
-    places.sort_unstable();
-    places.dedup();
-    for place in places {
-        let mut data = PartitionData::default().with_partition_index(place.partition).with_records(Some(Bytes::new()));
-        if let Some(Err(error)) = parked.acknowledged.get(&place) {
-            data = data.with_acknowledge_error_code(error.code()).with_acknowledge_error_message(Some(words(*error)));
+    keys.sort_unstable();
+    keys.dedup();
+    for partition in keys {
+        let mut data =
+            PartitionData::default().with_partition_index(partition.partition).with_records(Some(Bytes::new()));
+        if let Some(Err(error)) = parked.acknowledged.get(&partition) {
+            data = data
+                .with_acknowledge_error_code(error.code())
+                .with_acknowledge_error_message(Some(error_message(*error)));
         }
-        data = match found.remove(&place) {
+        data = match found.remove(&partition) {
             None => data,
             Some(Ok((records, acquired))) => {
                 data.with_records(Some(records)).with_acquired_records(acquired.iter().map(acquired_records).collect())
             }
             Some(Err(error)) => {
-                let data = data.with_error_code(error.code()).with_error_message(Some(words(error)));
-                let known = machine.metadata.partition(place).filter(|_| error == ResponseError::NotLeaderOrFollower);
+                let data = data.with_error_code(error.code()).with_error_message(Some(error_message(error)));
+                let known =
+                    machine.metadata.partition(partition).filter(|_| error == ResponseError::NotLeaderOrFollower);
                 let leader = |leader: i32, epoch: i32| {
                     LeaderIdAndEpoch::default().with_leader_id(leader).with_leader_epoch(epoch)
                 };
@@ -292,7 +307,7 @@ fn answer(machine: &mut Machine, parked: &Parked, mut found: Found) -> ShareFetc
                 }
             }
         };
-        topics.entry(place.topic).or_default().push(data);
+        topics.entry(partition.topic).or_default().push(data);
     }
     let topic = |(id, partitions)| ShareFetchableTopicResponse::default().with_topic_id(id).with_partitions(partitions);
     ShareFetchResponse::default()
@@ -302,11 +317,11 @@ fn answer(machine: &mut Machine, parked: &Parked, mut found: Found) -> ShareFetc
 }
 
 /// Reverts the acquisition of records that will not be sent, without counting a delivery.
-fn give_back(machine: &mut Machine, (_, group, _): &SessionKey, found: Found) {
-    for (place, found) in found {
+fn undo_acquisition(machine: &mut Machine, (_, group, _): &SessionKey, found: Found) {
+    for (partition, found) in found {
         let Ok((_, acquired)) = found else { continue };
-        if let Some(part) = machine.shares.parts.get_mut(&(group.clone(), place)) {
-            part.queue.withdraw(&acquired);
+        if let Some(share_partition) = machine.shares.partitions.get_mut(&(group.clone(), partition)) {
+            share_partition.queue.withdraw(&acquired);
         }
     }
 }
@@ -319,27 +334,28 @@ fn acquired_records(range: &Acquired) -> AcquiredRecords {
 }
 
 /// Retries the fetches that wait for a partition in which records may have become available.
-pub(super) fn wake(machine: &mut Machine, place: TopicPartition) {
+pub(super) fn wake(machine: &mut Machine, partition: TopicPartition) {
     let shares = &machine.shares;
-    let wants =
-        |parked: &Parked| shares.sessions.get(&parked.key).is_some_and(|session| session.partitions.contains(&place));
-    let mut tickets: Vec<Ticket> =
-        shares.parked.iter().filter(|(_, parked)| wants(parked)).map(|(ticket, _)| *ticket).collect();
-    tickets.sort_unstable();
-    for ticket in tickets {
-        retry(machine, ticket, false);
+    let wants = |parked: &Parked| {
+        shares.sessions.get(&parked.key).is_some_and(|session| session.partitions.contains(&partition))
+    };
+    let mut request_ids: Vec<RequestId> =
+        shares.parked.iter().filter(|(_, parked)| wants(parked)).map(|(request_id, _)| *request_id).collect();
+    request_ids.sort_unstable();
+    for request_id in request_ids {
+        retry(machine, request_id, false);
     }
 }
 
-fn retry(machine: &mut Machine, ticket: Ticket, is_over: bool) {
-    let Some(parked) = machine.shares.parked.remove(&ticket) else { return };
+fn retry(machine: &mut Machine, request_id: RequestId, timed_out: bool) {
+    let Some(parked) = machine.shares.parked.remove(&request_id) else { return };
     let found = read(machine, &parked);
-    if found.is_empty() && !is_over {
-        machine.shares.parked.insert(ticket, parked);
+    if found.is_empty() && !timed_out {
+        machine.shares.parked.insert(request_id, parked);
         return;
     }
-    let response = answer(machine, &parked, found);
-    machine.reply(ticket, response);
+    let response = respond(machine, &parked, found);
+    machine.reply(request_id, response);
 }
 
 /// Releases the records whose acquisition locks have expired, and completes the fetches whose `max_wait_ms` has
@@ -347,25 +363,26 @@ fn retry(machine: &mut Machine, ticket: Ticket, is_over: bool) {
 pub(super) fn tick(machine: &mut Machine) {
     let now = machine.now();
     if machine.shares.due.is_some_and(|due| due <= now) {
-        let keys: Vec<PartKey> = machine.shares.parts.keys().cloned().collect();
+        let keys: Vec<SharePartitionKey> = machine.shares.partitions.keys().cloned().collect();
         for key in keys {
             let limit = settings::delivery_limit(machine, &key.0);
-            let Some(part) = machine.shares.parts.get_mut(&key) else { continue };
-            if part.queue.expire(now, limit) {
-                store::keep(machine, &key);
+            let Some(share_partition) = machine.shares.partitions.get_mut(&key) else { continue };
+            if share_partition.queue.expire(now, limit) {
+                store::persist(machine, &key);
                 wake(machine, key.1);
             }
         }
-        machine.shares.due = machine.shares.parts.values().filter_map(|part| part.queue.deadline()).min();
+        machine.shares.due =
+            machine.shares.partitions.values().filter_map(|partition| partition.queue.deadline()).min();
     }
     if let Some(due) = machine.shares.due {
         machine.wake_at(due);
     }
-    let waits: Vec<(Ticket, Timestamp)> =
-        machine.shares.parked.iter().map(|(ticket, parked)| (*ticket, parked.until)).collect();
-    for (ticket, until) in waits {
+    let waits: Vec<(RequestId, Timestamp)> =
+        machine.shares.parked.iter().map(|(request_id, parked)| (*request_id, parked.until)).collect();
+    for (request_id, until) in waits {
         if until <= now {
-            retry(machine, ticket, true);
+            retry(machine, request_id, true);
         } else {
             machine.wake_at(until);
         }
@@ -375,15 +392,15 @@ pub(super) fn tick(machine: &mut Machine) {
 /// Closes a share session, and releases the records that its member has acquired in the session's partitions.
 pub(super) fn close(machine: &mut Machine, key: &SessionKey) {
     let Some(session) = machine.shares.sessions.remove(key) else { return };
-    for place in session.partitions {
-        free(machine, &(key.1.clone(), place), &key.2);
+    for partition in session.partitions {
+        free(machine, &(key.1.clone(), partition), &key.2);
     }
 }
 
-fn free(machine: &mut Machine, key: &PartKey, member: &str) {
+fn free(machine: &mut Machine, key: &SharePartitionKey, member: &str) {
     let limit = settings::delivery_limit(machine, &key.0);
-    if machine.shares.parts.get_mut(key).is_some_and(|part| part.queue.release(member, limit)) {
-        store::keep(machine, key);
+    if machine.shares.partitions.get_mut(key).is_some_and(|partition| partition.queue.release(member, limit)) {
+        store::persist(machine, key);
         wake(machine, key.1);
     }
 }
@@ -392,9 +409,9 @@ fn free(machine: &mut Machine, key: &PartKey, member: &str) {
 pub(super) fn disconnected(machine: &mut Machine, connection: ConnectionId) {
     machine.shares.parked.retain(|_, parked| parked.cx.connection != connection);
     let sessions = machine.shares.sessions.iter();
-    let gone: Vec<SessionKey> =
+    let removed: Vec<SessionKey> =
         sessions.filter(|(_, session)| session.connection == connection).map(|(key, _)| key.clone()).collect();
-    for key in gone {
+    for key in removed {
         close(machine, &key);
     }
 }

@@ -23,7 +23,7 @@ pub(super) struct Member {
     pub(super) topics: BTreeSet<String>,
     pub(super) assignment: Partitions,
     /// Whether the member has not yet received its current assignment.
-    pub(super) untold: bool,
+    pub(super) assignment_pending: bool,
     pub(super) deadline: Timestamp,
 }
 
@@ -52,14 +52,14 @@ impl Group {
         self.epoch += 1;
         let mut next: BTreeMap<&String, Partitions> = BTreeMap::new();
         for (name, (id, count)) in &self.topics {
-            let readers: Vec<&String> =
+            let subscribers: Vec<&String> =
                 self.members.iter().filter(|(_, member)| member.topics.contains(name)).map(|(id, _)| id).collect();
             let partitions: Vec<i32> = (0..*count).collect();
-            for index in 0..partitions.len().max(readers.len()) {
+            for index in 0..partitions.len().max(subscribers.len()) {
                 let partition = partitions.get(index % partitions.len().max(1));
-                let reader = readers.get(index % readers.len().max(1));
-                if let (Some(partition), Some(reader)) = (partition, reader) {
-                    next.entry(reader).or_default().entry(*id).or_default().push(*partition);
+                let subscriber = subscribers.get(index % subscribers.len().max(1));
+                if let (Some(partition), Some(subscriber)) = (partition, subscriber) {
+                    next.entry(subscriber).or_default().entry(*id).or_default().push(*partition);
                 }
             }
         }
@@ -67,7 +67,7 @@ impl Group {
             next.into_iter().map(|(id, partitions)| (id.clone(), partitions)).collect();
         for (id, member) in &mut self.members {
             let assignment = next.remove(id).unwrap_or_default();
-            member.untold |= assignment != member.assignment;
+            member.assignment_pending |= assignment != member.assignment;
             member.assignment = assignment;
         }
     }

@@ -2,7 +2,7 @@
 
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::share_group_describe_response as described;
-use kafka_protocol::messages::share_group_heartbeat_response as told;
+use kafka_protocol::messages::share_group_heartbeat_response as heartbeat_response;
 use kafka_protocol::messages::{
     ShareGroupDescribeRequest, ShareGroupDescribeResponse, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
     TopicName,
@@ -19,15 +19,18 @@ use crate::api::security::authorizer::authorized_operations;
 use crate::storage::metadata::acl::{Operation, ResourceType};
 
 /// An error code and its message.
-type Refusal = (ResponseError, String);
+type GroupError = (ResponseError, String);
 
 /// Handles `ShareGroupHeartbeat`, with which members join, stay in and leave a group.
 pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: &ShareGroupHeartbeatRequest) -> Outcome {
     match beat(machine, cx, request) {
         Ok(response) => response.into(),
-        Err((error, words)) => {
-            let words = (!words.is_empty()).then(|| StrBytes::from_string(words));
-            ShareGroupHeartbeatResponse::default().with_error_code(error.code()).with_error_message(words).into()
+        Err((error, error_message)) => {
+            let error_message = (!error_message.is_empty()).then(|| StrBytes::from_string(error_message));
+            ShareGroupHeartbeatResponse::default()
+                .with_error_code(error.code())
+                .with_error_message(error_message)
+                .into()
         }
     }
 }
@@ -36,7 +39,7 @@ fn beat(
     machine: &mut Machine,
     cx: &Context,
     request: &ShareGroupHeartbeatRequest,
-) -> Result<ShareGroupHeartbeatResponse, Refusal> {
+) -> Result<ShareGroupHeartbeatResponse, GroupError> {
     check(machine, cx, request)?;
     let (id, member_id) = (request.group_id.to_string(), request.member_id.to_string());
     if machine.groups.kind(&id).is_some_and(|kind| !kind.is_empty()) {
@@ -49,17 +52,17 @@ fn beat(
     if request.member_epoch > 0 {
         let group = machine.shares.groups.get(&id);
         let group = group.ok_or_else(|| (ResponseError::GroupIdNotFound, format!("Share group {id} not found.")))?;
-        fence(group.members.get(&member_id).ok_or_else(unknown)?, request.member_epoch)?;
+        check_epoch(group.members.get(&member_id).ok_or_else(unknown)?, request.member_epoch)?;
     }
-    let (full, most) = (request.member_epoch == 0, settings::max_size(machine));
+    let (full, max) = (request.member_epoch == 0, settings::max_size(machine));
     let (deadline, interval) =
         (cx.now + settings::session_timeout_ms(machine, &id), settings::heartbeat_interval_ms(machine, &id));
     let Machine { shares, metadata, .. } = &mut *machine;
     let group = shares.groups.entry(id.clone()).or_default();
     let is_new = !group.members.contains_key(&member_id);
-    if is_new && group.members.len() >= most {
-        let words = format!("The share group has reached its maximum capacity of {most} members.");
-        return Err((ResponseError::GroupMaxSizeReached, words));
+    if is_new && group.members.len() >= max {
+        let error_message = format!("The share group has reached its maximum capacity of {max} members.");
+        return Err((ResponseError::GroupMaxSizeReached, error_message));
     }
     let member = group.members.entry(member_id.clone()).or_insert_with(Member::default);
     let before = member.topics.clone();
@@ -81,11 +84,12 @@ fn beat(
     if member.epoch != epoch {
         (member.previous_epoch, member.epoch) = (member.epoch, epoch);
     }
-    let tell = full || request.subscribed_topic_names.is_some() || std::mem::take(&mut member.untold);
-    if tell {
-        member.untold = false;
+    let send_assignment =
+        full || request.subscribed_topic_names.is_some() || std::mem::take(&mut member.assignment_pending);
+    if send_assignment {
+        member.assignment_pending = false;
     }
-    let assignment = tell.then(|| assignment(&member.assignment));
+    let assignment = send_assignment.then(|| assignment(&member.assignment));
     machine.wake_at(deadline);
     Ok(ShareGroupHeartbeatResponse::default()
         .with_member_id(Some(request.member_id.clone()))
@@ -94,21 +98,21 @@ fn beat(
         .with_assignment(assignment))
 }
 
-fn assignment(partitions: &Partitions) -> told::Assignment {
+fn assignment(partitions: &Partitions) -> heartbeat_response::Assignment {
     let topic = |(id, partitions): (&Uuid, &Vec<i32>)| {
-        told::TopicPartitions::default().with_topic_id(*id).with_partitions(partitions.clone())
+        heartbeat_response::TopicPartitions::default().with_topic_id(*id).with_partitions(partitions.clone())
     };
-    told::Assignment::default().with_topic_partitions(partitions.iter().map(topic).collect())
+    heartbeat_response::Assignment::default().with_topic_partitions(partitions.iter().map(topic).collect())
 }
 
-fn check(machine: &Machine, cx: &Context, request: &ShareGroupHeartbeatRequest) -> Result<(), Refusal> {
+fn check(machine: &Machine, cx: &Context, request: &ShareGroupHeartbeatRequest) -> Result<(), GroupError> {
     let plain = |error: ResponseError| (error, String::new());
-    let invalid = |words: &str| Err((ResponseError::InvalidRequest, words.to_owned()));
+    let invalid = |error_message: &str| Err((ResponseError::InvalidRequest, error_message.to_owned()));
     if !settings::enabled(machine) {
         return Err(plain(ResponseError::UnsupportedVersion));
     }
     access::allowed(machine, cx, &request.group_id, Operation::Read).map_err(plain)?;
-    let hidden = |name: &TopicName| !cx.may(machine, Operation::Describe, ResourceType::Topic, name);
+    let hidden = |name: &TopicName| !cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, name);
     if request.subscribed_topic_names.iter().flatten().any(hidden) {
         return Err(plain(ResponseError::TopicAuthorizationFailed));
     }
@@ -134,26 +138,26 @@ fn check(machine: &Machine, cx: &Context, request: &ShareGroupHeartbeatRequest) 
     Ok(())
 }
 
-fn fence(member: &Member, epoch: i32) -> Result<(), Refusal> {
+fn check_epoch(member: &Member, epoch: i32) -> Result<(), GroupError> {
     let known = member.epoch;
     if epoch > known {
-        let words = format!(
+        let error_message = format!(
             "The share group member has a greater member epoch ({epoch}) than the one known by the group coordinator \
              ({known}). The member must abandon all its partitions and rejoin."
         );
-        return Err((ResponseError::FencedMemberEpoch, words));
+        return Err((ResponseError::FencedMemberEpoch, error_message));
     }
     if epoch < known && epoch != member.previous_epoch {
-        let words = format!(
+        let error_message = format!(
             "The share group member has a smaller member epoch ({epoch}) than the one known by the group coordinator \
              ({known}). The member must abandon all its partitions and rejoin."
         );
-        return Err((ResponseError::FencedMemberEpoch, words));
+        return Err((ResponseError::FencedMemberEpoch, error_message));
     }
     Ok(())
 }
 
-fn leave(machine: &mut Machine, id: &str, member: &str) -> Result<ShareGroupHeartbeatResponse, Refusal> {
+fn leave(machine: &mut Machine, id: &str, member: &str) -> Result<ShareGroupHeartbeatResponse, GroupError> {
     let known = machine.shares.groups.get(id);
     let known = known.ok_or_else(|| (ResponseError::GroupIdNotFound, format!("Group {id} not found.")))?;
     if !known.members.contains_key(member) {
@@ -180,9 +184,9 @@ fn remove(machine: &mut Machine, id: &str, member: &str) {
 pub(super) fn tick(machine: &mut Machine) {
     let now = machine.now();
     let groups = machine.shares.groups.iter();
-    let gone: Vec<(String, String)> =
+    let removed: Vec<(String, String)> =
         groups.flat_map(|(id, group)| group.expired(now).into_iter().map(|member| (id.clone(), member))).collect();
-    for (id, member) in gone {
+    for (id, member) in removed {
         remove(machine, &id, &member);
     }
     let members = machine.shares.groups.values().flat_map(|group| group.members.values());
@@ -217,11 +221,11 @@ fn described(machine: &Machine, cx: &Context, id: &str) -> described::DescribedG
             .with_error_message(Some(StrBytes::from_string(format!("Group {id} {why}."))));
     };
     let topics = group.members.values().flat_map(|member| &member.topics);
-    if topics.into_iter().any(|name| !cx.may(machine, Operation::Describe, ResourceType::Topic, name)) {
-        let words = "The group has described topic(s) that the client is not authorized to describe.";
+    if topics.into_iter().any(|name| !cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, name)) {
+        let error_message = "The group has described topic(s) that the client is not authorized to describe.";
         return described::DescribedGroup::default()
             .with_error_code(ResponseError::TopicAuthorizationFailed.code())
-            .with_error_message(Some(StrBytes::from_static_str(words)));
+            .with_error_message(Some(StrBytes::from_static_str(error_message)));
     }
     let text = |text: &str| StrBytes::from_string(text.to_owned());
     let topic = |(id, partitions): (&Uuid, &Vec<i32>)| {

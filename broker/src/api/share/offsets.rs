@@ -16,9 +16,9 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::acknowledge::words;
+use super::acknowledge::error_message;
 use super::queue::Queue;
-use super::{Part, PartKey, store};
+use super::{SharePartition, SharePartitionKey, store};
 use crate::api::group::access;
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::protocol::version_shims::LAG;
@@ -31,11 +31,12 @@ pub(crate) fn describe_offsets(
     cx: &Context,
     request: &DescribeShareGroupOffsetsRequest,
 ) -> Outcome {
-    let group = |asked: &DescribeShareGroupOffsetsRequestGroup| {
-        let group = described::DescribeShareGroupOffsetsResponseGroup::default().with_group_id(asked.group_id.clone());
-        match known(machine, cx, &asked.group_id, Operation::Describe) {
-            Ok(()) => group.with_topics(topics(machine, cx, asked)),
-            Err((error, words)) => group.with_error_code(error.code()).with_error_message(words),
+    let group = |requested: &DescribeShareGroupOffsetsRequestGroup| {
+        let group =
+            described::DescribeShareGroupOffsetsResponseGroup::default().with_group_id(requested.group_id.clone());
+        match check_exists(machine, cx, &requested.group_id, Operation::Describe) {
+            Ok(()) => group.with_topics(topics(machine, cx, requested)),
+            Err((error, message)) => group.with_error_code(error.code()).with_error_message(message),
         }
     };
     let groups = request.groups.iter().map(group).collect();
@@ -45,49 +46,62 @@ pub(crate) fn describe_offsets(
 fn topics(
     machine: &Machine,
     cx: &Context,
-    asked: &DescribeShareGroupOffsetsRequestGroup,
+    requested: &DescribeShareGroupOffsetsRequestGroup,
 ) -> Vec<described::DescribeShareGroupOffsetsResponseTopic> {
     let mut wanted: BTreeMap<String, Vec<i32>> = BTreeMap::new();
-    match &asked.topics {
+    match &requested.topics {
         Some(topics) => {
             for topic in topics {
                 wanted.entry(topic.topic_name.to_string()).or_default().extend(&topic.partitions);
             }
         }
         None => {
-            for (_, place) in machine.shares.parts.keys().filter(|(group, _)| *group == *asked.group_id.0) {
-                let Some(topic) = machine.metadata.topic_by_id(place.topic) else { continue };
-                wanted.entry(topic.name.clone()).or_default().push(place.partition);
+            for (_, tp) in machine.shares.partitions.keys().filter(|(group, _)| *group == *requested.group_id.0) {
+                let Some(topic) = machine.metadata.topic_by_id(tp.topic) else { continue };
+                wanted.entry(topic.name.clone()).or_default().push(tp.partition);
             }
         }
     }
-    let mut answers = Vec::new();
+    let mut results = Vec::new();
     for (name, mut partitions) in wanted {
         partitions.sort_unstable();
-        let may = cx.may(machine, Operation::Describe, ResourceType::Topic, &name);
-        let topic = machine.metadata.topic(&name).filter(|_| may).map(|topic| topic.id);
+        let allowed = cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, &name);
+        let topic = machine.metadata.topic(&name).filter(|_| allowed).map(|topic| topic.id);
         let partition = |index: &i32| {
             let data = Partition::default().with_partition_index(*index).with_start_offset(-1);
             let Some(topic) = topic else {
-                let error =
-                    if may { ResponseError::UnknownTopicOrPartition } else { ResponseError::TopicAuthorizationFailed };
-                return told(data.with_error_code(error.code()).with_error_message(Some(words(error))), -1, cx.version);
+                let error = if allowed {
+                    ResponseError::UnknownTopicOrPartition
+                } else {
+                    ResponseError::TopicAuthorizationFailed
+                };
+                return with_lag(
+                    data.with_error_code(error.code()).with_error_message(Some(error_message(error))),
+                    -1,
+                    cx.version,
+                );
             };
-            let key: PartKey = (asked.group_id.to_string(), TopicPartition { topic, partition: *index });
-            let lag = |part: &Part| machine.logs.get(key.1).map_or(-1, |log| part.queue.lag(log.end_offset()));
-            let part = machine.shares.parts.get(&key);
-            told(data.with_start_offset(part.map_or(-1, |part| part.queue.start())), part.map_or(-1, lag), cx.version)
+            let key: SharePartitionKey = (requested.group_id.to_string(), TopicPartition { topic, partition: *index });
+            let lag = |share_partition: &SharePartition| {
+                machine.logs.get(key.1).map_or(-1, |log| share_partition.queue.lag(log.end_offset()))
+            };
+            let share_partition = machine.shares.partitions.get(&key);
+            with_lag(
+                data.with_start_offset(share_partition.map_or(-1, |partition| partition.queue.start())),
+                share_partition.map_or(-1, lag),
+                cx.version,
+            )
         };
-        let answer = described::DescribeShareGroupOffsetsResponseTopic::default()
+        let response = described::DescribeShareGroupOffsetsResponseTopic::default()
             .with_topic_name(TopicName(StrBytes::from_string(name)))
             .with_topic_id(topic.unwrap_or_default());
-        answers.push(answer.with_partitions(partitions.iter().map(partition).collect()));
+        results.push(response.with_partitions(partitions.iter().map(partition).collect()));
     }
-    answers
+    results
 }
 
 /// Adds the lag to a partition's result. Version 0 has no such field.
-fn told(mut data: Partition, lag: i64, version: i16) -> Partition {
+fn with_lag(mut data: Partition, lag: i64, version: i16) -> Partition {
     if version >= 1 {
         data.unknown_tagged_fields.insert(LAG, Bytes::copy_from_slice(&lag.to_be_bytes()));
     }
@@ -98,32 +112,37 @@ fn told(mut data: Partition, lag: i64, version: i16) -> Partition {
 pub(crate) fn alter_offsets(machine: &mut Machine, cx: &Context, request: AlterShareGroupOffsetsRequest) -> Outcome {
     let response = AlterShareGroupOffsetsResponse::default();
     let id = request.group_id.to_string();
-    if let Err((error, words)) = empty(machine, cx, &id, Operation::Read) {
-        return response.with_error_code(error.code()).with_error_message(words).into();
+    if let Err((error, message)) = check_empty(machine, cx, &id, Operation::Read) {
+        return response.with_error_code(error.code()).with_error_message(message).into();
     }
     let mut topics = Vec::new();
     for topic in request.topics {
-        let may = cx.may(machine, Operation::Read, ResourceType::Topic, &topic.topic_name);
-        let found = machine.metadata.topic(&topic.topic_name).filter(|_| may).map(|topic| topic.id);
+        let allowed = cx.is_authorized(machine, Operation::Read, ResourceType::Topic, &topic.topic_name);
+        let found = machine.metadata.topic(&topic.topic_name).filter(|_| allowed).map(|topic| topic.id);
         let mut partitions = Vec::new();
-        for asked in topic.partitions {
-            let place = found.map(|topic| TopicPartition { topic, partition: asked.partition_index });
-            let place = place.filter(|place| machine.metadata.partition(*place).is_some());
-            let data =
-                altered::AlterShareGroupOffsetsResponsePartition::default().with_partition_index(asked.partition_index);
-            partitions.push(if let Some(place) = place {
-                let (key, queue): (PartKey, _) = ((id.clone(), place), Queue::new(asked.start_offset.max(0)));
-                let snapshot_epoch = machine.shares.parts.get(&key).map_or(-1, |part| part.snapshot_epoch);
-                machine.shares.parts.insert(key.clone(), Part { queue, kept: None, snapshot_epoch });
-                store::keep(machine, &key);
+        for requested in topic.partitions {
+            let tp = found.map(|topic| TopicPartition { topic, partition: requested.partition_index });
+            let tp = tp.filter(|tp| machine.metadata.partition(*tp).is_some());
+            let data = altered::AlterShareGroupOffsetsResponsePartition::default()
+                .with_partition_index(requested.partition_index);
+            partitions.push(if let Some(tp) = tp {
+                let (key, queue): (SharePartitionKey, _) =
+                    ((id.clone(), tp), Queue::new(requested.start_offset.max(0)));
+                let snapshot_epoch =
+                    machine.shares.partitions.get(&key).map_or(-1, |partition| partition.snapshot_epoch);
+                machine
+                    .shares
+                    .partitions
+                    .insert(key.clone(), SharePartition { queue, persisted: None, snapshot_epoch });
+                store::persist(machine, &key);
                 data
             } else {
-                let error = refusal(may);
-                data.with_error_code(error.code()).with_error_message(Some(words(error)))
+                let error = topic_error(allowed);
+                data.with_error_code(error.code()).with_error_message(Some(error_message(error)))
             });
         }
-        let answer = altered::AlterShareGroupOffsetsResponseTopic::default().with_topic_name(topic.topic_name);
-        topics.push(answer.with_topic_id(found.unwrap_or_default()).with_partitions(partitions));
+        let result = altered::AlterShareGroupOffsetsResponseTopic::default().with_topic_name(topic.topic_name);
+        topics.push(result.with_topic_id(found.unwrap_or_default()).with_partitions(partitions));
     }
     response.with_responses(topics).into()
 }
@@ -132,37 +151,37 @@ pub(crate) fn alter_offsets(machine: &mut Machine, cx: &Context, request: AlterS
 pub(crate) fn delete_offsets(machine: &mut Machine, cx: &Context, request: DeleteShareGroupOffsetsRequest) -> Outcome {
     let response = DeleteShareGroupOffsetsResponse::default();
     let id = request.group_id.to_string();
-    if let Err((error, words)) = empty(machine, cx, &id, Operation::Delete) {
-        return response.with_error_code(error.code()).with_error_message(words).into();
+    if let Err((error, message)) = check_empty(machine, cx, &id, Operation::Delete) {
+        return response.with_error_code(error.code()).with_error_message(message).into();
     }
     let mut topics = Vec::new();
     for topic in request.topics {
-        let may = cx.may(machine, Operation::Read, ResourceType::Topic, &topic.topic_name);
-        let found = machine.metadata.topic(&topic.topic_name).filter(|_| may).map(|topic| topic.id);
-        let answer = DeleteShareGroupOffsetsResponseTopic::default().with_topic_name(topic.topic_name);
+        let allowed = cx.is_authorized(machine, Operation::Read, ResourceType::Topic, &topic.topic_name);
+        let found = machine.metadata.topic(&topic.topic_name).filter(|_| allowed).map(|topic| topic.id);
+        let result = DeleteShareGroupOffsetsResponseTopic::default().with_topic_name(topic.topic_name);
         topics.push(if let Some(topic) = found {
-            let of = |(group, place): &&PartKey| *group == id && place.topic == topic;
-            let keys: Vec<PartKey> = machine.shares.parts.keys().filter(of).cloned().collect();
+            let of = |(group, partition): &&SharePartitionKey| *group == id && partition.topic == topic;
+            let keys: Vec<SharePartitionKey> = machine.shares.partitions.keys().filter(of).cloned().collect();
             for key in &keys {
-                store::forget(machine, key);
+                store::delete(machine, key);
             }
-            answer.with_topic_id(topic)
+            result.with_topic_id(topic)
         } else {
-            let error = refusal(may);
-            answer.with_error_code(error.code()).with_error_message(Some(words(error)))
+            let error = topic_error(allowed);
+            result.with_error_code(error.code()).with_error_message(Some(error_message(error)))
         });
     }
     response.with_responses(topics).into()
 }
 
-fn refusal(may: bool) -> ResponseError {
-    if may { ResponseError::UnknownTopicOrPartition } else { ResponseError::TopicAuthorizationFailed }
+fn topic_error(allowed: bool) -> ResponseError {
+    if allowed { ResponseError::UnknownTopicOrPartition } else { ResponseError::TopicAuthorizationFailed }
 }
 
 /// An error code and its optional message.
-type Refusal = (ResponseError, Option<StrBytes>);
+type GroupError = (ResponseError, Option<StrBytes>);
 
-fn known(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Result<(), Refusal> {
+fn check_exists(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Result<(), GroupError> {
     access::group(machine, cx, id, operation).map_err(|error| (error, None))?;
     if machine.shares.groups.contains_key(id) {
         return Ok(());
@@ -171,8 +190,8 @@ fn known(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Res
     Err((ResponseError::GroupIdNotFound, Some(StrBytes::from_string(format!("Group {id} {kind}.")))))
 }
 
-fn empty(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Result<(), Refusal> {
-    known(machine, cx, id, operation)?;
+fn check_empty(machine: &Machine, cx: &Context, id: &str, operation: Operation) -> Result<(), GroupError> {
+    check_exists(machine, cx, id, operation)?;
     if machine.shares.groups.get(id).is_some_and(|group| group.members.is_empty()) {
         return Ok(());
     }

@@ -27,11 +27,11 @@ struct Slot {
 }
 
 impl Slot {
-    fn is_over(&self) -> bool {
+    fn is_finished(&self) -> bool {
         matches!(self.state, State::Acknowledged | State::Archived)
     }
 
-    fn is_held_by(&self, member: &str) -> bool {
+    fn is_acquired_by(&self, member: &str) -> bool {
         matches!(&self.state, State::Acquired { member: holder, .. } if **holder == *member)
     }
 
@@ -57,7 +57,7 @@ pub(super) struct Acquired {
 
 /// A range of records with the same persisted state, like Kafka's `PersisterStateBatch`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Resting {
+pub(super) struct StateBatch {
     pub(super) first: i64,
     pub(super) last: i64,
     /// Kafka's delivery state: 0 for available, 2 for acknowledged and 4 for archived.
@@ -70,14 +70,14 @@ pub(super) const RENEW: i8 = 4;
 
 /// A member's acknowledgement of a range of offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Verdict {
+pub(super) struct AckBatch {
     pub(super) first: i64,
     pub(super) last: i64,
     /// One acknowledge type for the whole range, or one for each offset: 0 gap, 1 accept, 2 release, 3 reject, 4 renew.
     pub(super) kinds: Vec<i8>,
 }
 
-impl Verdict {
+impl AckBatch {
     fn kind(&self, offset: i64) -> i8 {
         let index = if self.kinds.len() == 1 { 0 } else { usize::try_from(offset - self.first).unwrap_or(0) };
         self.kinds.get(index).copied().unwrap_or(0)
@@ -111,9 +111,9 @@ impl Queue {
     }
 
     /// Restores a queue from its persisted state.
-    pub(super) fn restored(start: i64, resting: &[Resting]) -> Self {
+    pub(super) fn restored(start: i64, state_batches: &[StateBatch]) -> Self {
         let mut queue = Self::new(start);
-        for range in resting {
+        for range in state_batches {
             let state = match range.state {
                 0 => State::Available,
                 2 => State::Acknowledged,
@@ -134,9 +134,9 @@ impl Queue {
     }
 
     /// Returns the first offset that can be acquired, or `None` if the limit of in-flight records is reached.
-    pub(super) fn next(&self, most: usize) -> Option<i64> {
+    pub(super) fn next(&self, max: usize) -> Option<i64> {
         let free = self.slots.iter().find(|(_, slot)| slot.state == State::Available).map(|(offset, _)| *offset);
-        free.or_else(|| (self.slots.len() < most).then_some(self.end))
+        free.or_else(|| (self.slots.len() < max).then_some(self.end))
     }
 
     /// Drops the records before a new log start offset.
@@ -186,16 +186,16 @@ impl Queue {
     }
 
     /// Returns the end of the longest prefix of `offsets` that has at most `max` available records.
-    pub(super) fn reach(&self, offsets: Range<i64>, most: usize) -> i64 {
+    pub(super) fn limit_end(&self, offsets: Range<i64>, max: usize) -> i64 {
         let is_free = |offset: &i64| {
             *offset >= self.end || self.slots.get(offset).is_some_and(|slot| slot.state == State::Available)
         };
-        offsets.clone().filter(is_free).nth(most).unwrap_or(offsets.end)
+        offsets.clone().filter(is_free).nth(max).unwrap_or(offsets.end)
     }
 
     /// Returns the number of unfinished records before `end`.
     pub(super) fn lag(&self, end: i64) -> i64 {
-        let over = self.slots.values().filter(|slot| slot.is_over()).count();
+        let over = self.slots.values().filter(|slot| slot.is_finished()).count();
         end - self.start - i64::try_from(over).unwrap_or(i64::MAX)
     }
 
@@ -207,21 +207,21 @@ impl Queue {
     pub(super) fn acknowledge(
         &mut self,
         member: &str,
-        verdicts: &[Verdict],
+        acks: &[AckBatch],
         limit: i16,
         renewed: Timestamp,
     ) -> Result<(), ResponseError> {
-        let offsets = |verdict: &Verdict| verdict.first.max(self.start)..=verdict.last;
-        let held = |offset: i64| self.slots.get(&offset).is_some_and(|slot| slot.is_held_by(member));
-        if verdicts.iter().any(|verdict| verdict.first >= self.end) {
+        let offsets = |ack: &AckBatch| ack.first.max(self.start)..=ack.last;
+        let acquired = |offset: i64| self.slots.get(&offset).is_some_and(|slot| slot.is_acquired_by(member));
+        if acks.iter().any(|ack| ack.first >= self.end) {
             return Err(ResponseError::InvalidRequest);
         }
-        if !verdicts.iter().all(|verdict| verdict.last < self.end && offsets(verdict).all(held)) {
+        if !acks.iter().all(|ack| ack.last < self.end && offsets(ack).all(acquired)) {
             return Err(ResponseError::InvalidRecordState);
         }
-        for verdict in verdicts {
-            for (offset, slot) in self.slots.range_mut(verdict.first..=verdict.last) {
-                match verdict.kind(*offset) {
+        for ack in acks {
+            for (offset, slot) in self.slots.range_mut(ack.first..=ack.last) {
+                match ack.kind(*offset) {
                     1 => slot.state = State::Acknowledged,
                     2 => slot.free(limit),
                     RENEW => slot.renew(renewed),
@@ -236,7 +236,7 @@ impl Queue {
     /// Releases all records of a member whose session has closed. Returns whether there were any.
     pub(super) fn release(&mut self, member: &str, limit: i16) -> bool {
         let mut released = false;
-        for slot in self.slots.values_mut().filter(|slot| slot.is_held_by(member)) {
+        for slot in self.slots.values_mut().filter(|slot| slot.is_acquired_by(member)) {
             slot.free(limit);
             released = true;
         }
@@ -278,8 +278,8 @@ impl Queue {
     }
 
     /// Returns the state to persist. An acquired record is stored as it was before the acquisition.
-    pub(super) fn resting(&self) -> Vec<Resting> {
-        let mut all: Vec<Resting> = Vec::new();
+    pub(super) fn state_batches(&self) -> Vec<StateBatch> {
+        let mut all: Vec<StateBatch> = Vec::new();
         for (offset, slot) in &self.slots {
             let (state, deliveries) = match slot.state {
                 State::Available => (0, slot.deliveries),
@@ -291,7 +291,7 @@ impl Queue {
                 Some(range) if range.last + 1 == *offset && (range.state, range.deliveries) == (state, deliveries) => {
                     range.last = *offset;
                 }
-                _ => all.push(Resting { first: *offset, last: *offset, state, deliveries }),
+                _ => all.push(StateBatch { first: *offset, last: *offset, state, deliveries }),
             }
         }
         all
@@ -299,7 +299,7 @@ impl Queue {
 
     fn advance(&mut self) {
         while let Some(entry) = self.slots.first_entry() {
-            if !entry.get().is_over() {
+            if !entry.get().is_finished() {
                 break;
             }
             entry.remove();

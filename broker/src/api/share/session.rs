@@ -22,7 +22,7 @@ pub(crate) struct Session {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
     Open,
-    Go,
+    Continue,
     Close,
 }
 
@@ -50,5 +50,5 @@ pub(super) fn enter(
         return Err(ResponseError::InvalidShareSessionEpoch);
     }
     session.epoch = epoch.checked_add(1).unwrap_or(1);
-    Ok(Phase::Go)
+    Ok(Phase::Continue)
 }

@@ -3,70 +3,70 @@
 
 use uuid::Uuid;
 
-use super::queue::{Queue, Resting};
-use super::{Part, PartKey};
+use super::queue::{Queue, StateBatch};
+use super::{SharePartition, SharePartitionKey};
 use crate::api::controller::coordinator::{CoordinatorKind, partition_of};
 use crate::api::machine::Machine;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
-use crate::storage::log::replay::{Source, Unknown};
+use crate::storage::log::replay::{Source, UnreadableRecord};
 use crate::storage::metadata::TopicPartition;
 
 /// Writes a snapshot of a share partition, if its state has changed since the last one.
-pub(super) fn keep(machine: &mut Machine, key: &PartKey) {
-    let Some(part) = machine.shares.parts.get_mut(key) else { return };
-    let now = (part.queue.start(), part.queue.resting());
-    if part.kept.as_ref() == Some(&now) {
+pub(super) fn persist(machine: &mut Machine, key: &SharePartitionKey) {
+    let Some(share_partition) = machine.shares.partitions.get_mut(key) else { return };
+    let now = (share_partition.queue.start(), share_partition.queue.state_batches());
+    if share_partition.persisted.as_ref() == Some(&now) {
         return;
     }
-    part.snapshot_epoch += 1;
-    let value = value(part, &now.1);
-    part.kept = Some(now);
+    share_partition.snapshot_epoch += 1;
+    let value = value(share_partition, &now.1);
+    share_partition.persisted = Some(now);
     write(machine, key, Some(&value));
 }
 
 /// Deletes a share partition, and writes its tombstone.
-pub(super) fn forget(machine: &mut Machine, key: &PartKey) {
-    if machine.shares.parts.remove(key).is_some() {
+pub(super) fn delete(machine: &mut Machine, key: &SharePartitionKey) {
+    if machine.shares.partitions.remove(key).is_some() {
         write(machine, key, None);
     }
 }
 
-fn write(machine: &mut Machine, key: &PartKey, value: Option<&[u8]>) {
+fn write(machine: &mut Machine, key: &SharePartitionKey, value: Option<&[u8]>) {
     let (group, TopicPartition { topic, partition }) = key;
     let name = format!("{group}:{topic}:{partition}");
     let mut batch = BatchBuilder::default();
     let (bytes, timestamp) = (key_bytes(key), machine.now());
     batch.push(&NewRecord { timestamp, key: Some(&bytes), value, ..NewRecord::default() });
-    let written = partition_of(machine, CoordinatorKind::Share, &name).and_then(|place| {
-        let epoch = machine.metadata.partition(place).map_or(0, |partition| partition.leader_epoch);
-        let log = machine.logs.get_mut(place).ok_or_else(|| std::io::Error::other("the partition has no log"))?;
-        log.append(&batch.finish(), epoch).map(|_| place)
+    let written = partition_of(machine, CoordinatorKind::Share, &name).and_then(|tp| {
+        let epoch = machine.metadata.partition(tp).map_or(0, |partition| partition.leader_epoch);
+        let log = machine.logs.get_mut(tp).ok_or_else(|| std::io::Error::other("the partition has no log"))?;
+        log.append(&batch.finish(), epoch).map(|_| tp)
     });
     match written {
-        Ok(place) => crate::api::data::appended(machine, place),
+        Ok(tp) => crate::api::data::appended(machine, tp),
         Err(error) => tracing::warn!(%error, group, "cannot write the state of a share group"),
     }
 }
 
-fn key_bytes((group, place): &PartKey) -> Vec<u8> {
+fn key_bytes((group, partition): &SharePartitionKey) -> Vec<u8> {
     let mut out = vec![0, 0];
     out.extend_from_slice(&u16::try_from(group.len()).unwrap_or(u16::MAX).to_be_bytes());
     out.extend_from_slice(group.as_bytes());
-    out.extend_from_slice(place.topic.as_bytes());
-    out.extend_from_slice(&place.partition.to_be_bytes());
+    out.extend_from_slice(partition.topic.as_bytes());
+    out.extend_from_slice(&partition.partition.to_be_bytes());
     out
 }
 
-fn value(part: &Part, resting: &[Resting]) -> Vec<u8> {
+fn value(share_partition: &SharePartition, state_batches: &[StateBatch]) -> Vec<u8> {
     let mut out = vec![0, 0];
-    out.extend_from_slice(&part.snapshot_epoch.to_be_bytes());
+    out.extend_from_slice(&share_partition.snapshot_epoch.to_be_bytes());
     out.extend_from_slice(&0_i32.to_be_bytes());
     out.extend_from_slice(&0_i32.to_be_bytes());
-    out.extend_from_slice(&part.queue.start().to_be_bytes());
+    out.extend_from_slice(&share_partition.queue.start().to_be_bytes());
     out.extend_from_slice(&(-1_i64).to_be_bytes());
     out.extend_from_slice(&(-1_i64).to_be_bytes());
-    unsigned(&mut out, resting.len() + 1);
-    for range in resting {
+    unsigned(&mut out, state_batches.len() + 1);
+    for range in state_batches {
         out.extend_from_slice(&range.first.to_be_bytes());
         out.extend_from_slice(&range.last.to_be_bytes());
         out.push(range.state);
@@ -90,30 +90,30 @@ pub(super) fn load(machine: &mut Machine) {
     let topic = machine.metadata.topic(CoordinatorKind::Share.topic());
     let Some((topic, count)) = topic.map(|topic| (topic.id, topic.partitions.len())) else { return };
     for partition in 0..i32::try_from(count).unwrap_or(i32::MAX) {
-        for (key, part) in read_partition(machine, TopicPartition { topic, partition }) {
-            match part {
-                Some(part) if machine.metadata.partition(key.1).is_some() => {
+        for (key, share_partition) in read_partition(machine, TopicPartition { topic, partition }) {
+            match share_partition {
+                Some(share_partition) if machine.metadata.partition(key.1).is_some() => {
                     machine.shares.groups.entry(key.0.clone()).or_default();
-                    machine.shares.parts.insert(key, part);
+                    machine.shares.partitions.insert(key, share_partition);
                 }
                 _ => {
-                    machine.shares.parts.remove(&key);
+                    machine.shares.partitions.remove(&key);
                 }
             }
         }
     }
 }
 
-fn read_partition(machine: &Machine, place: TopicPartition) -> Vec<(PartKey, Option<Part>)> {
-    let (Some(log), mut found) = (machine.logs.get(place), Vec::new()) else { return Vec::new() };
+fn read_partition(machine: &Machine, tp: TopicPartition) -> Vec<(SharePartitionKey, Option<SharePartition>)> {
+    let (Some(log), mut found) = (machine.logs.get(tp), Vec::new()) else { return Vec::new() };
     let topic = CoordinatorKind::Share.topic();
-    let source = Source { topic, partition: place.partition, keeps: "share group acknowledgements" };
+    let source = Source { topic, partition: tp.partition, contents: "share group acknowledgements" };
     let (mut at, end) = (log.start_offset(), log.end_offset());
     while at < end {
         for record in log.replay(&source, &mut at, end).into_iter().flat_map(|(_, records)| records) {
             let Some(key) = record.key.as_deref().and_then(read_key) else { continue };
             match record.value.as_deref().map(read_value) {
-                Some(None) => source.lost(record.offset, record.offset, &Unknown),
+                Some(None) => source.warn_lost(record.offset, record.offset, &UnreadableRecord),
                 value => found.push((key, value.flatten())),
             }
         }
@@ -121,7 +121,7 @@ fn read_partition(machine: &Machine, place: TopicPartition) -> Vec<(PartKey, Opt
     found
 }
 
-fn read_key(bytes: &[u8]) -> Option<PartKey> {
+fn read_key(bytes: &[u8]) -> Option<SharePartitionKey> {
     let mut rest = bytes;
     if take::<2>(&mut rest)? != [0, 0] {
         return None;
@@ -134,7 +134,7 @@ fn read_key(bytes: &[u8]) -> Option<PartKey> {
     Some((String::from_utf8(group.to_vec()).ok()?, TopicPartition { topic, partition }))
 }
 
-fn read_value(bytes: &[u8]) -> Option<Part> {
+fn read_value(bytes: &[u8]) -> Option<SharePartition> {
     let mut rest = bytes;
     if take::<2>(&mut rest)? != [0, 0] {
         return None;
@@ -152,15 +152,15 @@ fn read_value(bytes: &[u8]) -> Option<Part> {
             break;
         }
     }
-    let mut resting = Vec::new();
+    let mut state_batches = Vec::new();
     for _ in 1..count {
         let (first, last) = (i64::from_be_bytes(take(&mut rest)?), i64::from_be_bytes(take(&mut rest)?));
         let [state] = take(&mut rest)?;
-        resting.push(Resting { first, last, state, deliveries: i16::from_be_bytes(take(&mut rest)?) });
+        state_batches.push(StateBatch { first, last, state, deliveries: i16::from_be_bytes(take(&mut rest)?) });
         take::<1>(&mut rest)?;
     }
-    let queue = Queue::restored(start, &resting);
-    Some(Part { queue, kept: Some((start, resting)), snapshot_epoch })
+    let queue = Queue::restored(start, &state_batches);
+    Some(SharePartition { queue, persisted: Some((start, state_batches)), snapshot_epoch })
 }
 
 fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {

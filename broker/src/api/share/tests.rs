@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 use crate::api::controller::coordinator::{CoordinatorKind, partition_of};
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{ConnectionId, Machine, Outcome, Ticket};
+use crate::api::machine::{ConnectionId, Machine, Outcome, RequestId};
 use crate::protocol::Timestamp;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
 use crate::storage::config::Settings;
@@ -32,7 +32,7 @@ const TOPIC: Uuid = Uuid::from_u128(7);
 struct World {
     machine: Machine,
     now: Timestamp,
-    tickets: u64,
+    request_ids: u64,
 }
 
 fn text(value: &str) -> StrBytes {
@@ -65,14 +65,15 @@ impl World {
         let log = machine.logs.get_mut(TopicPartition { topic: TOPIC, partition: 0 }).expect("the topic is there");
         log.append(&batch.finish(), 0).expect("it is in memory");
         machine.recover();
-        Self { machine, now, tickets: 0 }
+        Self { machine, now, request_ids: 0 }
     }
 
-    fn ask(&mut self, connection: u64, body: RequestKind) -> ResponseKind {
-        self.tickets += 1;
+    fn call(&mut self, connection: u64, body: RequestKind) -> ResponseKind {
+        self.request_ids += 1;
         let (id, here) = (ConnectionId(connection), IpAddr::V4(Ipv4Addr::LOCALHOST));
         let mut connection = self.machine.connected(id, 1, "PLAINTEXT", here);
-        let request = Request { ticket: Ticket(self.tickets), version: 1, client_id: "client".to_owned(), body };
+        let request =
+            Request { request_id: RequestId(self.request_ids), version: 1, client_id: "client".to_owned(), body };
         match self.machine.handle(self.now, &mut connection, request) {
             Outcome::Reply(reply) => *reply,
             other => panic!("no reply but {other:?}"),
@@ -87,7 +88,7 @@ impl World {
             .with_member_id(text(member))
             .with_member_epoch(epoch)
             .with_subscribed_topic_names((epoch == 0).then(|| vec![TopicName(text("t"))]));
-        let ResponseKind::ShareGroupHeartbeat(response) = self.ask(9, request.into()) else { panic!("another kind") };
+        let ResponseKind::ShareGroupHeartbeat(response) = self.call(9, request.into()) else { panic!("another kind") };
         assert_eq!(response.error_code, 0);
     }
 
@@ -100,7 +101,7 @@ impl World {
             .with_max_bytes(1 << 20)
             .with_max_records(100)
             .with_topics(vec![topic]);
-        let ResponseKind::ShareFetch(response) = self.ask(connection, request.into()) else { panic!("another kind") };
+        let ResponseKind::ShareFetch(response) = self.call(connection, request.into()) else { panic!("another kind") };
         assert_eq!(response.error_code, 0);
         response
     }
@@ -126,7 +127,7 @@ impl World {
             .with_member_id(Some(text(member)))
             .with_share_session_epoch(-1)
             .with_topics(vec![topic]);
-        match self.ask(connection, request.into()) {
+        match self.call(connection, request.into()) {
             ResponseKind::ShareAcknowledge(response) if response.error_code != 0 => response.error_code,
             ResponseKind::ShareAcknowledge(response) => response.responses[0].partitions[0].error_code,
             other => panic!("another kind of reply: {other:?}"),

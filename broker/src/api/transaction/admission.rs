@@ -64,12 +64,12 @@ pub(crate) fn admit(
     writer: Writer<'_>,
     support: Support,
 ) -> Result<(), ResponseError> {
-    let known = machine.logs.get(key).and_then(|log| log.producers().get(writer.producer_id));
-    let goes_on = |epoch: i16, open: Option<i64>| epoch == writer.producer_epoch && open.is_some();
-    if known.is_some_and(|known| goes_on(known.epoch, known.open)) {
+    let transaction = machine.logs.get(key).and_then(|log| log.producers().get(writer.producer_id));
+    let is_ongoing = |epoch: i16, open: Option<i64>| epoch == writer.producer_epoch && open.is_some();
+    if transaction.is_some_and(|transaction| is_ongoing(transaction.epoch, transaction.open)) {
         return Ok(());
     }
-    let is_new = known.is_none();
+    let is_new = transaction.is_none();
     if support == Support::Add {
         add(machine, key, writer).map_err(|error| translate(error, support))?;
         if is_new && writer.first_sequence > 0 {
@@ -91,18 +91,18 @@ fn translate(error: ResponseError, support: Support) -> ResponseError {
     }
 }
 
-fn place(machine: &Machine, key: TopicPartition) -> Result<(String, i32), ResponseError> {
+fn named_partition(machine: &Machine, key: TopicPartition) -> Result<(String, i32), ResponseError> {
     let topic = machine.metadata.topic_by_id(key.topic).ok_or(ResponseError::UnknownTopicOrPartition)?;
     Ok((topic.name.clone(), key.partition))
 }
 
 fn add(machine: &mut Machine, key: TopicPartition, writer: Writer<'_>) -> Result<(), ResponseError> {
     let id = writer.transactional_id;
-    coordinator::seat(machine, id)?;
-    let known = machine.transactions.ids.get(id).ok_or(ResponseError::InvalidProducerIdMapping)?;
-    known.admit(Producer { id: writer.producer_id, epoch: writer.producer_epoch })?;
-    let places = BTreeSet::from([place(machine, key)?]);
-    match known.add(&places, 2, machine.now()) {
+    coordinator::locate(machine, id)?;
+    let transaction = machine.transactions.ids.get(id).ok_or(ResponseError::InvalidProducerIdMapping)?;
+    transaction.admit(Producer { id: writer.producer_id, epoch: writer.producer_epoch })?;
+    let partitions = BTreeSet::from([named_partition(machine, key)?]);
+    match transaction.add(&partitions, 2, machine.now()) {
         Some(next) => {
             coordinator::store(machine, id, next)?;
             let at = coordinator::next_check(machine);
@@ -114,9 +114,13 @@ fn add(machine: &mut Machine, key: TopicPartition, writer: Writer<'_>) -> Result
 }
 
 fn verify(machine: &Machine, key: TopicPartition, writer: Writer<'_>) -> Result<(), ResponseError> {
-    coordinator::seat(machine, writer.transactional_id)?;
-    let known = machine.transactions.ids.get(writer.transactional_id);
-    let known = known.ok_or(ResponseError::InvalidProducerIdMapping)?;
-    known.admit(Producer { id: writer.producer_id, epoch: writer.producer_epoch })?;
-    if known.partitions.contains(&place(machine, key)?) { Ok(()) } else { Err(ResponseError::TransactionAbortable) }
+    coordinator::locate(machine, writer.transactional_id)?;
+    let transaction = machine.transactions.ids.get(writer.transactional_id);
+    let transaction = transaction.ok_or(ResponseError::InvalidProducerIdMapping)?;
+    transaction.admit(Producer { id: writer.producer_id, epoch: writer.producer_epoch })?;
+    if transaction.partitions.contains(&named_partition(machine, key)?) {
+        Ok(())
+    } else {
+        Err(ResponseError::TransactionAbortable)
+    }
 }

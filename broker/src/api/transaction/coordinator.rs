@@ -10,7 +10,7 @@ use crate::api::data;
 use crate::api::machine::Machine;
 use crate::protocol::Timestamp;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
-use crate::storage::log::replay::{Source, Unknown};
+use crate::storage::log::replay::{Source, UnreadableRecord};
 use crate::storage::metadata::TopicPartition;
 
 /// The delay before failed marker writes are retried.
@@ -18,7 +18,7 @@ const RETRY_MS: i64 = 100;
 
 /// The partition of `__transaction_state` that stores a transactional id, and its leader.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Seat {
+pub(super) struct Location {
     pub(super) key: TopicPartition,
     pub(super) broker: i32,
     /// The coordinator epoch, which is the partition's leader epoch.
@@ -26,20 +26,20 @@ pub(super) struct Seat {
 }
 
 /// Locates the coordinator of a transactional id, or fails with `COORDINATOR_NOT_AVAILABLE` if there is none.
-pub(super) fn seat(machine: &Machine, id: &str) -> Result<Seat, ResponseError> {
+pub(super) fn locate(machine: &Machine, id: &str) -> Result<Location, ResponseError> {
     let key = known_partition(machine, CoordinatorKind::Transaction, id);
     let found = key.and_then(|key| Some((key, machine.metadata.partition(key)?)));
     let (key, partition) = found.ok_or(ResponseError::CoordinatorNotAvailable)?;
     if partition.leader < 0 {
         return Err(ResponseError::CoordinatorNotAvailable);
     }
-    Ok(Seat { key, broker: partition.leader, epoch: partition.leader_epoch })
+    Ok(Location { key, broker: partition.leader, epoch: partition.leader_epoch })
 }
 
 /// Checks that `broker` coordinates a transactional id, or fails with `NOT_COORDINATOR`.
-pub(super) fn seat_at(machine: &Machine, id: &str, broker: i32) -> Result<Seat, ResponseError> {
-    let seat = seat(machine, id).map_err(|_| ResponseError::NotCoordinator)?;
-    if seat.broker == broker { Ok(seat) } else { Err(ResponseError::NotCoordinator) }
+pub(super) fn check_coordinator(machine: &Machine, id: &str, broker: i32) -> Result<Location, ResponseError> {
+    let location = locate(machine, id).map_err(|_| ResponseError::NotCoordinator)?;
+    if location.broker == broker { Ok(location) } else { Err(ResponseError::NotCoordinator) }
 }
 
 /// Writes a new state to the log, and then applies it in memory.
@@ -55,21 +55,21 @@ pub(super) fn store(machine: &mut Machine, id: &str, transaction: Transaction) -
 }
 
 fn write(machine: &mut Machine, id: &str, value: Option<&[u8]>) -> Result<(), ResponseError> {
-    let seat = seat(machine, id)?;
+    let location = locate(machine, id)?;
     let needed = settings::min_isr(machine);
-    let partition = machine.metadata.partition(seat.key).ok_or(ResponseError::CoordinatorNotAvailable)?;
+    let partition = machine.metadata.partition(location.key).ok_or(ResponseError::CoordinatorNotAvailable)?;
     if partition.isr.len() < needed.min(partition.replicas.len()) {
         return Err(ResponseError::CoordinatorNotAvailable);
     }
     let mut batch = BatchBuilder::default();
     let key = record::key(id);
     batch.push(&NewRecord { timestamp: machine.now(), key: Some(&key), value, ..NewRecord::default() });
-    let log = machine.logs.get_mut(seat.key).ok_or(ResponseError::NotCoordinator)?;
-    log.append(&batch.finish(), seat.epoch).map_err(|error| {
+    let log = machine.logs.get_mut(location.key).ok_or(ResponseError::NotCoordinator)?;
+    log.append(&batch.finish(), location.epoch).map_err(|error| {
         tracing::warn!(%error, transactional_id = id, "cannot write the transaction log");
         ResponseError::CoordinatorNotAvailable
     })?;
-    data::appended(machine, seat.key);
+    data::appended(machine, location.key);
     Ok(())
 }
 
@@ -91,21 +91,21 @@ fn finish(machine: &mut Machine, id: &str) {
         machine.transactions.unfinished.remove(id);
         return;
     };
-    let Ok(seat) = seat(machine, id) else { return later(machine, id) };
+    let Ok(location) = locate(machine, id) else { return retry_later(machine, id) };
     let commit = transaction.state == State::PrepareCommit;
-    let end = markers::End { producer: transaction.producer, commit, coordinator_epoch: seat.epoch };
+    let end = markers::End { producer: transaction.producer, commit, coordinator_epoch: location.epoch };
     let mut rest = transaction.clone();
-    rest.partitions.retain(|place| !markers::reach(machine, place, end));
+    rest.partitions.retain(|partition| !markers::try_write(machine, partition, end));
     let done = rest.partitions.is_empty();
     if done && store(machine, id, transaction.complete(machine.now())).is_ok() {
         machine.transactions.unfinished.remove(id);
         return;
     }
     machine.transactions.put(id, rest);
-    later(machine, id);
+    retry_later(machine, id);
 }
 
-fn later(machine: &mut Machine, id: &str) {
+fn retry_later(machine: &mut Machine, id: &str) {
     machine.transactions.unfinished.insert(id.to_owned());
     let at = machine.now() + RETRY_MS;
     machine.wake_at(at);
@@ -131,12 +131,12 @@ pub(super) fn expire(machine: &mut Machine) {
     machine.transactions.cleaned = now;
     let after = settings::id_expiration_ms(machine);
     let idle = |transaction: &Transaction| {
-        let rests = matches!(transaction.state, State::Empty | State::CompleteCommit | State::CompleteAbort);
-        rests && transaction.updated + after <= now
+        let inactive = matches!(transaction.state, State::Empty | State::CompleteCommit | State::CompleteAbort);
+        inactive && transaction.updated + after <= now
     };
     let ids = &machine.transactions.ids;
-    let gone: Vec<String> = ids.iter().filter(|(_, known)| idle(known)).map(|(id, _)| id.clone()).collect();
-    for id in gone {
+    let removed: Vec<String> = ids.iter().filter(|(_, existing)| idle(existing)).map(|(id, _)| id.clone()).collect();
+    for id in removed {
         if write(machine, &id, None).is_ok() {
             machine.transactions.remove(&id);
         }
@@ -156,20 +156,20 @@ pub(super) fn load(machine: &mut Machine) {
             }
         }
     }
-    let decided = machine.transactions.ids.iter().filter(|(_, known)| known.state.is_prepared());
+    let decided = machine.transactions.ids.iter().filter(|(_, existing)| existing.state.is_prepared());
     machine.transactions.unfinished = decided.map(|(id, _)| id.clone()).collect();
 }
 
 fn read_partition(machine: &Machine, key: TopicPartition) -> Vec<(String, Option<Transaction>)> {
     let (Some(log), mut found) = (machine.logs.get(key), Vec::new()) else { return Vec::new() };
     let topic = CoordinatorKind::Transaction.topic();
-    let source = Source { topic, partition: key.partition, keeps: "transactions" };
+    let source = Source { topic, partition: key.partition, contents: "transactions" };
     let (mut at, end) = (log.start_offset(), log.end_offset());
     while at < end {
         for record in log.replay(&source, &mut at, end).into_iter().flat_map(|(_, records)| records) {
             let Some(id) = record.key.as_deref().and_then(record::read_key) else { continue };
             match record.value.as_deref().map(record::read_value) {
-                Some(None) => source.lost(record.offset, record.offset, &Unknown),
+                Some(None) => source.warn_lost(record.offset, record.offset, &UnreadableRecord),
                 value => found.push((id, value.flatten())),
             }
         }

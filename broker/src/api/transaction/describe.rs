@@ -16,7 +16,7 @@ use regex_lite::Regex;
 use super::coordinator;
 use super::state::{State, Transaction};
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::TopicPartition;
 use crate::storage::metadata::acl::{Operation, ResourceType};
 
@@ -27,7 +27,7 @@ pub(crate) fn describe_transactions(
     request: &DescribeTransactionsRequest,
 ) -> Outcome {
     let of = |id: &TransactionalId| match find(machine, cx, id) {
-        Ok(known) => describe(machine, cx, known),
+        Ok(transaction) => describe(machine, cx, transaction),
         Err(error) => TransactionState::default().with_error_code(error.code()),
     };
     let states = request.transactional_ids.iter().map(|id| of(id).with_transactional_id(id.clone())).collect();
@@ -35,32 +35,34 @@ pub(crate) fn describe_transactions(
 }
 
 fn find<'a>(machine: &'a Machine, cx: &Context, id: &str) -> Result<&'a Transaction, ResponseError> {
-    if !cx.may(machine, Operation::Describe, ResourceType::TransactionalId, id) {
+    if !cx.is_authorized(machine, Operation::Describe, ResourceType::TransactionalId, id) {
         return Err(ResponseError::TransactionalIdAuthorizationFailed);
     }
     if id.is_empty() {
         return Err(ResponseError::InvalidRequest);
     }
-    coordinator::seat_at(machine, id, cx.broker)?;
+    coordinator::check_coordinator(machine, id, cx.broker)?;
     machine.transactions.ids.get(id).ok_or(ResponseError::TransactionalIdNotFound)
 }
 
-fn describe(machine: &Machine, cx: &Context, known: &Transaction) -> TransactionState {
+fn describe(machine: &Machine, cx: &Context, transaction: &Transaction) -> TransactionState {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-    for (topic, partition) in &known.partitions {
+    for (topic, partition) in &transaction.partitions {
         topics.entry(topic).or_default().push(*partition);
     }
-    let seen = topics.into_iter().filter(|(name, _)| cx.may(machine, Operation::Describe, ResourceType::Topic, name));
+    let seen = topics
+        .into_iter()
+        .filter(|(name, _)| cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, name));
     let topic = |(name, partitions): (&str, Vec<i32>)| {
         let name = TopicName(StrBytes::from_string(name.to_owned()));
         TopicData::default().with_topic(name).with_partitions(partitions)
     };
     TransactionState::default()
-        .with_transaction_state(StrBytes::from_static_str(known.state.name()))
-        .with_transaction_timeout_ms(known.timeout_ms)
-        .with_transaction_start_time_ms(known.started)
-        .with_producer_id(ProducerId(known.producer.id))
-        .with_producer_epoch(known.producer.epoch)
+        .with_transaction_state(StrBytes::from_static_str(transaction.state.name()))
+        .with_transaction_timeout_ms(transaction.timeout_ms)
+        .with_transaction_start_time_ms(transaction.started)
+        .with_producer_id(ProducerId(transaction.producer.id))
+        .with_producer_epoch(transaction.producer.epoch)
         .with_topics(seen.map(topic).collect())
 }
 
@@ -76,26 +78,27 @@ pub(crate) fn list_transactions(machine: &mut Machine, cx: &Context, request: &L
     };
     let state = |name: &str| State::ALL.into_iter().find(|state| state.name() == name);
     // These two transient states of Kafka are valid filters, but never match here.
-    let passing = |name: &str| matches!(name, "Dead" | "PrepareEpochFence");
-    let unknown = request.state_filters.iter().filter(|name| state(name).is_none() && !passing(name)).cloned();
+    let is_transient = |name: &str| matches!(name, "Dead" | "PrepareEpochFence");
+    let unknown = request.state_filters.iter().filter(|name| state(name).is_none() && !is_transient(name)).cloned();
     let unknown = unknown.collect();
     let states: Vec<State> = request.state_filters.iter().filter_map(|name| state(name)).collect();
-    let included = |id: &str, known: &Transaction| {
-        (request.producer_id_filters.is_empty() || request.producer_id_filters.contains(&ProducerId(known.producer.id)))
-            && (request.state_filters.is_empty() || states.contains(&known.state))
-            && (request.duration_filter < 0 || cx.now - known.started > request.duration_filter)
+    let included = |id: &str, transaction: &Transaction| {
+        (request.producer_id_filters.is_empty()
+            || request.producer_id_filters.contains(&ProducerId(transaction.producer.id)))
+            && (request.state_filters.is_empty() || states.contains(&transaction.state))
+            && (request.duration_filter < 0 || cx.now - transaction.started > request.duration_filter)
             && pattern.as_ref().is_none_or(|pattern| pattern.is_match(id))
     };
     let seen = |id: &str| {
-        coordinator::seat_at(machine, id, cx.broker).is_ok()
-            && cx.may(machine, Operation::Describe, ResourceType::TransactionalId, id)
+        coordinator::check_coordinator(machine, id, cx.broker).is_ok()
+            && cx.is_authorized(machine, Operation::Describe, ResourceType::TransactionalId, id)
     };
-    let found = machine.transactions.ids.iter().filter(|(id, known)| included(id, known) && seen(id));
-    let listed = |(id, known): (&String, &Transaction)| {
+    let found = machine.transactions.ids.iter().filter(|(id, transaction)| included(id, transaction) && seen(id));
+    let listed = |(id, transaction): (&String, &Transaction)| {
         Listed::default()
             .with_transactional_id(TransactionalId(StrBytes::from_string(id.clone())))
-            .with_producer_id(ProducerId(known.producer.id))
-            .with_transaction_state(StrBytes::from_static_str(known.state.name()))
+            .with_producer_id(ProducerId(transaction.producer.id))
+            .with_transaction_state(StrBytes::from_static_str(transaction.state.name()))
     };
     let found = found.map(listed).collect();
     response.with_unknown_state_filters(unknown).with_transaction_states(found).into()
@@ -111,11 +114,11 @@ pub(crate) fn describe_producers(machine: &mut Machine, cx: &Context, request: D
             match producers(machine, cx, &topic.name, *index) {
                 Ok(producers) => response.with_active_producers(producers),
                 Err(error @ ResponseError::UnknownTopicOrPartition) if is_unknown => {
-                    let words = "This server does not host this topic-partition.";
-                    response.with_error_code(error.code()).with_error_message(Some(StrBytes::from_static_str(words)))
+                    let message = "This server does not host this topic-partition.";
+                    response.with_error_code(error.code()).with_error_message(Some(StrBytes::from_static_str(message)))
                 }
                 Err(error @ ResponseError::TopicAuthorizationFailed) => {
-                    response.with_error_code(error.code()).with_error_message(Refusal::from(error).text())
+                    response.with_error_code(error.code()).with_error_message(ApiError::from(error).text())
                 }
                 Err(error) => response.with_error_code(error.code()),
             }
@@ -132,13 +135,13 @@ fn producers(
     topic: &str,
     partition: i32,
 ) -> Result<Vec<ProducerState>, ResponseError> {
-    if !cx.may(machine, Operation::Read, ResourceType::Topic, topic) {
+    if !cx.is_authorized(machine, Operation::Read, ResourceType::Topic, topic) {
         return Err(ResponseError::TopicAuthorizationFailed);
     }
     let topic = machine.metadata.topic(topic).ok_or(ResponseError::UnknownTopicOrPartition)?.id;
     let key = TopicPartition { topic, partition };
-    let known = machine.metadata.partition(key).ok_or(ResponseError::UnknownTopicOrPartition)?;
-    if !known.replicas.contains(&cx.broker) {
+    let transaction = machine.metadata.partition(key).ok_or(ResponseError::UnknownTopicOrPartition)?;
+    if !transaction.replicas.contains(&cx.broker) {
         return Err(ResponseError::NotLeaderOrFollower);
     }
     let log = machine.logs.get(key).ok_or(ResponseError::UnknownTopicOrPartition)?;

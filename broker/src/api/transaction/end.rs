@@ -3,7 +3,7 @@
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{EndTxnRequest, EndTxnResponse, ProducerId};
 
-use super::state::{End, Ending, Producer, State};
+use super::state::{End, EndRequest, Producer, State};
 use super::{coordinator, init, settings};
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::storage::metadata::acl::{Operation, ResourceType};
@@ -26,18 +26,18 @@ pub(crate) fn end_txn(machine: &mut Machine, cx: &Context, request: &EndTxnReque
 /// Commits or aborts a transaction, and returns the producer id and epoch for the next one.
 fn end(machine: &mut Machine, cx: &Context, request: &EndTxnRequest) -> Result<Producer, ResponseError> {
     let id = request.transactional_id.as_str();
-    if !cx.may(machine, Operation::Write, ResourceType::TransactionalId, id) {
+    if !cx.is_authorized(machine, Operation::Write, ResourceType::TransactionalId, id) {
         return Err(ResponseError::TransactionalIdAuthorizationFailed);
     }
     if id.is_empty() {
         return Err(ResponseError::InvalidRequest);
     }
-    coordinator::seat_at(machine, id, cx.broker)?;
-    let known = machine.transactions.ids.get(id).cloned().ok_or(ResponseError::InvalidProducerIdMapping)?;
+    coordinator::check_coordinator(machine, id, cx.broker)?;
+    let transaction = machine.transactions.ids.get(id).cloned().ok_or(ResponseError::InvalidProducerIdMapping)?;
     let producer = Producer { id: request.producer_id.0, epoch: request.producer_epoch };
-    let ending = Ending { producer, commit: request.committed, bumps: cx.version >= 5 };
-    match known.end(ending, cx.now, || init::next_producer_id(machine))? {
-        End::Done => Ok(known.producer),
+    let end_request = EndRequest { producer, commit: request.committed, bumps: cx.version >= 5 };
+    match transaction.end(end_request, cx.now, || init::next_producer_id(machine))? {
+        End::Done => Ok(transaction.producer),
         End::Prepared(prepared) => {
             let after = prepared.complete(cx.now).producer;
             coordinator::decide(machine, id, prepared)?;
@@ -48,9 +48,9 @@ fn end(machine: &mut Machine, cx: &Context, request: &EndTxnRequest) -> Result<P
 
 /// Aborts the open transaction of an id, with an epoch bump that fences its producer.
 pub(super) fn fence(machine: &mut Machine, id: &str) -> Result<(), ResponseError> {
-    let known = machine.transactions.ids.get(id).cloned().ok_or(ResponseError::InvalidProducerIdMapping)?;
+    let transaction = machine.transactions.ids.get(id).cloned().ok_or(ResponseError::InvalidProducerIdMapping)?;
     let (bumps, now) = (settings::transaction_version(machine) >= 2, machine.now());
-    let prepared = known.fence(bumps, now, || init::next_producer_id(machine))?;
+    let prepared = transaction.fence(bumps, now, || init::next_producer_id(machine))?;
     coordinator::decide(machine, id, prepared)
 }
 
@@ -60,8 +60,8 @@ pub(super) fn abort_timed_out(machine: &mut Machine) {
     let now = machine.now();
     if now >= coordinator::next_check(machine) {
         machine.transactions.checked = now;
-        let open = machine.transactions.ids.iter().filter(|(_, known)| known.state == State::Ongoing);
-        let late = open.filter(|(_, known)| known.started + i64::from(known.timeout_ms) < now);
+        let open = machine.transactions.ids.iter().filter(|(_, transaction)| transaction.state == State::Ongoing);
+        let late = open.filter(|(_, transaction)| transaction.started + i64::from(transaction.timeout_ms) < now);
         for id in late.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
             if let Err(error) = fence(machine, &id) {
                 tracing::debug!(%error, transactional_id = id, "cannot abort a transaction that timed out");

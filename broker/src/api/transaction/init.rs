@@ -12,12 +12,12 @@ use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 use crate::storage::metadata::change::Change;
 
 /// The size of a block of producer ids, as allocated by Kafka's controller.
-const BLOCK: i64 = 1_000;
+const PRODUCER_ID_BLOCK_SIZE: i64 = 1_000;
 
 /// Handles `InitProducerId`.
 pub(crate) fn init_producer_id(machine: &mut Machine, cx: &Context, request: &InitProducerIdRequest) -> Outcome {
-    let answer = authorize(machine, cx, request).and_then(|()| init(machine, cx, request));
-    let (producer, code) = match answer {
+    let response = authorize(machine, cx, request).and_then(|()| init(machine, cx, request));
+    let (producer, code) = match response {
         Ok(producer) => (producer, 0),
         Err(ResponseError::ProducerFenced) if cx.version < 4 => {
             (Producer::NONE, ResponseError::InvalidProducerEpoch.code())
@@ -34,12 +34,12 @@ pub(crate) fn init_producer_id(machine: &mut Machine, cx: &Context, request: &In
 fn authorize(machine: &Machine, cx: &Context, request: &InitProducerIdRequest) -> Result<(), ResponseError> {
     let (allowed, error) = match &request.transactional_id {
         Some(id) => (
-            cx.may(machine, Operation::Write, ResourceType::TransactionalId, id),
+            cx.is_authorized(machine, Operation::Write, ResourceType::TransactionalId, id),
             ResponseError::TransactionalIdAuthorizationFailed,
         ),
         // `Write` access to any topic also allows idempotence (KIP-679).
         None => (
-            cx.may(machine, Operation::IdempotentWrite, ResourceType::Cluster, CLUSTER)
+            cx.is_authorized(machine, Operation::IdempotentWrite, ResourceType::Cluster, CLUSTER)
                 || allows_any(machine, cx, Operation::Write, ResourceType::Topic),
             ResponseError::ClusterAuthorizationFailed,
         ),
@@ -63,15 +63,15 @@ fn init(machine: &mut Machine, cx: &Context, request: &InitProducerIdRequest) ->
     if timeout_ms <= 0 || i64::from(timeout_ms) > settings::max_timeout_ms(machine) {
         return Err(ResponseError::InvalidTransactionTimeout);
     }
-    coordinator::seat_at(machine, id, cx.broker)?;
-    let known = match machine.transactions.ids.get(id.as_str()) {
-        Some(known) => known.clone(),
+    coordinator::check_coordinator(machine, id, cx.broker)?;
+    let transaction = match machine.transactions.ids.get(id.as_str()) {
+        Some(transaction) => transaction.clone(),
         None => Transaction::new(next_producer_id(machine)?, timeout_ms, cx.now),
     };
-    if expected.is_some_and(|expected| !known.expects(expected)) {
+    if expected.is_some_and(|expected| !transaction.expects(expected)) {
         return Err(ResponseError::ProducerFenced);
     }
-    match known.state {
+    match transaction.state {
         State::PrepareCommit | State::PrepareAbort => return Err(ResponseError::ConcurrentTransactions),
         State::Ongoing => {
             end::fence(machine, id)?;
@@ -79,7 +79,7 @@ fn init(machine: &mut Machine, cx: &Context, request: &InitProducerIdRequest) ->
         }
         State::Empty | State::CompleteCommit | State::CompleteAbort => {}
     }
-    let next = known.init(expected, timeout_ms, cx.now, || next_producer_id(machine))?;
+    let next = transaction.init(expected, timeout_ms, cx.now, || next_producer_id(machine))?;
     let producer = next.producer;
     coordinator::store(machine, id, next)?;
     Ok(producer)
@@ -97,9 +97,9 @@ pub(super) fn next_producer_id(machine: &mut Machine) -> Result<i64, ResponseErr
         range
     } else {
         let first = machine.metadata.next_producer_id;
-        let taken = machine.commit(vec![Change::ProducerIdsTaken { next: first + BLOCK }]);
+        let taken = machine.commit(vec![Change::ProducerIdsTaken { next: first + PRODUCER_ID_BLOCK_SIZE }]);
         taken.map_err(|_| ResponseError::CoordinatorLoadInProgress)?;
-        first..first + BLOCK
+        first..first + PRODUCER_ID_BLOCK_SIZE
     };
     let next = range.next().ok_or(ResponseError::CoordinatorLoadInProgress);
     machine.transactions.producer_ids = Some(range);

@@ -7,7 +7,7 @@ use kafka_protocol::messages::write_txn_markers_response::{
 };
 use kafka_protocol::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use super::state::{Place, Producer};
+use super::state::{NamedPartition, Producer};
 use crate::api::controller::coordinator::CoordinatorKind;
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::api::{data, group};
@@ -26,9 +26,9 @@ pub(super) struct End {
 /// Writes the marker to one partition of a transaction. Returns `false` if the write must be retried, because the
 /// partition has no leader or cannot be written. A deleted partition needs no marker, nor does one that has a newer
 /// producer epoch.
-pub(super) fn reach(machine: &mut Machine, place: &Place, end: End) -> bool {
-    let topic = machine.metadata.topic(&place.0);
-    let key = topic.map(|topic| TopicPartition { topic: topic.id, partition: place.1 });
+pub(super) fn try_write(machine: &mut Machine, named_partition: &NamedPartition, end: End) -> bool {
+    let topic = machine.metadata.topic(&named_partition.0);
+    let key = topic.map(|topic| TopicPartition { topic: topic.id, partition: named_partition.1 });
     let Some((key, partition)) = key.and_then(|key| Some((key, machine.metadata.partition(key)?))) else { return true };
     if partition.leader < 0 {
         return false;
@@ -66,8 +66,8 @@ fn batch(end: End, timestamp: i64) -> Vec<u8> {
 
 /// Handles `WriteTxnMarkers`, which coordinators send to leaders, and operators send to abort a hanging transaction.
 pub(crate) fn write_txn_markers(machine: &mut Machine, cx: &Context, request: &WriteTxnMarkersRequest) -> Outcome {
-    let allowed = cx.may(machine, Operation::Alter, ResourceType::Cluster, CLUSTER)
-        || cx.may(machine, Operation::ClusterAction, ResourceType::Cluster, CLUSTER);
+    let allowed = cx.is_authorized(machine, Operation::Alter, ResourceType::Cluster, CLUSTER)
+        || cx.is_authorized(machine, Operation::ClusterAction, ResourceType::Cluster, CLUSTER);
     let mut results = Vec::new();
     for marker in &request.markers {
         let mut topics = Vec::new();
@@ -101,10 +101,10 @@ fn write(
 ) -> Result<(), ResponseError> {
     let topic = machine.metadata.topic(topic).ok_or(ResponseError::UnknownTopicOrPartition)?.id;
     let key = TopicPartition { topic, partition };
-    let known = machine.metadata.partition(key).ok_or(ResponseError::UnknownTopicOrPartition)?;
-    if known.leader != cx.broker {
+    let transaction = machine.metadata.partition(key).ok_or(ResponseError::UnknownTopicOrPartition)?;
+    if transaction.leader != cx.broker {
         // A broker without a replica reports the partition as unknown.
-        let replica = known.replicas.contains(&cx.broker);
+        let replica = transaction.replicas.contains(&cx.broker);
         let unknown = ResponseError::UnknownTopicOrPartition;
         return Err(if replica { ResponseError::NotLeaderOrFollower } else { unknown });
     }

@@ -12,7 +12,7 @@ use kafka_protocol::messages::{
 };
 
 use super::coordinator;
-use super::state::{Place, Producer};
+use super::state::{NamedPartition, Producer};
 use crate::api::controller::coordinator::{CoordinatorKind, partition_of};
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
@@ -35,7 +35,7 @@ pub(crate) fn add_partitions_to_txn(
         let results = add_one(machine, cx, &transaction);
         return response.with_results_by_topic_v3_and_below(results).into();
     }
-    if !cx.may(machine, Operation::ClusterAction, ResourceType::Cluster, CLUSTER) {
+    if !cx.is_authorized(machine, Operation::ClusterAction, ResourceType::Cluster, CLUSTER) {
         return response.with_error_code(ResponseError::ClusterAuthorizationFailed.code()).into();
     }
     let mut results = Vec::new();
@@ -54,19 +54,19 @@ fn add_one(
 ) -> Vec<AddPartitionsToTxnTopicResult> {
     let topics = &transaction.topics;
     let id = transaction.transactional_id.as_str();
-    if cx.version < 4 && !cx.may(machine, Operation::Write, ResourceType::TransactionalId, id) {
+    if cx.version < 4 && !cx.is_authorized(machine, Operation::Write, ResourceType::TransactionalId, id) {
         return all(topics, |_| Some(ResponseError::TransactionalIdAuthorizationFailed));
     }
-    let refused = |place: &Place| refuse(machine, cx, place);
-    if places(topics).iter().any(|place| refused(place).is_some()) {
-        return all(topics, |place| Some(refused(place).unwrap_or(ResponseError::OperationNotAttempted)));
+    let refused = |partition: &NamedPartition| partition_error(machine, cx, partition);
+    if requested_partitions(topics).iter().any(|partition| refused(partition).is_some()) {
+        return all(topics, |partition| Some(refused(partition).unwrap_or(ResponseError::OperationNotAttempted)));
     }
     let producer = Producer { id: transaction.producer_id.0, epoch: transaction.producer_epoch };
     if transaction.verify_only {
         return verify(machine, cx, id, producer, topics);
     }
     let version = if cx.version > 3 { 2 } else { 0 };
-    let error = add(machine, cx, id, producer, &places(topics), version).err();
+    let error = add(machine, cx, id, producer, &requested_partitions(topics), version).err();
     let error = error.map(|error| match error {
         ResponseError::ProducerFenced if cx.version < 2 => ResponseError::InvalidProducerEpoch,
         error => error,
@@ -75,8 +75,8 @@ fn add_one(
 }
 
 /// Returns the error that prevents a partition from being added, if any.
-fn refuse(machine: &Machine, cx: &Context, (topic, partition): &Place) -> Option<ResponseError> {
-    let writable = !is_internal(topic) && cx.may(machine, Operation::Write, ResourceType::Topic, topic);
+fn partition_error(machine: &Machine, cx: &Context, (topic, partition): &NamedPartition) -> Option<ResponseError> {
+    let writable = !is_internal(topic) && cx.is_authorized(machine, Operation::Write, ResourceType::Topic, topic);
     if cx.version < 4 && !writable {
         return Some(ResponseError::TopicAuthorizationFailed);
     }
@@ -92,16 +92,16 @@ fn verify(
     producer: Producer,
     topics: &[AddPartitionsToTxnTopic],
 ) -> Vec<AddPartitionsToTxnTopicResult> {
-    let known = if id.is_empty() {
+    let transaction = if id.is_empty() {
         Err(ResponseError::InvalidRequest)
     } else {
-        coordinator::seat_at(machine, id, cx.broker)
+        coordinator::check_coordinator(machine, id, cx.broker)
             .and_then(|_| machine.transactions.ids.get(id).ok_or(ResponseError::InvalidProducerIdMapping))
-            .and_then(|known| known.admit(producer).map(|()| known))
+            .and_then(|transaction| transaction.admit(producer).map(|()| transaction))
     };
-    all(topics, |place| match &known {
+    all(topics, |partition| match &transaction {
         Err(error) => Some(*error),
-        Ok(known) => (!known.partitions.contains(place)).then_some(ResponseError::TransactionAbortable),
+        Ok(transaction) => (!transaction.partitions.contains(partition)).then_some(ResponseError::TransactionAbortable),
     })
 }
 
@@ -110,23 +110,23 @@ fn add(
     cx: &Context,
     id: &str,
     producer: Producer,
-    places: &BTreeSet<Place>,
+    partitions: &BTreeSet<NamedPartition>,
     version: i16,
 ) -> Result<(), ResponseError> {
     if id.is_empty() {
         return Err(ResponseError::InvalidRequest);
     }
-    coordinator::seat_at(machine, id, cx.broker)?;
-    let known = machine.transactions.ids.get(id).ok_or(ResponseError::InvalidProducerIdMapping)?;
-    known.admit(producer)?;
-    let Some(next) = known.add(places, version, cx.now) else { return Ok(()) };
+    coordinator::check_coordinator(machine, id, cx.broker)?;
+    let transaction = machine.transactions.ids.get(id).ok_or(ResponseError::InvalidProducerIdMapping)?;
+    transaction.admit(producer)?;
+    let Some(next) = transaction.add(partitions, version, cx.now) else { return Ok(()) };
     coordinator::store(machine, id, next)?;
     let at = coordinator::next_check(machine);
     machine.wake_at(at);
     Ok(())
 }
 
-fn places(topics: &[AddPartitionsToTxnTopic]) -> BTreeSet<Place> {
+fn requested_partitions(topics: &[AddPartitionsToTxnTopic]) -> BTreeSet<NamedPartition> {
     let of = |topic: &AddPartitionsToTxnTopic| {
         let name = topic.name.to_string();
         topic.partitions.iter().map(move |partition| (name.clone(), *partition)).collect::<Vec<_>>()
@@ -136,7 +136,7 @@ fn places(topics: &[AddPartitionsToTxnTopic]) -> BTreeSet<Place> {
 
 fn all(
     topics: &[AddPartitionsToTxnTopic],
-    error: impl Fn(&Place) -> Option<ResponseError>,
+    error: impl Fn(&NamedPartition) -> Option<ResponseError>,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
     let of = |topic: &AddPartitionsToTxnTopic| {
         let result = |index: &i32| {
@@ -162,15 +162,15 @@ pub(crate) fn add_offsets_to_txn(machine: &mut Machine, cx: &Context, request: &
 
 fn add_offsets(machine: &mut Machine, cx: &Context, request: &AddOffsetsToTxnRequest) -> Result<(), ResponseError> {
     let id = request.transactional_id.as_str();
-    if !cx.may(machine, Operation::Write, ResourceType::TransactionalId, id) {
+    if !cx.is_authorized(machine, Operation::Write, ResourceType::TransactionalId, id) {
         return Err(ResponseError::TransactionalIdAuthorizationFailed);
     }
-    if !cx.may(machine, Operation::Read, ResourceType::Group, &request.group_id) {
+    if !cx.is_authorized(machine, Operation::Read, ResourceType::Group, &request.group_id) {
         return Err(ResponseError::GroupAuthorizationFailed);
     }
     let key = partition_of(machine, CoordinatorKind::Group, &request.group_id);
     let key = key.map_err(|_| ResponseError::CoordinatorNotAvailable)?;
-    let places = BTreeSet::from([(CoordinatorKind::Group.topic().to_owned(), key.partition)]);
+    let partitions = BTreeSet::from([(CoordinatorKind::Group.topic().to_owned(), key.partition)]);
     let producer = Producer { id: request.producer_id.0, epoch: request.producer_epoch };
-    add(machine, cx, id, producer, &places, 0)
+    add(machine, cx, id, producer, &partitions, 0)
 }

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::state::{Place, Producer, State, Transaction};
+use super::state::{NamedPartition, Producer, State, Transaction};
 
 /// Encodes the key of a transactional id.
 pub(super) fn key(id: &str) -> Vec<u8> {
@@ -74,9 +74,9 @@ pub(super) fn read_value(bytes: &[u8]) -> Option<Transaction> {
     Some(transaction)
 }
 
-fn by_topic(places: &BTreeSet<Place>) -> BTreeMap<&str, Vec<i32>> {
+fn by_topic(partitions: &BTreeSet<NamedPartition>) -> BTreeMap<&str, Vec<i32>> {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-    for (topic, partition) in places {
+    for (topic, partition) in partitions {
         topics.entry(topic).or_default().push(*partition);
     }
     topics
@@ -197,31 +197,31 @@ impl<'a> Reader<'a> {
         self.text(length)
     }
 
-    fn partitions(&mut self) -> Option<BTreeSet<Place>> {
-        let mut places = BTreeSet::new();
+    fn partitions(&mut self) -> Option<BTreeSet<NamedPartition>> {
+        let mut partitions = BTreeSet::new();
         for _ in 0..self.i32()?.max(0) {
             let topic = self.string()?;
             for _ in 0..self.i32()? {
-                places.insert((topic.clone(), self.i32()?));
+                partitions.insert((topic.clone(), self.i32()?));
             }
         }
-        Some(places)
+        Some(partitions)
     }
 
-    fn compact_partitions(&mut self) -> Option<BTreeSet<Place>> {
-        let mut places = BTreeSet::new();
+    fn compact_partitions(&mut self) -> Option<BTreeSet<NamedPartition>> {
+        let mut partitions = BTreeSet::new();
         for _ in 1..self.unsigned()?.max(1) {
             let length = usize::try_from(self.unsigned()?.checked_sub(1)?).ok()?;
             let topic = self.text(length)?;
             for _ in 1..self.unsigned()?.max(1) {
-                places.insert((topic.clone(), self.i32()?));
+                partitions.insert((topic.clone(), self.i32()?));
             }
             for _ in 0..self.unsigned()? {
                 let (_, length) = (self.unsigned()?, self.unsigned()?);
                 self.take(usize::try_from(length).ok()?)?;
             }
         }
-        Some(places)
+        Some(partitions)
     }
 }
 

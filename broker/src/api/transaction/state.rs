@@ -49,7 +49,7 @@ impl State {
 }
 
 /// A partition, identified by topic name as in the transaction log.
-pub(super) type Place = (String, i32);
+pub(super) type NamedPartition = (String, i32);
 
 /// A producer id with an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ pub(super) struct Transaction {
     pub(super) last_epoch: i16,
     pub(super) timeout_ms: i32,
     pub(super) state: State,
-    pub(super) partitions: BTreeSet<Place>,
+    pub(super) partitions: BTreeSet<NamedPartition>,
     /// The start time, or −1 before the first partition is added.
     pub(super) started: Timestamp,
     pub(super) updated: Timestamp,
@@ -94,7 +94,7 @@ pub(super) enum End {
 
 /// The parameters of `EndTxn`.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Ending {
+pub(super) struct EndRequest {
     pub(super) producer: Producer,
     pub(super) commit: bool,
     /// Whether the client uses transaction version 2, in which every `EndTxn` bumps the epoch.
@@ -135,18 +135,18 @@ impl Transaction {
         now: Timestamp,
         new_id: impl FnOnce() -> Result<i64, ResponseError>,
     ) -> Result<Self, ResponseError> {
-        let is = self.producer;
+        let current = self.producer;
         let mut next = Self { state: State::Empty, timeout_ms, updated: now, ..self.clone() };
-        (next.partitions, next.started, next.previous_id, next.next_id) = (BTreeSet::new(), -1, is.id, -1);
-        if self.is_exhausted() && expected.is_none_or(|expected| expected.epoch == is.epoch) {
+        (next.partitions, next.started, next.previous_id, next.next_id) = (BTreeSet::new(), -1, current.id, -1);
+        if self.is_exhausted() && expected.is_none_or(|expected| expected.epoch == current.epoch) {
             next.producer = Producer { id: new_id()?, epoch: 0 };
-            next.last_epoch = if expected.is_some() { is.epoch } else { -1 };
+            next.last_epoch = if expected.is_some() { current.epoch } else { -1 };
             return Ok(next);
         }
         match expected {
-            None => (next.producer.epoch, next.last_epoch) = (is.epoch + 1, -1),
-            Some(expected) if is.epoch == -1 || expected.epoch == is.epoch => {
-                (next.producer.epoch, next.last_epoch) = (is.epoch + 1, is.epoch);
+            None => (next.producer.epoch, next.last_epoch) = (current.epoch + 1, -1),
+            Some(expected) if current.epoch == -1 || expected.epoch == current.epoch => {
+                (next.producer.epoch, next.last_epoch) = (current.epoch + 1, current.epoch);
             }
             Some(expected) if expected.epoch == self.last_epoch => {}
             Some(_) => return Err(ResponseError::ProducerFenced),
@@ -179,15 +179,15 @@ impl Transaction {
     }
 
     /// Returns the state with the partitions added, or `None` if the open transaction already has them all.
-    pub(super) fn add(&self, places: &BTreeSet<Place>, version: i16, now: Timestamp) -> Option<Self> {
-        if self.state == State::Ongoing && places.is_subset(&self.partitions) {
+    pub(super) fn add(&self, partitions: &BTreeSet<NamedPartition>, version: i16, now: Timestamp) -> Option<Self> {
+        if self.state == State::Ongoing && partitions.is_subset(&self.partitions) {
             return None;
         }
         let mut next = Self { state: State::Ongoing, updated: now, version, ..self.clone() };
         if self.state != State::Ongoing {
             next.started = now;
         }
-        next.partitions.extend(places.iter().cloned());
+        next.partitions.extend(partitions.iter().cloned());
         Some(next)
     }
 
@@ -198,22 +198,26 @@ impl Transaction {
     /// Kafka's error for the combination of state, epoch and transaction version.
     pub(super) fn end(
         &self,
-        ending: Ending,
+        end_request: EndRequest,
         now: Timestamp,
         new_id: impl FnOnce() -> Result<i64, ResponseError>,
     ) -> Result<End, ResponseError> {
-        if ending.bumps { self.end_with_bump(ending, now, new_id) } else { self.end_plainly(ending, now) }
+        if end_request.bumps {
+            self.end_with_bump(end_request, now, new_id)
+        } else {
+            self.end_without_bump(end_request, now)
+        }
     }
 
     /// Up to transaction version 1, the epoch does not change, so only the state identifies a retry.
-    fn end_plainly(&self, ending: Ending, now: Timestamp) -> Result<End, ResponseError> {
-        if self.producer.id != ending.producer.id {
+    fn end_without_bump(&self, end_request: EndRequest, now: Timestamp) -> Result<End, ResponseError> {
+        if self.producer.id != end_request.producer.id {
             return Err(ResponseError::InvalidProducerIdMapping);
         }
-        if self.producer.epoch != ending.producer.epoch {
+        if self.producer.epoch != end_request.producer.epoch {
             return Err(ResponseError::ProducerFenced);
         }
-        match (self.state, ending.commit) {
+        match (self.state, end_request.commit) {
             (State::Ongoing, commit) => Ok(End::Prepared(Self {
                 state: prepared(commit),
                 updated: now,
@@ -230,26 +234,26 @@ impl Transaction {
     /// In transaction version 2, every `EndTxn` bumps the epoch, so the epoch identifies a retry.
     fn end_with_bump(
         &self,
-        ending: Ending,
+        end_request: EndRequest,
         now: Timestamp,
         new_id: impl FnOnce() -> Result<i64, ResponseError>,
     ) -> Result<End, ResponseError> {
-        let (is, asked) = (self.producer, ending.producer);
-        let after_overflow = self.previous_id == asked.id && asked.epoch == i16::MAX - 1 && is.epoch == 0;
-        let after_bump = i32::from(is.epoch) == i32::from(asked.epoch) + 1;
+        let (current, requested) = (self.producer, end_request.producer);
+        let after_overflow = self.previous_id == requested.id && requested.epoch == i16::MAX - 1 && current.epoch == 0;
+        let after_bump = i32::from(current.epoch) == i32::from(requested.epoch) + 1;
         let retry = after_bump || after_overflow;
-        if is.id != asked.id && !after_overflow {
+        if current.id != requested.id && !after_overflow {
             return Err(ResponseError::InvalidProducerIdMapping);
         }
         let valid = match self.state {
-            State::Ongoing | State::Empty => asked.epoch == is.epoch,
+            State::Ongoing | State::Empty => requested.epoch == current.epoch,
             State::PrepareCommit | State::PrepareAbort => after_bump,
-            State::CompleteCommit | State::CompleteAbort => retry || asked.epoch == is.epoch,
+            State::CompleteCommit | State::CompleteAbort => retry || requested.epoch == current.epoch,
         };
         if !valid {
             return Err(ResponseError::ProducerFenced);
         }
-        match (self.state, ending.commit) {
+        match (self.state, end_request.commit) {
             (State::Ongoing, commit) => self.prepare(commit, now, new_id).map(End::Prepared),
             (State::CompleteCommit, true) | (State::CompleteAbort, false) if retry => Ok(End::Done),
             (State::PrepareCommit, true) | (State::PrepareAbort, false) => Err(ResponseError::ConcurrentTransactions),

@@ -20,7 +20,7 @@ fn a_commit_writes_its_decision_then_markers_then_its_completion() {
     let next = world.end("orders", producer, true).expect("it is open");
     assert_eq!(next, Producer { id: producer.id, epoch: 1 });
     assert_eq!((world.visible(0), world.visible(1)), (vec!["a".to_owned()], vec!["b".to_owned()]));
-    let states: Vec<State> = world.history("orders").iter().map(|known| known.state).collect();
+    let states: Vec<State> = world.history("orders").iter().map(|transaction| transaction.state).collect();
     let expected = [State::Empty, State::Ongoing, State::Ongoing, State::PrepareCommit, State::CompleteCommit];
     assert_eq!(states, expected);
 }
@@ -100,7 +100,7 @@ fn another_broker_is_not_the_coordinator() {
     let wrong = world.coordinator("orders") % 3 + 1;
     let id = Some(world::transactional("orders"));
     let request = InitProducerIdRequest::default().with_transactional_id(id).with_transaction_timeout_ms(1_000);
-    let ResponseKind::InitProducerId(response) = world.ask(wrong, 5, RequestKind::InitProducerId(request)) else {
+    let ResponseKind::InitProducerId(response) = world.call(wrong, 5, RequestKind::InitProducerId(request)) else {
         panic!("another kind of reply")
     };
     assert_eq!(response.error_code, ResponseError::NotCoordinator.code());

@@ -7,7 +7,7 @@ use kafka_protocol::messages::{ApiKey, RequestHeader, RequestKind};
 use kafka_protocol::protocol::{Encodable, StrBytes};
 
 use super::{FrameError, read, take};
-use crate::protocol::shape::tests::generate::Dice;
+use crate::protocol::shape::tests::generate::Rng;
 use crate::protocol::supported_apis::SUPPORTED_APIS;
 use crate::protocol::version_shims;
 
@@ -17,36 +17,36 @@ fn header(api: ApiKey, version: i16) -> BytesMut {
         .with_request_api_key(api as i16)
         .with_request_api_version(version)
         .with_client_id(Some(StrBytes::from_static_str("fuzz")));
-    let coded = version_shims::request_version(api as i16, version);
-    header.encode(&mut out, api.request_header_version(coded)).unwrap();
+    let codec_version = version_shims::request_version(api as i16, version);
+    header.encode(&mut out, api.request_header_version(codec_version)).unwrap();
     out
 }
 
 /// Generates a body of mostly zeros and small numbers, which most APIs decode as short arrays and strings.
-fn body(dice: &mut Dice) -> Vec<u8> {
+fn body(rng: &mut Rng) -> Vec<u8> {
     const LIKELY: [u8; 8] = [0, 0, 0, 1, 2, 3, 0x7f, 0xff];
-    (0..dice.roll(200)).map(|_| LIKELY[dice.roll(LIKELY.len())]).collect()
+    (0..rng.below(200)).map(|_| LIKELY[rng.below(LIKELY.len())]).collect()
 }
 
 #[test]
 fn no_frame_of_any_served_api_makes_the_reader_panic() {
-    let mut dice = Dice::new(1);
-    let mut understood = 0;
+    let mut rng = Rng::new(1);
+    let mut decoded = 0;
     for &(key, min, max) in SUPPORTED_APIS {
         let api = ApiKey::try_from(key).unwrap();
         for version in min..=max {
             for _ in 0..150 {
                 let mut frame = header(api, version);
-                frame.extend_from_slice(&body(&mut dice));
-                for _ in 0..dice.roll(4) {
-                    let at = dice.roll(frame.len());
-                    frame[at] = u8::try_from(dice.roll(256)).unwrap();
+                frame.extend_from_slice(&body(&mut rng));
+                for _ in 0..rng.below(4) {
+                    let at = rng.below(frame.len());
+                    frame[at] = u8::try_from(rng.below(256)).unwrap();
                 }
-                understood += usize::from(read(frame.freeze()).is_ok());
+                decoded += usize::from(read(frame.freeze()).is_ok());
             }
         }
     }
-    assert!(understood > 100, "only {understood} frames were read: the test tests nothing");
+    assert!(decoded > 100, "only {decoded} frames were read: the test tests nothing");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::io;
 
 use super::compression;
-use super::header::{Compression, HEADER_LENGTH, Header, LENGTH_OVERHEAD, seal};
+use super::header::{Compression, HEADER_LENGTH, Header, LENGTH_OVERHEAD, update_checksum};
 use super::walk::RecordView;
 
 /// One record to write.
@@ -89,14 +89,14 @@ impl BatchBuilder {
 }
 
 /// Compresses encoded records, and builds a batch whose header names the codec.
-pub(crate) fn pack(header: &Header, codec: Compression, records: &[u8]) -> io::Result<Vec<u8>> {
+pub(crate) fn compress(header: &Header, codec: Compression, records: &[u8]) -> io::Result<Vec<u8>> {
     let header = Header { attributes: header.attributes & !0b111 | codec.id(), ..*header };
     if codec == Compression::None {
         return Ok(assemble(&header, records));
     }
-    let mut packed = Vec::with_capacity(records.len() / 2);
-    compression::pack(codec, records, &mut packed)?;
-    Ok(assemble(&header, &packed))
+    let mut compressed = Vec::with_capacity(records.len() / 2);
+    compression::compress(codec, records, &mut compressed)?;
+    Ok(assemble(&header, &compressed))
 }
 
 /// Builds a batch from a header and a records section. The header's `size` and `checksum` are recomputed.
@@ -117,7 +117,7 @@ pub(crate) fn assemble(header: &Header, records: &[u8]) -> Vec<u8> {
     batch.extend_from_slice(&header.base_sequence.to_be_bytes());
     batch.extend_from_slice(&header.count.to_be_bytes());
     batch.extend_from_slice(records);
-    seal(&mut batch);
+    update_checksum(&mut batch);
     batch
 }
 

@@ -9,7 +9,7 @@ use super::header::Compression;
 
 /// The maximum decompressed size of a batch. It equals Kafka's default `socket.request.max.bytes`, so compression does
 /// not allow a larger batch than a client could send uncompressed.
-pub(crate) const UNPACKED_LIMIT: usize = 100 * 1024 * 1024;
+pub(crate) const MAX_DECOMPRESSED_BYTES: usize = 100 * 1024 * 1024;
 
 /// The magic bytes of Java's snappy framing. The version and the oldest compatible version follow, and both are 1.
 const XERIAL_MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
@@ -19,9 +19,9 @@ const XERIAL_BLOCK: usize = 32 * 1024;
 
 /// An error in decompressing records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum UnpackError {
+pub(crate) enum DecompressError {
     #[error("the compressed data is corrupt")]
-    Damaged,
+    Corrupt,
     #[error("the decompressed records exceed the size limit")]
     TooLarge,
 }
@@ -31,58 +31,63 @@ pub(crate) enum UnpackError {
 /// # Errors
 ///
 /// Fails if the input is corrupt, or decompresses to more than `limit` bytes.
-pub(crate) fn unpack(codec: Compression, packed: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), UnpackError> {
+pub(crate) fn decompress(
+    codec: Compression,
+    compressed: &[u8],
+    out: &mut Vec<u8>,
+    limit: usize,
+) -> Result<(), DecompressError> {
     match codec {
-        Compression::None => take(packed, out, limit),
-        Compression::Gzip => take(flate2::bufread::MultiGzDecoder::new(packed), out, limit),
-        Compression::Snappy => unpack_snappy(packed, out, limit),
-        Compression::Lz4 => take(lz4_flex::frame::FrameDecoder::new(packed), out, limit),
-        Compression::Zstd => unpack_zstd(packed, out, limit),
+        Compression::None => take(compressed, out, limit),
+        Compression::Gzip => take(flate2::bufread::MultiGzDecoder::new(compressed), out, limit),
+        Compression::Snappy => decompress_snappy(compressed, out, limit),
+        Compression::Lz4 => take(lz4_flex::frame::FrameDecoder::new(compressed), out, limit),
+        Compression::Zstd => decompress_zstd(compressed, out, limit),
     }
 }
 
-fn take(from: impl Read, out: &mut Vec<u8>, limit: usize) -> Result<(), UnpackError> {
-    let read = from.take(limit as u64 + 1).read_to_end(out).map_err(|_| UnpackError::Damaged)?;
-    if read > limit { Err(UnpackError::TooLarge) } else { Ok(()) }
+fn take(from: impl Read, out: &mut Vec<u8>, limit: usize) -> Result<(), DecompressError> {
+    let read = from.take(limit as u64 + 1).read_to_end(out).map_err(|_| DecompressError::Corrupt)?;
+    if read > limit { Err(DecompressError::TooLarge) } else { Ok(()) }
 }
 
-fn unpack_zstd(mut packed: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), UnpackError> {
+fn decompress_zstd(mut compressed: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), DecompressError> {
     let mut left = limit;
-    while !packed.is_empty() {
+    while !compressed.is_empty() {
         let before = out.len();
-        let frame = ruzstd::decoding::StreamingDecoder::new(&mut packed).map_err(|_| UnpackError::Damaged)?;
+        let frame = ruzstd::decoding::StreamingDecoder::new(&mut compressed).map_err(|_| DecompressError::Corrupt)?;
         take(frame, out, left)?;
         left -= out.len() - before;
     }
     Ok(())
 }
 
-fn unpack_snappy(packed: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), UnpackError> {
-    if !packed.starts_with(&XERIAL_MAGIC) {
-        return unpack_snappy_block(packed, out, limit);
+fn decompress_snappy(compressed: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), DecompressError> {
+    if !compressed.starts_with(&XERIAL_MAGIC) {
+        return decompress_snappy_block(compressed, out, limit);
     }
-    let mut rest = packed.get(XERIAL_HEADER..).ok_or(UnpackError::Damaged)?;
+    let mut rest = compressed.get(XERIAL_HEADER..).ok_or(DecompressError::Corrupt)?;
     let mut left = limit;
     while let Some((length, after)) = rest.split_first_chunk::<4>() {
-        let length = usize::try_from(u32::from_be_bytes(*length)).map_err(|_| UnpackError::Damaged)?;
-        let block = after.get(..length).ok_or(UnpackError::Damaged)?;
+        let length = usize::try_from(u32::from_be_bytes(*length)).map_err(|_| DecompressError::Corrupt)?;
+        let block = after.get(..length).ok_or(DecompressError::Corrupt)?;
         let before = out.len();
-        unpack_snappy_block(block, out, left)?;
+        decompress_snappy_block(block, out, left)?;
         left -= out.len() - before;
         rest = &after[length..];
     }
-    if rest.is_empty() { Ok(()) } else { Err(UnpackError::Damaged) }
+    if rest.is_empty() { Ok(()) } else { Err(DecompressError::Corrupt) }
 }
 
-fn unpack_snappy_block(block: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), UnpackError> {
-    let length = snap::raw::decompress_len(block).map_err(|_| UnpackError::Damaged)?;
+fn decompress_snappy_block(block: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), DecompressError> {
+    let length = snap::raw::decompress_len(block).map_err(|_| DecompressError::Corrupt)?;
     // One byte of snappy expands to at most 64 bytes (a three-byte copy). A larger declared length is corrupt, so no
     // memory is allocated for it.
     if length > limit {
-        return Err(UnpackError::TooLarge);
+        return Err(DecompressError::TooLarge);
     }
     if length > block.len().saturating_mul(64) {
-        return Err(UnpackError::Damaged);
+        return Err(DecompressError::Corrupt);
     }
     let start = out.len();
     out.resize(start + length, 0);
@@ -91,7 +96,7 @@ fn unpack_snappy_block(block: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<
             out.truncate(start + written);
             Ok(())
         }
-        Err(_) => Err(UnpackError::Damaged),
+        Err(_) => Err(DecompressError::Corrupt),
     }
 }
 
@@ -100,7 +105,7 @@ fn unpack_snappy_block(block: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<
 /// # Errors
 ///
 /// Fails only if the encoder runs out of memory.
-pub(crate) fn pack(codec: Compression, plain: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
+pub(crate) fn compress(codec: Compression, plain: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
     match codec {
         Compression::None => out.extend_from_slice(plain),
         Compression::Gzip => {
@@ -108,7 +113,7 @@ pub(crate) fn pack(codec: Compression, plain: &[u8], out: &mut Vec<u8>) -> io::R
             encoder.write_all(plain)?;
             encoder.finish()?;
         }
-        Compression::Snappy => pack_snappy(plain, out)?,
+        Compression::Snappy => compress_snappy(plain, out)?,
         Compression::Lz4 => {
             let info = lz4_flex::frame::FrameInfo::new()
                 .block_size(lz4_flex::frame::BlockSize::Max64KB)
@@ -124,7 +129,7 @@ pub(crate) fn pack(codec: Compression, plain: &[u8], out: &mut Vec<u8>) -> io::R
     Ok(())
 }
 
-fn pack_snappy(plain: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
+fn compress_snappy(plain: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
     out.extend_from_slice(&XERIAL_MAGIC);
     out.extend_from_slice(&1_u32.to_be_bytes());
     out.extend_from_slice(&1_u32.to_be_bytes());

@@ -12,14 +12,14 @@ pub(crate) const LENGTH_OVERHEAD: usize = 12;
 pub(crate) enum BatchError {
     #[error("{0} bytes are too few for a batch header")]
     TooShort(usize),
-    #[error("the batch declares a length of {said} bytes, but has {there}")]
-    CutOff { said: usize, there: usize },
+    #[error("the batch declares a length of {declared} bytes, but has {actual}")]
+    Truncated { declared: usize, actual: usize },
     #[error("the batch length {0} is less than the size of the batch header")]
     Length(i32),
     #[error("unsupported magic byte {0}; expected 2")]
     Magic(i8),
-    #[error("the stored checksum is {said:#010x}, but the computed checksum is {is:#010x}")]
-    Checksum { said: u32, is: u32 },
+    #[error("the stored checksum is {declared:#010x}, but the computed checksum is {computed:#010x}")]
+    Checksum { declared: u32, computed: u32 },
 }
 
 /// The compression codec of a batch.
@@ -110,10 +110,14 @@ impl Header {
     pub(crate) fn check(bytes: &[u8]) -> Result<Self, BatchError> {
         let header = Self::parse(bytes)?;
         let Some(batch) = bytes.get(..header.size) else {
-            return Err(BatchError::CutOff { said: header.size, there: bytes.len() });
+            return Err(BatchError::Truncated { declared: header.size, actual: bytes.len() });
         };
-        let is = crc32c::crc32c(&batch[21..]);
-        if is == header.checksum { Ok(header) } else { Err(BatchError::Checksum { said: header.checksum, is }) }
+        let computed = crc32c::crc32c(&batch[21..]);
+        if computed == header.checksum {
+            Ok(header)
+        } else {
+            Err(BatchError::Checksum { declared: header.checksum, computed })
+        }
     }
 
     pub(crate) fn last_offset(&self) -> i64 {
@@ -162,13 +166,13 @@ pub(crate) fn advance_sequence(sequence: i32, by: i32) -> i32 {
 }
 
 /// Sets the base offset and the leader epoch of the batch at the start of `bytes`. The checksum covers neither field.
-pub(crate) fn place(bytes: &mut [u8], base_offset: i64, leader_epoch: i32) {
+pub(crate) fn set_offset_and_epoch(bytes: &mut [u8], base_offset: i64, leader_epoch: i32) {
     bytes[0..8].copy_from_slice(&base_offset.to_be_bytes());
     bytes[12..16].copy_from_slice(&leader_epoch.to_be_bytes());
 }
 
 /// Recomputes the checksum of a modified batch.
-pub(crate) fn seal(batch: &mut [u8]) {
+pub(crate) fn update_checksum(batch: &mut [u8]) {
     let checksum = crc32c::crc32c(&batch[21..]);
     batch[17..21].copy_from_slice(&checksum.to_be_bytes());
 }

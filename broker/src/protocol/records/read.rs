@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::compression::{self, UNPACKED_LIMIT};
+use super::compression::{self, MAX_DECOMPRESSED_BYTES};
 use super::header::{BatchError, Compression, HEADER_LENGTH, Header};
 use super::walk::{self, RecordView};
 
@@ -26,7 +26,7 @@ pub(crate) enum ReadError {
     #[error("the batch has the unknown compression codec {0}")]
     Codec(i16),
     #[error("cannot decompress the records")]
-    Compressed(#[source] compression::UnpackError),
+    Compressed(#[source] compression::DecompressError),
 }
 
 /// Decompresses and decodes all records of a complete, verified batch.
@@ -34,23 +34,24 @@ pub(crate) fn records(batch: &Bytes) -> Result<Vec<Record>, ReadError> {
     let header = Header::parse(batch).map_err(ReadError::Batch)?;
     let section = section(batch, &header)?;
     let mut out = Vec::new();
-    each(&section, &header, |view| out.push(own(&section, &view, &header)))?;
+    each(&section, &header, |view| out.push(to_record(&section, &view, &header)))?;
     Ok(out)
 }
 
 /// Returns the decompressed records section of a batch. An uncompressed section is not copied.
 pub(crate) fn section(batch: &Bytes, header: &Header) -> Result<Bytes, ReadError> {
     if batch.len() < header.size {
-        let error = BatchError::CutOff { said: header.size, there: batch.len() };
+        let error = BatchError::Truncated { declared: header.size, actual: batch.len() };
         return Err(ReadError::Batch(error));
     }
-    let packed = batch.slice(HEADER_LENGTH..header.size);
+    let compressed = batch.slice(HEADER_LENGTH..header.size);
     match header.compression() {
         None => Err(ReadError::Codec(header.attributes & 0b111)),
-        Some(Compression::None) => Ok(packed),
+        Some(Compression::None) => Ok(compressed),
         Some(codec) => {
             let mut out = Vec::new();
-            compression::unpack(codec, &packed, &mut out, UNPACKED_LIMIT).map_err(ReadError::Compressed)?;
+            compression::decompress(codec, &compressed, &mut out, MAX_DECOMPRESSED_BYTES)
+                .map_err(ReadError::Compressed)?;
             Ok(Bytes::from(out))
         }
     }
@@ -60,16 +61,16 @@ pub(crate) fn section(batch: &Bytes, header: &Header) -> Result<Bytes, ReadError
 pub(crate) fn each<'a>(
     section: &'a [u8],
     header: &Header,
-    mut show: impl FnMut(RecordView<'a>),
+    mut visit: impl FnMut(RecordView<'a>),
 ) -> Result<(), ReadError> {
     let mut rest = section;
     for index in 0..header.count {
-        show(walk::next(&mut rest).map_err(|_| ReadError::Malformed(index))?);
+        visit(walk::next(&mut rest).map_err(|_| ReadError::Malformed(index))?);
     }
     Ok(())
 }
 
-fn own(section: &Bytes, view: &RecordView<'_>, header: &Header) -> Record {
+fn to_record(section: &Bytes, view: &RecordView<'_>, header: &Header) -> Record {
     let mut headers = Vec::new();
     let mut rest = view.headers;
     while let Ok((name, value)) = walk::header(&mut rest) {

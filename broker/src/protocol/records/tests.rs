@@ -4,10 +4,10 @@ use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 
 use super::build::{self, BatchBuilder, NewRecord};
-use super::compression::{self, UNPACKED_LIMIT, UnpackError};
-use super::header::{Compression, HEADER_LENGTH, Header, TimestampType, seal};
+use super::compression::{self, DecompressError, MAX_DECOMPRESSED_BYTES};
+use super::header::{Compression, HEADER_LENGTH, Header, TimestampType, update_checksum};
 use super::read::{self, Record};
-use super::validate::{Refusal, Rules, Validated, validate};
+use super::validate::{Rules, Validated, ValidationError, validate};
 
 const CODECS: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
@@ -40,9 +40,9 @@ fn plain(records: &[Plain<'_>]) -> Bytes {
     Bytes::from(builder.finish())
 }
 
-fn packed(batch: &Bytes, codec: Compression) -> Bytes {
+fn compressed(batch: &Bytes, codec: Compression) -> Bytes {
     let header = Header::parse(batch).unwrap();
-    Bytes::from(build::pack(&header, codec, &batch[HEADER_LENGTH..]).unwrap())
+    Bytes::from(build::compress(&header, codec, &batch[HEADER_LENGTH..]).unwrap())
 }
 
 fn three() -> Bytes {
@@ -52,7 +52,7 @@ fn three() -> Bytes {
 fn patched(batch: &Bytes, at: usize, bytes: &[u8]) -> Bytes {
     let mut copy = batch.to_vec();
     copy[at..at + bytes.len()].copy_from_slice(bytes);
-    seal(&mut copy);
+    update_checksum(&mut copy);
     Bytes::from(copy)
 }
 
@@ -71,7 +71,7 @@ fn reads_back_what_was_built_under_every_codec() {
     assert_eq!(expected.iter().map(|record| record.timestamp).collect::<Vec<_>>(), [10, 30, 20]);
     assert_eq!(expected[0].headers[1], (Bytes::from_static(b"none"), None));
     for codec in CODECS {
-        let batch = packed(&batch, codec);
+        let batch = compressed(&batch, codec);
         assert_eq!(Header::check(&batch).unwrap().compression(), Some(codec));
         assert_eq!(read::records(&batch).unwrap(), expected, "{codec:?}");
     }
@@ -90,21 +90,28 @@ fn reads_bare_snappy_as_librdkafka_writes_it() {
 fn refuses_to_unpack_more_than_the_limit() {
     for codec in CODECS {
         let mut bomb = Vec::new();
-        compression::pack(codec, &vec![0; 200_000], &mut bomb).unwrap();
+        compression::compress(codec, &vec![0; 200_000], &mut bomb).unwrap();
         let mut out = Vec::new();
-        assert_eq!(compression::unpack(codec, &bomb, &mut out, 100_000), Err(UnpackError::TooLarge), "{codec:?}");
+        assert_eq!(
+            compression::decompress(codec, &bomb, &mut out, 100_000),
+            Err(DecompressError::TooLarge),
+            "{codec:?}"
+        );
         assert!(out.len() <= 100_001);
     }
     let mut lie = vec![0xff, 0xff, 0xff, 0x1f];
     lie.extend_from_slice(&[0; 20]);
     let mut out = Vec::new();
-    assert_eq!(compression::unpack(Compression::Snappy, &lie, &mut out, UNPACKED_LIMIT), Err(UnpackError::Damaged));
+    assert_eq!(
+        compression::decompress(Compression::Snappy, &lie, &mut out, MAX_DECOMPRESSED_BYTES),
+        Err(DecompressError::Corrupt)
+    );
 }
 
 #[test]
 fn hands_on_a_good_batch_without_a_copy() {
     for codec in CODECS {
-        let batch = packed(&three(), codec);
+        let batch = compressed(&three(), codec);
         let Validated { batch: stored, header, log_append_time } = validate(&batch, &rules()).unwrap();
         assert_eq!(stored.as_ptr(), batch.as_ptr());
         assert_eq!((header.count, header.max_timestamp, log_append_time), (3, 30, -1));
@@ -122,7 +129,7 @@ fn corrects_a_wrong_largest_timestamp() {
 fn stamps_batches_where_the_topic_wants_the_brokers_time() {
     let rules = Rules { timestamp_type: TimestampType::LogAppendTime, ..rules() };
     for codec in CODECS {
-        let stored = validate(&packed(&three(), codec), &rules).unwrap();
+        let stored = validate(&compressed(&three(), codec), &rules).unwrap();
         let header = Header::check(&stored.batch).unwrap();
         assert_eq!(
             (header.max_timestamp, header.attributes & 0b1000, stored.log_append_time),
@@ -136,7 +143,7 @@ fn stamps_batches_where_the_topic_wants_the_brokers_time() {
 fn recompresses_to_the_codec_of_the_topic() {
     for from in CODECS {
         for to in CODECS {
-            let stored = validate(&packed(&three(), from), &Rules { compression: Some(to), ..rules() }).unwrap();
+            let stored = validate(&compressed(&three(), from), &Rules { compression: Some(to), ..rules() }).unwrap();
             assert_eq!(Header::check(&stored.batch).unwrap().compression(), Some(to));
             assert_eq!(strip(read::records(&stored.batch).unwrap()), strip(read::records(&three()).unwrap()));
         }
@@ -185,33 +192,33 @@ fn refuses_headers_that_do_not_add_up() {
     assert_eq!(error(&patched(&batch, 61, &[0x7f]), &rules()), ResponseError::InvalidRecord);
     assert_eq!(error(&batch, &Rules { max_message_bytes: 100, ..rules() }), ResponseError::MessageTooLarge);
     assert_eq!(error(&batch, &Rules { segment_bytes: 100, ..rules() }), ResponseError::RecordListTooLarge);
-    let zstd = packed(&batch, Compression::Zstd);
+    let zstd = compressed(&batch, Compression::Zstd);
     assert_eq!(error(&zstd, &Rules { version: 6, ..rules() }), ResponseError::UnsupportedCompressionType);
 }
 
 #[test]
 fn names_the_records_without_a_key_on_a_compacted_topic() {
     let batch = plain(&[(1, None, None), (1, Some(b"k"), None), (1, None, None)]);
-    let refusal = validate(&batch, &Rules { compacted: true, ..rules() }).unwrap_err();
+    let rejection = validate(&batch, &Rules { compacted: true, ..rules() }).unwrap_err();
     let text = "Compacted topic cannot accept message without key in topic partition orders-3";
-    assert_eq!(refusal.error, ResponseError::InvalidRecord);
-    assert_eq!(refusal.records.iter().map(|fault| fault.index).collect::<Vec<_>>(), [0, 2]);
-    assert_eq!(refusal.records[0].message, text);
+    assert_eq!(rejection.error, ResponseError::InvalidRecord);
+    assert_eq!(rejection.records.iter().map(|error| error.index).collect::<Vec<_>>(), [0, 2]);
+    assert_eq!(rejection.records[0].message, text);
     let expected = format!(
         "One or more records have been rejected due to 2 record errors in total, and only showing the first three \
          errors at most: [RecordError(batchIndex=0, message='{text}'), RecordError(batchIndex=2, message='{text}')]"
     );
-    assert_eq!(refusal.message, Some(expected));
+    assert_eq!(rejection.message, Some(expected));
 }
 
 #[test]
 fn names_the_records_whose_time_is_out_of_range() {
     let rules = Rules { before_max_ms: 1_000, after_max_ms: 2_000, ..rules() };
     let batch = plain(&[(999_000, None, None), (1_002_001, None, None), (998_999, None, None)]);
-    let Refusal { error, message, records, .. } = validate(&batch, &rules).unwrap_err();
+    let ValidationError { error, message, records, .. } = validate(&batch, &rules).unwrap_err();
     assert_eq!(error, ResponseError::InvalidTimestamp);
     assert_eq!(message.as_deref(), Some("One or more records have been rejected due to invalid timestamp"));
-    assert_eq!(records.iter().map(|fault| fault.index).collect::<Vec<_>>(), [1, 2]);
+    assert_eq!(records.iter().map(|record_error| record_error.index).collect::<Vec<_>>(), [1, 2]);
     assert_eq!(
         records[0].message,
         "Timestamp 1002001 of message with offset 1 is out of range. The timestamp should be within [999000, 1002000]"
@@ -228,14 +235,14 @@ fn names_the_records_whose_time_is_out_of_range() {
 #[test]
 fn never_panics_on_damaged_batches() {
     for codec in CODECS {
-        let batch = packed(&three(), codec);
+        let batch = compressed(&three(), codec);
         for at in 0..batch.len() {
             for flip in [1, 0x40, 0x80, 0xff] {
                 let mut copy = batch.to_vec();
                 copy[at] ^= flip;
                 let _ = validate(&Bytes::from(copy.clone()), &rules());
                 if copy.len() > 21 {
-                    seal(&mut copy);
+                    update_checksum(&mut copy);
                 }
                 let copy = Bytes::from(copy);
                 let _ = validate(&copy, &rules());

@@ -11,8 +11,8 @@ use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 
 use super::build;
-use super::compression::{self, UNPACKED_LIMIT, UnpackError};
-use super::header::{BatchError, Compression, HEADER_LENGTH, Header, TimestampType, seal};
+use super::compression::{self, DecompressError, MAX_DECOMPRESSED_BYTES};
+use super::header::{BatchError, Compression, HEADER_LENGTH, Header, TimestampType, update_checksum};
 use super::walk::{self, RecordView};
 
 /// The rules that a batch must satisfy in one partition. Times are in milliseconds.
@@ -54,25 +54,25 @@ pub(crate) struct Validated {
 
 /// The reason why a batch is rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Refusal {
+pub(crate) struct ValidationError {
     pub(crate) error: ResponseError,
     /// Kafka sends a message only for errors in individual records and for an unknown future magic.
     pub(crate) message: Option<String>,
-    pub(crate) records: Vec<RecordFault>,
+    pub(crate) records: Vec<RecordError>,
     /// Whether Kafka detects this error while it parses the request, before it accesses the log.
-    pub(crate) at_the_door: bool,
+    pub(crate) in_request_parser: bool,
 }
 
 /// An error in one record of a batch (KIP-467).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RecordFault {
+pub(crate) struct RecordError {
     pub(crate) index: i32,
     pub(crate) message: String,
 }
 
-impl From<ResponseError> for Refusal {
+impl From<ResponseError> for ValidationError {
     fn from(error: ResponseError) -> Self {
-        Self { error, message: None, records: Vec::new(), at_the_door: false }
+        Self { error, message: None, records: Vec::new(), in_request_parser: false }
     }
 }
 
@@ -82,19 +82,19 @@ impl From<ResponseError> for Refusal {
 /// # Errors
 ///
 /// Returns the error with which Kafka would reject the records.
-pub(crate) fn validate(payload: &Bytes, rules: &Rules<'_>) -> Result<Validated, Refusal> {
+pub(crate) fn validate(payload: &Bytes, rules: &Rules<'_>) -> Result<Validated, ValidationError> {
     let header = only_batch(payload, rules)?;
     let batch = payload.slice(..header.size);
     check_batch(&header)?;
     let codec = header.compression().ok_or(ResponseError::UnknownServerError)?;
-    let walked = match codec {
+    let scan = match codec {
         Compression::None => inspect(&batch[HEADER_LENGTH..], &header, rules)?,
-        codec => unpacked(codec, &batch[HEADER_LENGTH..], |section| inspect(section, &header, rules))??,
+        codec => with_decompressed(codec, &batch[HEADER_LENGTH..], |section| inspect(section, &header, rules))??,
     };
     let target = rules.compression.unwrap_or(codec);
-    let rebuild = target != codec || (codec != Compression::None && !walked.contiguous);
+    let rebuild = target != codec || (codec != Compression::None && !scan.contiguous);
     let batch =
-        if rebuild { rebuilt(&batch, &header, target, rules)? } else { settled(batch, &header, &walked, rules) };
+        if rebuild { rebuilt(&batch, &header, target, rules)? } else { with_timestamps(batch, &header, &scan, rules) };
     let header = Header::parse(&batch).map_err(|_| ResponseError::UnknownServerError)?;
     if rebuild && batch.len() > rules.max_message_bytes {
         return Err(ResponseError::MessageTooLarge.into());
@@ -107,26 +107,27 @@ pub(crate) fn validate(payload: &Bytes, rules: &Rules<'_>) -> Result<Validated, 
 }
 
 /// The minimum batch length that Kafka does not treat as corrupt.
-const LEAST_LENGTH: i32 = 14;
+const MIN_BATCH_LENGTH: i32 = 14;
 
 /// Returns the size and magic of the next batch. Like Kafka's request parser, it treats an incomplete batch as absent.
-fn peek(bytes: &[u8]) -> Result<Option<(usize, i8)>, Refusal> {
+fn peek(bytes: &[u8]) -> Result<Option<(usize, i8)>, ValidationError> {
     let Some(front) = bytes.first_chunk::<12>() else { return Ok(None) };
     let length = i32::from_be_bytes([front[8], front[9], front[10], front[11]]);
-    if length < LEAST_LENGTH {
+    if length < MIN_BATCH_LENGTH {
         return Err(ResponseError::CorruptMessage.into());
     }
     let Some(&magic) = bytes.get(16) else { return Ok(None) };
     if magic > 2 {
         let message = Some(format!("Invalid magic found in record: {magic}"));
-        return Err(Refusal { message, ..ResponseError::CorruptMessage.into() });
+        return Err(ValidationError { message, ..ResponseError::CorruptMessage.into() });
     }
     let size = usize::try_from(length).map_err(|_| ResponseError::CorruptMessage)? + 12;
     Ok((bytes.len() >= size).then_some((size, magic.cast_signed())))
 }
 
-fn only_batch(payload: &[u8], rules: &Rules<'_>) -> Result<Header, Refusal> {
-    let header = at_the_door(payload, rules).map_err(|refusal| Refusal { at_the_door: true, ..refusal })?;
+fn only_batch(payload: &[u8], rules: &Rules<'_>) -> Result<Header, ValidationError> {
+    let header = check_request_format(payload, rules)
+        .map_err(|rejection| ValidationError { in_request_parser: true, ..rejection })?;
     if header.base_offset != 0 {
         return Err(ResponseError::InvalidRecord.into());
     }
@@ -142,7 +143,7 @@ fn only_batch(payload: &[u8], rules: &Rules<'_>) -> Result<Header, Refusal> {
 
 /// Performs the checks of Kafka's `ProduceRequest.validateRecords`: there must be exactly one complete batch, with a
 /// format and a codec that the request version supports.
-fn at_the_door(payload: &[u8], rules: &Rules<'_>) -> Result<Header, Refusal> {
+fn check_request_format(payload: &[u8], rules: &Rules<'_>) -> Result<Header, ValidationError> {
     let Some((size, magic)) = peek(payload)? else { return Err(ResponseError::InvalidRecord.into()) };
     if magic != 2 {
         return Err(ResponseError::InvalidRecord.into());
@@ -157,7 +158,7 @@ fn at_the_door(payload: &[u8], rules: &Rules<'_>) -> Result<Header, Refusal> {
     Ok(header)
 }
 
-fn check_batch(header: &Header) -> Result<(), Refusal> {
+fn check_batch(header: &Header) -> Result<(), ValidationError> {
     let from_offsets = i64::from(header.last_offset_delta) + 1;
     let countable = from_offsets > 0 && i64::from(header.count) == from_offsets;
     let sequenced = header.producer_id < 0 || header.base_sequence >= 0;
@@ -166,37 +167,37 @@ fn check_batch(header: &Header) -> Result<(), Refusal> {
 
 /// The result of scanning the records of a batch.
 #[derive(Clone, Copy, Debug)]
-struct Walked {
+struct Scan {
     max_timestamp: i64,
     /// Whether the offset deltas are 0, 1, 2 and so on.
     contiguous: bool,
 }
 
-fn inspect(section: &[u8], header: &Header, rules: &Rules<'_>) -> Result<Walked, Refusal> {
+fn inspect(section: &[u8], header: &Header, rules: &Rules<'_>) -> Result<Scan, ValidationError> {
     let mut rest = section;
-    let mut walked = Walked { max_timestamp: -1, contiguous: true };
-    let mut faults = Faults::default();
+    let mut scan = Scan { max_timestamp: -1, contiguous: true };
+    let mut errors = RecordErrors::default();
     for index in 0..header.count {
         let record = walk::next(&mut rest).map_err(|_| ResponseError::InvalidRecord)?;
         let timestamp = record.timestamp(header);
-        walked.max_timestamp = walked.max_timestamp.max(timestamp);
-        walked.contiguous &= record.offset_delta == index;
+        scan.max_timestamp = scan.max_timestamp.max(timestamp);
+        scan.contiguous &= record.offset_delta == index;
         if rules.compacted && record.key.is_none() {
-            faults.key(index, rules);
-        } else if fails(timestamp, header, rules) {
-            faults.timestamp(index, &record, header, rules);
+            errors.key(index, rules);
+        } else if has_invalid_timestamp(timestamp, header, rules) {
+            errors.timestamp(index, &record, header, rules);
         } else if let Some(message) = rules.validator.and_then(|validator| validator.record_error(&record)) {
-            faults.records.push(RecordFault { index, message });
+            errors.records.push(RecordError { index, message });
         }
     }
     if !rest.is_empty() {
         return Err(ResponseError::InvalidRecord.into());
     }
-    faults.into_result().map(|()| walked)
+    errors.into_result().map(|()| scan)
 }
 
 /// Whether a record's timestamp is invalid. A timestamp of −1 means none, and is never out of range.
-fn fails(timestamp: i64, header: &Header, rules: &Rules<'_>) -> bool {
+fn has_invalid_timestamp(timestamp: i64, header: &Header, rules: &Rules<'_>) -> bool {
     if rules.timestamp_type == TimestampType::CreateTime && timestamp != -1 {
         let age = rules.now.wrapping_sub(timestamp);
         age > rules.before_max_ms || age.wrapping_neg() > rules.after_max_ms
@@ -207,17 +208,17 @@ fn fails(timestamp: i64, header: &Header, rules: &Rules<'_>) -> bool {
 
 /// The record errors of a batch, and whether any of them is an invalid timestamp.
 #[derive(Debug, Default)]
-struct Faults {
-    records: Vec<RecordFault>,
+struct RecordErrors {
+    records: Vec<RecordError>,
     time: bool,
 }
 
-impl Faults {
+impl RecordErrors {
     fn key(&mut self, index: i32, rules: &Rules<'_>) {
         let (topic, partition) = (rules.topic, rules.partition);
         let message =
             format!("Compacted topic cannot accept message without key in topic partition {topic}-{partition}");
-        self.records.push(RecordFault { index, message });
+        self.records.push(RecordError { index, message });
     }
 
     fn timestamp(&mut self, index: i32, record: &RecordView<'_>, header: &Header, rules: &Rules<'_>) {
@@ -237,10 +238,10 @@ impl Faults {
             )
         };
         self.time = true;
-        self.records.push(RecordFault { index, message });
+        self.records.push(RecordError { index, message });
     }
 
-    fn into_result(self) -> Result<(), Refusal> {
+    fn into_result(self) -> Result<(), ValidationError> {
         if self.records.is_empty() {
             return Ok(());
         }
@@ -250,7 +251,7 @@ impl Faults {
         } else {
             (ResponseError::InvalidRecord, self.summary())
         };
-        Err(Refusal { message: Some(message), records: self.records, ..error.into() })
+        Err(ValidationError { message: Some(message), records: self.records, ..error.into() })
     }
 
     fn summary(&self) -> String {
@@ -258,7 +259,7 @@ impl Faults {
             .records
             .iter()
             .take(3)
-            .map(|fault| format!("RecordError(batchIndex={}, message='{}')", fault.index, fault.message))
+            .map(|error| format!("RecordError(batchIndex={}, message='{}')", error.index, error.message))
             .collect();
         format!(
             "One or more records have been rejected due to {} record errors in total, \
@@ -270,9 +271,9 @@ impl Faults {
 }
 
 /// Updates the timestamp type and the largest timestamp of a batch, if necessary, without rewriting its records.
-fn settled(batch: Bytes, header: &Header, walked: &Walked, rules: &Rules<'_>) -> Bytes {
+fn with_timestamps(batch: Bytes, header: &Header, scan: &Scan, rules: &Rules<'_>) -> Bytes {
     let max_timestamp = match rules.timestamp_type {
-        TimestampType::CreateTime => walked.max_timestamp,
+        TimestampType::CreateTime => scan.max_timestamp,
         TimestampType::LogAppendTime => rules.now,
     };
     if header.timestamp_type() == rules.timestamp_type && header.max_timestamp == max_timestamp {
@@ -281,7 +282,7 @@ fn settled(batch: Bytes, header: &Header, walked: &Walked, rules: &Rules<'_>) ->
     let mut bytes = Vec::from(batch);
     bytes[21..23].copy_from_slice(&attributes(header, rules).to_be_bytes());
     bytes[35..43].copy_from_slice(&max_timestamp.to_be_bytes());
-    seal(&mut bytes);
+    update_checksum(&mut bytes);
     Bytes::from(bytes)
 }
 
@@ -292,15 +293,15 @@ fn attributes(header: &Header, rules: &Rules<'_>) -> i16 {
 }
 
 /// Rebuilds a batch to change its codec or to make its offsets contiguous.
-fn rebuilt(batch: &Bytes, header: &Header, target: Compression, rules: &Rules<'_>) -> Result<Bytes, Refusal> {
+fn rebuilt(batch: &Bytes, header: &Header, target: Compression, rules: &Rules<'_>) -> Result<Bytes, ValidationError> {
     let codec = header.compression().ok_or(ResponseError::UnknownServerError)?;
-    let section = unpacked(codec, &batch[HEADER_LENGTH..], |section| rewritten(section, header, rules))??;
+    let section = with_decompressed(codec, &batch[HEADER_LENGTH..], |section| rewritten(section, header, rules))??;
     let (header, records) = section;
-    let bytes = build::pack(&header, target, &records).map_err(|_| ResponseError::UnknownServerError)?;
+    let bytes = build::compress(&header, target, &records).map_err(|_| ResponseError::UnknownServerError)?;
     Ok(Bytes::from(bytes))
 }
 
-fn rewritten(section: &[u8], header: &Header, rules: &Rules<'_>) -> Result<(Header, Vec<u8>), Refusal> {
+fn rewritten(section: &[u8], header: &Header, rules: &Rules<'_>) -> Result<(Header, Vec<u8>), ValidationError> {
     let mut rest = section;
     let mut records = Vec::with_capacity(section.len());
     let (mut base_timestamp, mut max_timestamp) = (None, -1);
@@ -321,24 +322,28 @@ fn rewritten(section: &[u8], header: &Header, rules: &Rules<'_>) -> Result<(Head
 }
 
 /// The capacity of the decompression buffer that each thread retains between batches.
-const SCRATCH_KEPT: usize = 4 * 1024 * 1024;
+const MAX_RETAINED_SCRATCH: usize = 4 * 1024 * 1024;
 
 thread_local! {
     static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Decompresses records into a temporary buffer, and passes them to `visit`.
-fn unpacked<T>(codec: Compression, packed: &[u8], show: impl FnOnce(&[u8]) -> T) -> Result<T, Refusal> {
+fn with_decompressed<T>(
+    codec: Compression,
+    compressed: &[u8],
+    visit: impl FnOnce(&[u8]) -> T,
+) -> Result<T, ValidationError> {
     SCRATCH.with_borrow_mut(|scratch| {
         scratch.clear();
-        let shown = match compression::unpack(codec, packed, scratch, UNPACKED_LIMIT) {
-            Ok(()) => Ok(show(scratch)),
-            Err(UnpackError::TooLarge) => Err(ResponseError::MessageTooLarge.into()),
+        let shown = match compression::decompress(codec, compressed, scratch, MAX_DECOMPRESSED_BYTES) {
+            Ok(()) => Ok(visit(scratch)),
+            Err(DecompressError::TooLarge) => Err(ResponseError::MessageTooLarge.into()),
             // Kafka has no specific error code for corrupt compressed data.
-            Err(UnpackError::Damaged) => Err(ResponseError::UnknownServerError.into()),
+            Err(DecompressError::Corrupt) => Err(ResponseError::UnknownServerError.into()),
         };
         scratch.clear();
-        scratch.shrink_to(SCRATCH_KEPT);
+        scratch.shrink_to(MAX_RETAINED_SCRATCH);
         shown
     })
 }

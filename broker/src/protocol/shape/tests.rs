@@ -2,7 +2,7 @@
 
 pub(crate) mod generate;
 
-use super::{MOST_ELEMENTS, SHAPES, ShapeError, check};
+use super::{MAX_ELEMENTS, SHAPES, ShapeError, check};
 use crate::protocol::supported_apis::SUPPORTED_APIS;
 
 #[test]
@@ -18,10 +18,10 @@ fn knows_every_version_that_is_served() {
 #[test]
 fn refuses_an_array_that_the_frame_cannot_hold() {
     // Metadata v1 is a single array, here with a declared length of two billion.
-    assert_eq!(check(3, 1, &[0x7f, 0xff, 0xff, 0xff]), Err(ShapeError::CutOff { beyond: 0x7fff_ffff }));
+    assert_eq!(check(3, 1, &[0x7f, 0xff, 0xff, 0xff]), Err(ShapeError::Truncated { beyond: 0x7fff_ffff }));
     // Metadata v12 has the same array with a compact length.
     let body = [0xff, 0xff, 0xff, 0xff, 0x0f, 0, 0, 0];
-    assert!(matches!(check(3, 12, &body), Err(ShapeError::CutOff { .. })));
+    assert!(matches!(check(3, 12, &body), Err(ShapeError::Truncated { .. })));
 }
 
 #[test]
@@ -36,9 +36,9 @@ fn refuses_null_where_there_must_be_something() {
 #[test]
 fn refuses_more_elements_than_a_request_may_have() {
     // DeleteTopics v1 with empty topic names, which take two bytes each.
-    let count = u32::try_from(MOST_ELEMENTS).unwrap() + 1;
+    let count = u32::try_from(MAX_ELEMENTS).unwrap() + 1;
     let mut body = count.to_be_bytes().to_vec();
-    body.resize(4 + 2 * (MOST_ELEMENTS + 1) + 4, 0);
+    body.resize(4 + 2 * (MAX_ELEMENTS + 1) + 4, 0);
     assert_eq!(check(20, 1, &body), Err(ShapeError::TooMany));
 }
 
@@ -47,5 +47,5 @@ fn looks_into_tagged_fields_that_are_known() {
     // Fetch v12 with tag 0, the cluster id. The string's declared length exceeds the size of the tagged field.
     let mut body = vec![0; 25];
     body.extend_from_slice(&[1, 1, 1, 1, 0, 2, 9, b'x']);
-    assert_eq!(check(1, 12, &body), Err(ShapeError::CutOff { beyond: 7 }));
+    assert_eq!(check(1, 12, &body), Err(ShapeError::Truncated { beyond: 7 }));
 }

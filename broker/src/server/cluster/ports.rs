@@ -13,16 +13,16 @@ use crate::error::Error;
 #[derive(Debug, Default)]
 pub(crate) struct Ports {
     file: Option<PathBuf>,
-    known: BTreeMap<String, u16>,
+    assigned: BTreeMap<String, u16>,
 }
 
 impl Ports {
     /// Loads the saved ports. There are none without a data directory, or in a new one.
-    pub(crate) fn remembered(folder: Option<&Path>) -> Self {
+    pub(crate) fn load(folder: Option<&Path>) -> Self {
         let file = folder.map(|folder| folder.join("ports.json"));
         let text = file.as_ref().and_then(|file| std::fs::read(file).ok());
-        let known = text.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
-        Self { file, known }
+        let assigned = text.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
+        Self { file, assigned }
     }
 
     /// Binds the `fixed` port if there is one. Otherwise tries the broker's previous port, and then any free port.
@@ -33,26 +33,26 @@ impl Ports {
         fixed: Option<u16>,
     ) -> Result<TcpListener, Error> {
         let key = format!("{broker}/{listener}");
-        let refused = |port: u16| move |source| Error::Port { broker, port, source };
-        let socket = match (fixed, self.known.get(&key)) {
-            (Some(port), _) => bind(port).await.map_err(refused(port))?,
+        let bind_error = |port: u16| move |source| Error::Port { broker, port, source };
+        let socket = match (fixed, self.assigned.get(&key)) {
+            (Some(port), _) => bind(port).await.map_err(bind_error(port))?,
             (None, Some(port)) => match bind(*port).await {
                 Ok(socket) => socket,
-                Err(_) => bind(0).await.map_err(refused(0))?,
+                Err(_) => bind(0).await.map_err(bind_error(0))?,
             },
-            (None, None) => bind(0).await.map_err(refused(0))?,
+            (None, None) => bind(0).await.map_err(bind_error(0))?,
         };
-        let port = socket.local_addr().map_err(refused(fixed.unwrap_or(0)))?.port();
-        self.known.insert(key, port);
+        let port = socket.local_addr().map_err(bind_error(fixed.unwrap_or(0)))?.port();
+        self.assigned.insert(key, port);
         Ok(socket)
     }
 
     /// Saves the ports in the data directory.
-    pub(crate) fn remember(&self) -> Result<(), Error> {
+    pub(crate) fn save(&self) -> Result<(), Error> {
         let Some(file) = &self.file else { return Ok(()) };
         let folder = file.parent().unwrap_or(file).to_owned();
         let written = std::fs::create_dir_all(&folder)
-            .and_then(|()| std::fs::write(file, serde_json::to_vec(&self.known).map_err(std::io::Error::other)?));
+            .and_then(|()| std::fs::write(file, serde_json::to_vec(&self.assigned).map_err(std::io::Error::other)?));
         written.map_err(|source| Error::Folder { folder, source })
     }
 }

@@ -17,10 +17,10 @@ use super::ports::Ports;
 use crate::api::admin::versions::FEATURES;
 use crate::api::machine::Machine;
 use crate::error::Error;
-use crate::server::net::acceptor::{self, Door};
+use crate::server::net::acceptor::{self, Acceptor};
 use crate::server::net::shared::{Shared, now};
 use crate::storage::config::Settings;
-use crate::storage::data_dir::{self, Folder, Opened, Recovery};
+use crate::storage::data_dir::{self, DataDir, Recovery, Storage};
 use crate::storage::metadata::change::Change;
 use crate::storage::metadata::{Broker, ConfigResource};
 
@@ -54,7 +54,7 @@ impl Started {
 pub(crate) struct Running {
     pub(crate) shared: Arc<Shared>,
     pub(crate) started: Started,
-    folder: Option<Folder>,
+    folder: Option<DataDir>,
     tasks: JoinSet<()>,
     /// The task of the control socket. It closes last, because a client that stops the cluster waits for it to close.
     control: JoinSet<()>,
@@ -86,7 +86,7 @@ fn run_dynamic(
         ready(&running);
         tokio::select! {
             () = stop => {}
-            () = running.shared.asked_to_stop() => {}
+            () = running.shared.stop_requested() => {}
         }
         running.stop().await;
         Ok(())
@@ -107,11 +107,11 @@ impl Running {
             let broker = Broker { id, rack: Some(format!("az-{id}")), endpoints: BTreeMap::new(), alive: true };
             machine.metadata.brokers.insert(id, broker);
         }
-        for (broker, door, socket) in &sockets {
+        for (broker, acceptor, socket) in &sockets {
             let port = socket.local_addr().map_err(Error::Threads)?.port();
-            addresses.entry(door.listener.clone()).or_default().insert(*broker, format!("127.0.0.1:{port}"));
+            addresses.entry(acceptor.listener.clone()).or_default().insert(*broker, format!("127.0.0.1:{port}"));
             if let Some(broker) = machine.metadata.brokers.get_mut(broker) {
-                broker.endpoints.insert(door.listener.clone(), ("127.0.0.1".to_owned(), port));
+                broker.endpoints.insert(acceptor.listener.clone(), ("127.0.0.1".to_owned(), port));
             }
         }
         machine.recover();
@@ -122,9 +122,9 @@ impl Running {
         if let Some(path) = &builder.control {
             control.spawn(crate::server::remote::control_socket::open(Arc::clone(&shared), path)?);
         }
-        tasks.spawn(Arc::clone(&shared).keep_time());
-        for (broker, door, socket) in sockets {
-            tasks.spawn(acceptor::keep(Arc::clone(&shared), broker, door, socket));
+        tasks.spawn(Arc::clone(&shared).run_timer());
+        for (broker, acceptor, socket) in sockets {
+            tasks.spawn(acceptor::run(Arc::clone(&shared), broker, acceptor, socket));
         }
         let first = listeners.first().and_then(|listener| addresses.get(&listener.name)).cloned().unwrap_or_default();
         let control_socket = builder.control.clone();
@@ -143,7 +143,7 @@ impl Running {
     async fn stop(mut self) {
         self.tasks.shutdown().await;
         self.shared.with(Machine::close);
-        if let Some(Err(error)) = self.folder.take().map(Folder::close) {
+        if let Some(Err(error)) = self.folder.take().map(DataDir::close) {
             tracing::warn!(%error, "cannot close the data directory cleanly; it is checked at the next start");
         }
         self.control.shutdown().await;
@@ -163,18 +163,18 @@ fn declared(builder: &Builder) -> Vec<Listener> {
 }
 
 /// Binds every listener of every broker.
-async fn listen(builder: &Builder, listeners: &[Listener]) -> Result<Vec<(i32, Arc<Door>, TcpListener)>, Error> {
-    let mut ports = Ports::remembered(builder.folder.as_deref());
+async fn listen(builder: &Builder, listeners: &[Listener]) -> Result<Vec<(i32, Arc<Acceptor>, TcpListener)>, Error> {
+    let mut ports = Ports::load(builder.folder.as_deref());
     let mut sockets = Vec::new();
     for listener in listeners {
-        let door = Arc::new(Door { listener: listener.name.clone(), tls: listener.acceptor()? });
+        let acceptor = Arc::new(Acceptor { listener: listener.name.clone(), tls: listener.acceptor()? });
         for index in 0..builder.brokers {
             let broker = i32::from(index) + 1;
             let socket = ports.listen(broker, &listener.name, listener.port_at(index)).await?;
-            sockets.push((broker, Arc::clone(&door), socket));
+            sockets.push((broker, Arc::clone(&acceptor), socket));
         }
     }
-    ports.remember()?;
+    ports.save()?;
     Ok(sockets)
 }
 
@@ -182,9 +182,9 @@ async fn listen(builder: &Builder, listeners: &[Listener]) -> Result<Vec<(i32, A
 fn open(
     builder: &Builder,
     listeners: &[Listener],
-    opened: Opened,
-) -> Result<(Machine, Option<Folder>, Recovery), Error> {
-    let Opened { folder, metadata, journal, logs, recovery } = opened;
+    opened: Storage,
+) -> Result<(Machine, Option<DataDir>, Recovery), Error> {
+    let Storage { folder, metadata, journal, logs, recovery } = opened;
     let with_sasl = listeners.iter().filter(|listener| listener.protocol.has_sasl());
     let settings = Settings {
         folder: builder.folder.clone(),
@@ -196,8 +196,8 @@ fn open(
     let mut machine = Machine::new(settings, metadata, journal, logs, now());
     let failed = |source| Error::Folder { folder: builder.folder.clone().unwrap_or_default(), source };
     if machine.metadata.cluster_id.is_empty() {
-        let birth = birth(&machine);
-        machine.commit(birth).map_err(failed)?;
+        let bootstrap_changes = bootstrap_changes(&machine);
+        machine.commit(bootstrap_changes).map_err(failed)?;
     }
     let users = crate::api::security::scram::of_users(&machine);
     machine.commit(users).map_err(failed)?;
@@ -205,7 +205,7 @@ fn open(
 }
 
 /// Returns the initial metadata changes of a new cluster.
-fn birth(machine: &Machine) -> Vec<Change> {
+fn bootstrap_changes(machine: &Machine) -> Vec<Change> {
     let cluster_id = URL_SAFE_NO_PAD.encode(uuid::Uuid::new_v4().as_bytes());
     let features =
         FEATURES.iter().map(|(name, _, level)| Change::FeatureChanged { name: (*name).to_owned(), level: *level });

@@ -17,88 +17,90 @@ use crate::api::quota;
 
 /// The maximum number of pending connections.
 const BACKLOG: u32 = 1024;
-/// The timeout for a broker's listeners to open or close, and for a TLS handshake.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The timeout for a broker's listeners to open or close.
+const STATE_CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time that a client has to complete the TLS handshake.
+const TLS_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The name and TLS configuration with which a listener accepts connections.
-pub(crate) struct Door {
+pub(crate) struct Acceptor {
     pub(crate) listener: String,
     pub(crate) tls: Option<TlsAcceptor>,
 }
 
 /// Tracks whether each broker's listeners should be open, and whether they are.
 #[derive(Debug)]
-pub(crate) struct Doors {
-    wanted: BTreeMap<i32, watch::Sender<bool>>,
+pub(crate) struct Acceptors {
+    desired: BTreeMap<i32, watch::Sender<bool>>,
     /// For each broker, the total number of listeners and the number that are open.
-    reached: Mutex<BTreeMap<i32, (usize, usize)>>,
-    moved: Condvar,
+    actual: Mutex<BTreeMap<i32, (usize, usize)>>,
+    changed: Condvar,
 }
 
-impl Doors {
+impl Acceptors {
     pub(crate) fn new(brokers: impl Iterator<Item = i32>) -> Self {
-        let wanted = brokers.map(|broker| (broker, watch::Sender::new(true))).collect();
-        Self { wanted, reached: Mutex::default(), moved: Condvar::new() }
+        let desired = brokers.map(|broker| (broker, watch::Sender::new(true))).collect();
+        Self { desired, actual: Mutex::default(), changed: Condvar::new() }
     }
 
     /// Requests that a broker's listeners open or close.
-    pub(crate) fn want(&self, broker: i32, open: bool) {
-        if let Some(wanted) = self.wanted.get(&broker) {
-            wanted.send_replace(open);
+    pub(crate) fn set_open(&self, broker: i32, open: bool) {
+        if let Some(desired) = self.desired.get(&broker) {
+            desired.send_replace(open);
         }
     }
 
     /// Blocks until every listener is in its requested state, or the timeout expires.
-    pub(crate) fn settle(&self) {
-        let reached = self.reached.lock().unwrap_or_else(PoisonError::into_inner);
-        let differs = |reached: &mut BTreeMap<i32, (usize, usize)>| {
-            let open = |broker: &i32| self.wanted.get(broker).is_some_and(|wanted| *wanted.borrow());
-            reached.iter().any(|(broker, (all, opened))| *opened != if open(broker) { *all } else { 0 })
+    pub(crate) fn wait_for_desired_state(&self) {
+        let actual = self.actual.lock().unwrap_or_else(PoisonError::into_inner);
+        let differs = |actual: &mut BTreeMap<i32, (usize, usize)>| {
+            let open = |broker: &i32| self.desired.get(broker).is_some_and(|desired| *desired.borrow());
+            actual.iter().any(|(broker, (all, opened))| *opened != if open(broker) { *all } else { 0 })
         };
-        drop(self.moved.wait_timeout_while(reached, PATIENCE, differs));
+        drop(self.changed.wait_timeout_while(actual, STATE_CHANGE_TIMEOUT, differs));
     }
 
     fn add(&self, broker: i32) {
-        let mut reached = self.reached.lock().unwrap_or_else(PoisonError::into_inner);
-        let (all, open) = reached.entry(broker).or_default();
+        let mut actual = self.actual.lock().unwrap_or_else(PoisonError::into_inner);
+        let (all, open) = actual.entry(broker).or_default();
         (*all, *open) = (*all + 1, *open + 1);
     }
 
-    fn turned(&self, broker: i32, open: bool) {
-        let mut reached = self.reached.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, opened)) = reached.get_mut(&broker) {
+    fn record_state(&self, broker: i32, open: bool) {
+        let mut actual = self.actual.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, opened)) = actual.get_mut(&broker) {
             *opened = if open { *opened + 1 } else { opened.saturating_sub(1) };
         }
-        self.moved.notify_all();
+        self.changed.notify_all();
     }
 }
 
 /// Runs one listener of one broker until the task is aborted. The listener closes and reopens with its broker.
-pub(crate) async fn keep(shared: Arc<Shared>, broker: i32, door: Arc<Door>, socket: TcpListener) {
-    let Some(wanted) = shared.doors.wanted.get(&broker) else { return };
-    let (mut wanted, Ok(address)) = (wanted.subscribe(), socket.local_addr()) else { return };
-    shared.doors.add(broker);
+pub(crate) async fn run(shared: Arc<Shared>, broker: i32, acceptor: Arc<Acceptor>, socket: TcpListener) {
+    let Some(desired) = shared.acceptors.desired.get(&broker) else { return };
+    let (mut desired, Ok(address)) = (desired.subscribe(), socket.local_addr()) else { return };
+    shared.acceptors.add(broker);
     let mut socket = Some(socket);
     loop {
         if let Some(open) = socket.take() {
             let mut connections = JoinSet::new();
             tokio::select! {
-                () = admit(&shared, broker, &door, &open, &mut connections) => {}
-                _ = wanted.wait_for(|open| !open) => {}
+                () = accept_connections(&shared, broker, &acceptor, &open, &mut connections) => {}
+                _ = desired.wait_for(|open| !open) => {}
             }
             drop(open);
             connections.shutdown().await;
         }
-        let kept = reserve(address);
-        shared.doors.turned(broker, false);
-        if wanted.wait_for(|open| *open).await.is_err() {
+        let reserved = reserve(address);
+        shared.acceptors.record_state(broker, false);
+        if desired.wait_for(|open| *open).await.is_err() {
             return;
         }
-        match kept.and_then(|kept| kept.listen(BACKLOG)) {
+        match reserved.and_then(|reserved| reserved.listen(BACKLOG)) {
             Ok(open) => socket = Some(open),
             Err(error) => tracing::error!(%error, %address, "cannot reopen a broker's listener"),
         }
-        shared.doors.turned(broker, true);
+        shared.acceptors.record_state(broker, true);
     }
 }
 
@@ -110,17 +112,17 @@ fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {
     Ok(socket)
 }
 
-async fn admit(
+async fn accept_connections(
     shared: &Arc<Shared>,
     broker: i32,
-    door: &Arc<Door>,
+    acceptor: &Arc<Acceptor>,
     socket: &TcpListener,
     connections: &mut JoinSet<()>,
 ) {
     loop {
         match socket.accept().await {
             Ok((stream, peer)) => {
-                connections.spawn(serve(Arc::clone(shared), broker, Arc::clone(door), stream, peer));
+                connections.spawn(serve(Arc::clone(shared), broker, Arc::clone(acceptor), stream, peer));
             }
             Err(error) => {
                 // The process is probably out of file descriptors. Wait for some existing connections to close.
@@ -132,7 +134,7 @@ async fn admit(
     }
 }
 
-async fn serve(shared: Arc<Shared>, broker: i32, door: Arc<Door>, stream: TcpStream, peer: SocketAddr) {
+async fn serve(shared: Arc<Shared>, broker: i32, acceptor: Arc<Acceptor>, stream: TcpStream, peer: SocketAddr) {
     if let Err(error) = stream.set_nodelay(true) {
         tracing::debug!(%error, "nodelay");
     }
@@ -141,21 +143,21 @@ async fn serve(shared: Arc<Shared>, broker: i32, door: Arc<Door>, stream: TcpStr
         return;
     }
     let id = ConnectionId(shared.next_id());
-    let mut known = shared.with(|machine| machine.connected(id, broker, &door.listener, peer.ip()));
-    let _leaves = Leaves { shared: &shared, id };
-    let served = match &door.tls {
-        None => connection::serve(Arc::clone(&shared), known, stream).await,
-        Some(acceptor) => {
-            let stream = match tokio::time::timeout(PATIENCE, acceptor.accept(stream)).await {
+    let mut state = shared.with(|machine| machine.connected(id, broker, &acceptor.listener, peer.ip()));
+    let _guard = DisconnectGuard { shared: &shared, id };
+    let served = match &acceptor.tls {
+        None => connection::serve(Arc::clone(&shared), state, stream).await,
+        Some(tls_acceptor) => {
+            let stream = match tokio::time::timeout(TLS_HANDSHAKE_TIMEOUT, tls_acceptor.accept(stream)).await {
                 Ok(Ok(stream)) => stream,
                 Ok(Err(error)) => return tracing::debug!(%peer, %error, "TLS handshake failed"),
                 Err(_) => return tracing::debug!(%peer, "TLS handshake timed out"),
             };
             let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
             if let Some(principal) = certificate.and_then(tls::principal) {
-                known.principal = principal;
+                state.principal = principal;
             }
-            connection::serve(Arc::clone(&shared), known, stream).await
+            connection::serve(Arc::clone(&shared), state, stream).await
         }
     };
     if let Err(error) = served {
@@ -164,12 +166,12 @@ async fn serve(shared: Arc<Shared>, broker: i32, door: Arc<Door>, stream: TcpStr
 }
 
 /// Notifies the state machine that a connection has closed, even if its task was aborted.
-struct Leaves<'a> {
+struct DisconnectGuard<'a> {
     shared: &'a Shared,
     id: ConnectionId,
 }
 
-impl Drop for Leaves<'_> {
+impl Drop for DisconnectGuard<'_> {
     fn drop(&mut self) {
         self.shared.disconnected(self.id);
     }

@@ -15,10 +15,10 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::oneshot;
 
 use super::faults::Admission;
-use super::shared::{Answer, Shared, panicked};
+use super::shared::{ResponseAction, Shared, panic_message};
 use crate::api::admin::versions;
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{Connection, Ticket};
+use crate::api::machine::{Connection, RequestId};
 use crate::api::quota::throttle_time;
 use crate::protocol::frame::{self, FrameError};
 use crate::storage::config::ClusterConfig;
@@ -26,7 +26,7 @@ use crate::storage::config::ClusterConfig;
 /// The size of one read, which is also the limit for reading ahead while a request is parked.
 const READ_SIZE: usize = 64 * 1024;
 /// An empty buffer with more capacity than this is released.
-const KEPT_BUFFER: usize = 4 * READ_SIZE;
+const MAX_IDLE_BUFFER: usize = 4 * READ_SIZE;
 
 /// The limits of a connection, from the broker configs.
 #[derive(Clone, Copy, Debug)]
@@ -51,7 +51,7 @@ impl Limits {
 
 /// The reason why a connection was closed abnormally.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Ended {
+pub(crate) enum ConnectionError {
     #[error("socket error")]
     Io(#[from] io::Error),
     #[error(transparent)]
@@ -69,7 +69,7 @@ pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     shared: Arc<Shared>,
     connection: Connection,
     stream: S,
-) -> Result<(), Ended> {
+) -> Result<(), ConnectionError> {
     let limits = shared.limits();
     let (input, output) = (BytesMut::new(), BytesMut::new());
     Server { shared, connection, stream, limits, input, output }.run().await
@@ -86,23 +86,23 @@ struct Server<S> {
 
 /// What to do with a connection after a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Then {
-    GoOn,
+enum NextStep {
+    Continue,
     Close,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
-    async fn run(mut self) -> Result<(), Ended> {
+    async fn run(mut self) -> Result<(), ConnectionError> {
         loop {
             loop {
                 let limit = self.frame_limit();
                 let Some(frame) = frame::take(&mut self.input, limit)? else { break };
-                let then = self.answer(frame).await?;
+                let next = self.handle_frame(frame).await?;
                 // Responses to pipelined requests are flushed together, up to a limit.
-                if then == Then::Close || self.output.len() > READ_SIZE {
+                if next == NextStep::Close || self.output.len() > READ_SIZE {
                     self.flush().await?;
                 }
-                if then == Then::Close {
+                if next == NextStep::Close {
                     return Ok(());
                 }
             }
@@ -114,26 +114,26 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
     }
 
     /// Reads more input. The buffer at most doubles for each read, so a declared length alone cannot reserve memory.
-    async fn fill(&mut self) -> Result<usize, Ended> {
+    async fn fill(&mut self) -> Result<usize, ConnectionError> {
         let missing = match frame::length(&self.input, self.frame_limit())? {
             Some(length) => (4 + length).saturating_sub(self.input.len()).min(self.input.len().max(READ_SIZE)),
             None => READ_SIZE,
         };
-        if self.input.is_empty() && self.input.capacity() > KEPT_BUFFER {
+        if self.input.is_empty() && self.input.capacity() > MAX_IDLE_BUFFER {
             self.input = BytesMut::new();
         }
         self.input.reserve(missing);
-        within(self.limits.idle, self.stream.read_buf(&mut self.input)).await
+        with_idle_timeout(self.limits.idle, self.stream.read_buf(&mut self.input)).await
     }
 
-    async fn flush(&mut self) -> Result<(), Ended> {
+    async fn flush(&mut self) -> Result<(), ConnectionError> {
         while !self.output.is_empty() {
-            if within(self.limits.idle, self.stream.write_buf(&mut self.output)).await? == 0 {
+            if with_idle_timeout(self.limits.idle, self.stream.write_buf(&mut self.output)).await? == 0 {
                 return Err(io::Error::from(io::ErrorKind::WriteZero).into());
             }
         }
-        within(self.limits.idle, self.stream.flush()).await?;
-        if self.output.capacity() > KEPT_BUFFER {
+        with_idle_timeout(self.limits.idle, self.stream.flush()).await?;
+        if self.output.capacity() > MAX_IDLE_BUFFER {
             self.output = BytesMut::new();
         }
         Ok(())
@@ -145,54 +145,55 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
     }
 
     /// Handles one frame.
-    async fn answer(&mut self, frame: Bytes) -> Result<Then, Ended> {
+    async fn handle_frame(&mut self, frame: Bytes) -> Result<NextStep, ConnectionError> {
         if self.connection.sasl.takes_raw_tokens() {
-            return self.answer_token(&frame).await;
+            return self.handle_raw_token(&frame).await;
         }
-        let request = caught(|| frame::read(frame))??;
+        let request = catch_panic(|| frame::read(frame))??;
         let (api, version, correlation) = (request.api, request.version, request.correlation);
         let Some(body) = request.body else {
             let response = ResponseKind::from(versions::unsupported());
             frame::write(&mut self.output, ApiKey::ApiVersions, 0, correlation, &response)?;
-            return Ok(Then::GoOn);
+            return Ok(NextStep::Continue);
         };
-        let request = Request { ticket: Ticket(self.shared.next_id()), version, client_id: request.client_id, body };
+        let request =
+            Request { request_id: RequestId(self.shared.next_id()), version, client_id: request.client_id, body };
         let admission = self.shared.admit(&self.connection, api, &request).await;
-        let is_mute = matches!(admission, Admission::HandleMutely);
-        let answer = match admission {
-            Admission::Handle | Admission::HandleMutely => self.shared.handle(&mut self.connection, request),
-            Admission::Answer(response) => Answer::Now(response),
-            Admission::Close => Answer::Close,
+        let drop_response = matches!(admission, Admission::HandleAndDropResponse);
+        let action = match admission {
+            Admission::Handle | Admission::HandleAndDropResponse => self.shared.handle(&mut self.connection, request),
+            Admission::Respond(response) => ResponseAction::Now(response),
+            Admission::Close => ResponseAction::Close,
         };
-        let response = match answer {
-            Answer::Now(response) => response,
-            Answer::Later(receiver) => match self.wait(receiver).await? {
+        let response = match action {
+            ResponseAction::Now(response) => response,
+            ResponseAction::Later(receiver) => match self.wait(receiver).await? {
                 Some(response) => response,
-                None => return Ok(Then::Close),
+                None => return Ok(NextStep::Close),
             },
-            Answer::Silent => {
-                self.pause(u64::try_from(self.connection.muted).ok().map(Duration::from_millis)).await?;
-                return Ok(Then::GoOn);
+            ResponseAction::NoResponse => {
+                self.mute(u64::try_from(self.connection.mute_ms).ok().map(Duration::from_millis)).await?;
+                return Ok(NextStep::Continue);
             }
-            Answer::Close => return Ok(Then::Close),
-            Answer::Last(response, after) => {
+            ResponseAction::Close => return Ok(NextStep::Close),
+            ResponseAction::ReplyThenClose(response, after) => {
                 self.flush().await?;
                 tokio::time::sleep(after).await;
-                caught(|| frame::write(&mut self.output, api, version, correlation, &response))??;
-                return Ok(Then::Close);
+                catch_panic(|| frame::write(&mut self.output, api, version, correlation, &response))??;
+                return Ok(NextStep::Close);
             }
         };
-        if is_mute {
-            return Ok(Then::Close);
+        if drop_response {
+            return Ok(NextStep::Close);
         }
-        self.shared.thawed(self.connection.broker).await;
+        self.shared.wait_while_frozen(self.connection.broker).await;
         frame::write(&mut self.output, api, version, correlation, &response)?;
-        self.pause(throttle_time(&response)).await?;
-        Ok(Then::GoOn)
+        self.mute(throttle_time(&response)).await?;
+        Ok(NextStep::Continue)
     }
 
     /// Mutes the connection of a throttled client, after sending the response that has the throttle time (KIP-219).
-    async fn pause(&mut self, time: Option<Duration>) -> Result<(), Ended> {
+    async fn mute(&mut self, time: Option<Duration>) -> Result<(), ConnectionError> {
         if let Some(time) = time.filter(|time| !time.is_zero()) {
             self.flush().await?;
             tokio::time::sleep(time).await;
@@ -201,17 +202,17 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
     }
 
     /// Handles a SASL token without a request header, as clients send it after `SaslHandshake` v0.
-    async fn answer_token(&mut self, token: &[u8]) -> Result<Then, Ended> {
-        self.shared.thawed(self.connection.broker).await;
+    async fn handle_raw_token(&mut self, token: &[u8]) -> Result<NextStep, ConnectionError> {
+        self.shared.wait_while_frozen(self.connection.broker).await;
         match self.shared.raw_token(&mut self.connection, token) {
-            Ok(answer) => {
-                self.output.put_i32(i32::try_from(answer.len()).map_err(anyhow::Error::from)?);
-                self.output.extend_from_slice(&answer);
-                Ok(Then::GoOn)
+            Ok(action) => {
+                self.output.put_i32(i32::try_from(action.len()).map_err(anyhow::Error::from)?);
+                self.output.extend_from_slice(&action);
+                Ok(NextStep::Continue)
             }
             Err(after) => {
                 tokio::time::sleep(after).await;
-                Ok(Then::Close)
+                Ok(NextStep::Close)
             }
         }
     }
@@ -221,7 +222,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
     async fn wait(
         &mut self,
         mut receiver: oneshot::Receiver<Box<ResponseKind>>,
-    ) -> Result<Option<Box<ResponseKind>>, Ended> {
+    ) -> Result<Option<Box<ResponseKind>>, ConnectionError> {
         self.flush().await?;
         while self.input.len() < READ_SIZE {
             self.input.reserve(READ_SIZE - self.input.len());
@@ -236,14 +237,17 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
 }
 
 /// Turns a panic in the codec into an error, which closes the connection as any malformed frame does.
-fn caught<T>(work: impl FnOnce() -> T) -> Result<T, Ended> {
-    catch_unwind(AssertUnwindSafe(work)).map_err(|panic| Ended::Panicked(panicked(&*panic).to_owned()))
+fn catch_panic<T>(work: impl FnOnce() -> T) -> Result<T, ConnectionError> {
+    catch_unwind(AssertUnwindSafe(work)).map_err(|panic| ConnectionError::Panicked(panic_message(&*panic).to_owned()))
 }
 
 /// Runs a socket operation, and fails if it exceeds the connection's idle timeout.
-async fn within<T>(limit: Option<Duration>, work: impl Future<Output = io::Result<T>>) -> Result<T, Ended> {
+async fn with_idle_timeout<T>(
+    limit: Option<Duration>,
+    work: impl Future<Output = io::Result<T>>,
+) -> Result<T, ConnectionError> {
     match limit {
-        Some(limit) => Ok(tokio::time::timeout(limit, work).await.map_err(|_| Ended::Idle)??),
+        Some(limit) => Ok(tokio::time::timeout(limit, work).await.map_err(|_| ConnectionError::Idle)??),
         None => Ok(work.await?),
     }
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use kafka_protocol::messages::{ApiKey, ResponseKind};
 
 use super::shared::Shared;
-use crate::api::fault::gate::{self, Asked, Gate};
+use crate::api::fault::gate::{self, Gate, RequestInfo};
 use crate::api::machine::dispatch::Request;
 use crate::api::machine::{Connection, Machine};
 use crate::api::status::Status;
@@ -15,9 +15,9 @@ use crate::api::status::Status;
 pub(crate) enum Admission {
     Handle,
     /// Handle the request, then close the connection without a response.
-    HandleMutely,
+    HandleAndDropResponse,
     /// Send this response without handling the request.
-    Answer(Box<ResponseKind>),
+    Respond(Box<ResponseKind>),
     /// Close the connection without handling the request.
     Close,
 }
@@ -32,7 +32,7 @@ impl Shared {
             result
         });
         self.changes.send_modify(|count| *count += 1);
-        self.doors.settle();
+        self.acceptors.wait_for_desired_state();
         result
     }
 
@@ -44,11 +44,11 @@ impl Shared {
         let mut changes = self.changes.subscribe();
         loop {
             let (client_id, version) = (request.client_id.as_str(), request.version);
-            let asked = Asked { broker: connection.broker, client_id, api, version, body: &request.body };
-            match self.with(|machine| gate::gate(machine, asked)) {
+            let info = RequestInfo { broker: connection.broker, client_id, api, version, body: &request.body };
+            match self.with(|machine| gate::gate(machine, info)) {
                 Gate::Pass => return Admission::Handle,
-                Gate::Mute => return Admission::HandleMutely,
-                Gate::Answer(response) => return Admission::Answer(response),
+                Gate::DropResponse => return Admission::HandleAndDropResponse,
+                Gate::Respond(response) => return Admission::Respond(response),
                 Gate::Close => return Admission::Close,
                 Gate::Delay(time) => {
                     tokio::time::sleep(time).await;
@@ -61,12 +61,12 @@ impl Shared {
     }
 
     /// Waits while a broker is frozen.
-    pub(crate) async fn thawed(&self, broker: i32) {
+    pub(crate) async fn wait_while_frozen(&self, broker: i32) {
         if !self.faulty.load(Ordering::Acquire) {
             return;
         }
         let mut changes = self.changes.subscribe();
-        while self.with(|machine| gate::is_held(machine, broker)) {
+        while self.with(|machine| gate::is_blocked(machine, broker)) {
             if changes.changed().await.is_err() {
                 return;
             }
@@ -80,12 +80,12 @@ impl Shared {
     }
 
     /// Requests a shutdown of the cluster.
-    pub(crate) fn ask_to_stop(&self) {
+    pub(crate) fn request_stop(&self) {
         self.stop.notify_one();
     }
 
     /// Waits until a shutdown is requested.
-    pub(crate) async fn asked_to_stop(&self) {
+    pub(crate) async fn stop_requested(&self) {
         self.stop.notified().await;
     }
 }

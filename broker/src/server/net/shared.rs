@@ -10,23 +10,23 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use kafka_protocol::messages::ResponseKind;
 use tokio::sync::{Notify, oneshot, watch};
 
-use super::acceptor::Doors;
+use super::acceptor::Acceptors;
 use super::connection::Limits;
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{Connection, ConnectionId, Effect, Machine, Outcome, Ticket};
+use crate::api::machine::{Connection, ConnectionId, Effect, Machine, Outcome, RequestId};
 use crate::api::security::sasl;
 use crate::protocol::Timestamp;
 
 /// The delay before a tick that panicked is retried, in milliseconds.
-const AFTER_PANIC: Timestamp = 1000;
+const PANIC_BACKOFF_MS: Timestamp = 1000;
 
 /// The state that all connections share.
 #[derive(Debug)]
 pub(crate) struct Shared {
     inner: Mutex<Inner>,
-    alarm: Notify,
-    tickets: AtomicU64,
-    pub(super) doors: Doors,
+    timer_wakeup: Notify,
+    request_ids: AtomicU64,
+    pub(super) acceptors: Acceptors,
     /// Whether any fault is active. If none is, requests skip the fault check.
     pub(super) faulty: AtomicBool,
     /// Counts changes of the active faults, to wake blocked requests.
@@ -38,29 +38,29 @@ pub(crate) struct Shared {
 #[derive(Debug)]
 struct Inner {
     machine: Machine,
-    waiting: HashMap<Ticket, oneshot::Sender<Box<ResponseKind>>>,
+    waiting: HashMap<RequestId, oneshot::Sender<Box<ResponseKind>>>,
 }
 
 /// How a connection responds to a request.
 #[derive(Debug)]
-pub(crate) enum Answer {
+pub(crate) enum ResponseAction {
     Now(Box<ResponseKind>),
     Later(oneshot::Receiver<Box<ResponseKind>>),
-    Silent,
+    NoResponse,
     Close,
     /// Send the response after a delay, then close the connection.
-    Last(Box<ResponseKind>, Duration),
+    ReplyThenClose(Box<ResponseKind>, Duration),
 }
 
 impl Shared {
     pub(crate) fn new(machine: Machine) -> Self {
-        let doors = Doors::new(machine.metadata.brokers.keys().copied());
+        let acceptors = Acceptors::new(machine.metadata.brokers.keys().copied());
         let inner = Mutex::new(Inner { machine, waiting: HashMap::new() });
         Self {
             inner,
-            alarm: Notify::new(),
-            tickets: AtomicU64::new(1),
-            doors,
+            timer_wakeup: Notify::new(),
+            request_ids: AtomicU64::new(1),
+            acceptors,
             faulty: AtomicBool::new(false),
             changes: watch::Sender::new(0),
             stop: Notify::new(),
@@ -70,7 +70,7 @@ impl Shared {
 
     /// Returns a unique id for a request or a connection.
     pub(crate) fn next_id(&self) -> u64 {
-        self.tickets.fetch_add(1, Ordering::Relaxed)
+        self.request_ids.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Returns the limits for a new connection.
@@ -80,8 +80,8 @@ impl Shared {
 
     /// Handles one request. A panic in the handler closes only this connection, and the state machine keeps any changes
     /// that the handler had already made.
-    pub(crate) fn handle(&self, connection: &mut Connection, request: Request) -> Answer {
-        let ticket = request.ticket;
+    pub(crate) fn handle(&self, connection: &mut Connection, request: Request) -> ResponseAction {
+        let request_id = request.request_id;
         let mut inner = self.lock();
         let before = inner.machine.deadline();
         let started = inner.machine.times_requests().then(Instant::now);
@@ -89,26 +89,26 @@ impl Shared {
         if let Some(started) = started {
             connection.spent += u64::try_from(started.elapsed().as_nanos()).unwrap_or(u64::MAX);
         }
-        let answer = match handled {
-            Ok(Outcome::Reply(response)) => Answer::Now(response),
+        let result = match handled {
+            Ok(Outcome::Reply(response)) => ResponseAction::Now(response),
             Ok(Outcome::Parked) => {
                 let (sender, receiver) = oneshot::channel();
-                inner.waiting.insert(ticket, sender);
-                Answer::Later(receiver)
+                inner.waiting.insert(request_id, sender);
+                ResponseAction::Later(receiver)
             }
-            Ok(Outcome::Silent) => Answer::Silent,
-            Ok(Outcome::Close) => Answer::Close,
-            Ok(Outcome::Last { response, after }) => Answer::Last(response, after),
+            Ok(Outcome::NoResponse) => ResponseAction::NoResponse,
+            Ok(Outcome::Close) => ResponseAction::Close,
+            Ok(Outcome::ReplyThenClose { response, after }) => ResponseAction::ReplyThenClose(response, after),
             Err(panic) => {
                 tracing::error!(
-                    reason = panicked(&*panic),
+                    reason = panic_message(&*panic),
                     "the broker panicked while handling a request; the connection is closed"
                 );
-                Answer::Close
+                ResponseAction::Close
             }
         };
-        self.settle(&mut inner, before);
-        answer
+        self.perform_effects(&mut inner, before);
+        result
     }
 
     /// Handles a SASL token without a request header. Returns the response token, or else the delay before the
@@ -121,9 +121,9 @@ impl Shared {
     pub(crate) fn with<T>(&self, work: impl FnOnce(&mut Machine) -> T) -> T {
         let mut inner = self.lock();
         let before = inner.machine.deadline();
-        inner.machine.arrive(now());
+        inner.machine.advance_time(now());
         let result = work(&mut inner.machine);
-        self.settle(&mut inner, before);
+        self.perform_effects(&mut inner, before);
         result
     }
 
@@ -134,39 +134,39 @@ impl Shared {
     }
 
     /// Ticks the state machine at each of its deadlines. Never returns.
-    pub(crate) async fn keep_time(self: Arc<Self>) {
+    pub(crate) async fn run_timer(self: Arc<Self>) {
         loop {
             let ticked = catch_unwind(AssertUnwindSafe(|| self.with(|machine| machine.tick(now()))));
             let deadline = ticked.unwrap_or_else(|panic| {
-                tracing::error!(reason = panicked(&*panic), "the broker panicked in a periodic task");
-                Some(now() + AFTER_PANIC)
+                tracing::error!(reason = panic_message(&*panic), "the broker panicked in a periodic task");
+                Some(now() + PANIC_BACKOFF_MS)
             });
             let wait = deadline.map_or(Duration::from_hours(1), |at| {
                 Duration::from_millis(u64::try_from(at - now()).unwrap_or(0).max(1))
             });
             tokio::select! {
                 () = tokio::time::sleep(wait) => {}
-                () = self.alarm.notified() => {}
+                () = self.timer_wakeup.notified() => {}
             }
         }
     }
 
-    fn settle(&self, inner: &mut Inner, before: Option<Timestamp>) {
+    fn perform_effects(&self, inner: &mut Inner, before: Option<Timestamp>) {
         for effect in inner.machine.take_effects() {
             match effect {
-                Effect::Reply(ticket, response) => {
-                    if let Some(sender) = inner.waiting.remove(&ticket) {
+                Effect::Reply(request_id, response) => {
+                    if let Some(sender) = inner.waiting.remove(&request_id) {
                         // The send fails if the connection has closed, in which case the response is not needed.
                         drop(sender.send(response));
                     }
                 }
-                Effect::StopBroker(broker) => self.doors.want(broker, false),
-                Effect::StartBroker(broker) => self.doors.want(broker, true),
+                Effect::StopBroker(broker) => self.acceptors.set_open(broker, false),
+                Effect::StartBroker(broker) => self.acceptors.set_open(broker, true),
             }
         }
         let after = inner.machine.deadline();
         if after.is_some_and(|after| before.is_none_or(|before| after < before)) {
-            self.alarm.notify_one();
+            self.timer_wakeup.notify_one();
         }
     }
 
@@ -177,7 +177,7 @@ impl Shared {
 }
 
 /// Returns the message of a panic.
-pub(super) fn panicked(panic: &(dyn Any + Send)) -> &str {
+pub(super) fn panic_message(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no panic message")
 }

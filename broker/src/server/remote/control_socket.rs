@@ -15,7 +15,7 @@ use crate::error::{Error, FaultError};
 use crate::server::net::shared::Shared;
 
 /// The maximum length of a request, in bytes.
-const LINE_LIMIT: u64 = 1024 * 1024;
+const MAX_LINE_BYTES: u64 = 1024 * 1024;
 
 /// Binds the control socket, replacing any existing file at `path`. The returned future serves it until it is dropped.
 pub(crate) fn open(shared: Arc<Shared>, path: &Path) -> Result<impl Future<Output = ()> + Send + use<>, Error> {
@@ -24,30 +24,30 @@ pub(crate) fn open(shared: Arc<Shared>, path: &Path) -> Result<impl Future<Outpu
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
         _ => {}
     }
-    let socket = short(path, |path| UnixListener::bind(path)).map_err(failed)?;
+    let socket = with_short_path(path, |path| UnixListener::bind(path)).map_err(failed)?;
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600)).map_err(failed)?;
-    let left = Left(path.to_owned());
+    let guard = SocketFileGuard(path.to_owned());
     Ok(async move {
-        let _left = left;
-        let mut conversations = JoinSet::new();
+        let _guard = guard;
+        let mut clients = JoinSet::new();
         while let Ok((stream, _)) = socket.accept().await {
-            conversations.spawn(converse(Arc::clone(&shared), stream));
-            while conversations.try_join_next().is_some() {}
+            clients.spawn(serve_client(Arc::clone(&shared), stream));
+            while clients.try_join_next().is_some() {}
         }
     })
 }
 
 /// Deletes the socket file when the server stops.
-struct Left(PathBuf);
+struct SocketFileGuard(PathBuf);
 
-impl Drop for Left {
+impl Drop for SocketFileGuard {
     fn drop(&mut self) {
         drop(std::fs::remove_file(&self.0));
     }
 }
 
 /// Calls `open` with the socket's path, or with a shorter alias if the path exceeds the limit for Unix sockets.
-pub(crate) fn short<T>(path: &Path, open: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
+pub(crate) fn with_short_path<T>(path: &Path, open: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
     let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else { return open(path) };
     if path.as_os_str().len() <= host::MAX_SOCKET_PATH {
         return open(path);
@@ -56,19 +56,19 @@ pub(crate) fn short<T>(path: &Path, open: impl FnOnce(&Path) -> io::Result<T>) -
     open(&alias.path().join(name))
 }
 
-async fn converse(shared: Arc<Shared>, stream: UnixStream) {
+async fn serve_client(shared: Arc<Shared>, stream: UnixStream) {
     let (reader, mut writer) = stream.into_split();
-    let mut lines = BufReader::new(tokio::io::AsyncReadExt::take(reader, LINE_LIMIT)).lines();
+    let mut lines = BufReader::new(tokio::io::AsyncReadExt::take(reader, MAX_LINE_BYTES)).lines();
     while let Ok(Some(line)) = lines.next_line().await {
-        lines.get_mut().get_mut().set_limit(LINE_LIMIT);
-        let (reply, ends) = answer(&shared, &line).await;
+        lines.get_mut().get_mut().set_limit(MAX_LINE_BYTES);
+        let (reply, ends) = handle_line(&shared, &line).await;
         let mut text = serde_json::to_string(&reply).unwrap_or_default();
         text.push('\n');
         if writer.write_all(text.as_bytes()).await.is_err() {
             return;
         }
         if ends {
-            shared.ask_to_stop();
+            shared.request_stop();
             // Keep the connection open until the shutdown is complete.
             return std::future::pending().await;
         }
@@ -76,7 +76,7 @@ async fn converse(shared: Arc<Shared>, stream: UnixStream) {
 }
 
 /// Returns the reply to one request, and whether the cluster must stop.
-async fn answer(shared: &Arc<Shared>, line: &str) -> (Reply, bool) {
+async fn handle_line(shared: &Arc<Shared>, line: &str) -> (Reply, bool) {
     let not_understood = |reason: String| (Reply::NotUnderstood { reason, version: VERSION }, false);
     match serde_json::from_str::<Line>(line) {
         Ok(Line { version, .. }) if version != VERSION => {

@@ -55,9 +55,9 @@ impl Definition {
     /// # Errors
     ///
     /// Returns Kafka's error message if the value is invalid.
-    pub(crate) fn normal(&self, value: &str) -> Result<String, String> {
+    pub(crate) fn normalize(&self, value: &str) -> Result<String, String> {
         let normal = parse(self, value)?;
-        hold(self, &normal)?;
+        check_constraint(self, &normal)?;
         Ok(normal)
     }
 }
@@ -82,13 +82,13 @@ fn parse(definition: &Definition, value: &str) -> Result<String, String> {
         Type::Short => number(trimmed.parse::<i16>().ok().map(|value| value.to_string())),
         Type::Long => number(trimmed.parse::<i64>().ok().map(|value| value.to_string())),
         Type::Double => number(trimmed.parse::<f64>().ok().map(java_double)),
-        Type::List => Ok(without_repeats(list(trimmed)).join(",")),
+        Type::List => Ok(deduplicated(list(trimmed)).join(",")),
         Type::String | Type::Class | Type::Password => Ok(trimmed.to_owned()),
     }
 }
 
 /// Kafka removes duplicates from lists.
-fn without_repeats(items: Vec<&str>) -> Vec<&str> {
+fn deduplicated(items: Vec<&str>) -> Vec<&str> {
     let mut once = Vec::new();
     for item in items {
         if !once.contains(&item) {
@@ -103,29 +103,29 @@ pub(crate) fn list(value: &str) -> Vec<&str> {
     if value.trim().is_empty() { Vec::new() } else { value.trim().split(',').map(str::trim).collect() }
 }
 
-fn hold(definition: &Definition, value: &str) -> Result<(), String> {
-    let refuse = |why: String| Err(invalid(definition.name, value, &why));
+fn check_constraint(definition: &Definition, value: &str) -> Result<(), String> {
+    let reject = |why: String| Err(invalid(definition.name, value, &why));
     match &definition.check {
         Check::Range { min, max } => match (min, max) {
-            (Some(min), _) if below(value, min) => refuse(format!("Value must be at least {min}")),
-            (_, Some(max)) if below(max, value) => refuse(format!("Value must be no more than {max}")),
+            (Some(min), _) if below(value, min) => reject(format!("Value must be at least {min}")),
+            (_, Some(max)) if below(max, value) => reject(format!("Value must be no more than {max}")),
             _ => Ok(()),
         },
-        Check::OneOf(of) if !of.contains(&value) => refuse(format!("String must be one of: {}", of.join(", "))),
+        Check::OneOf(of) if !of.contains(&value) => reject(format!("String must be one of: {}", of.join(", "))),
         Check::OneOfAnyCase(of) if !of.iter().any(|known| known.eq_ignore_ascii_case(value)) => {
-            refuse(format!("String must be one of (case insensitive): {}", of.join(", ")))
+            reject(format!("String must be one of (case insensitive): {}", of.join(", ")))
         }
-        Check::List { empty, of } => hold_list(definition.name, value, *empty, of),
-        Check::NotEmpty if value.is_empty() => refuse("String must be non-empty".to_owned()),
+        Check::List { empty, of } => check_list(definition.name, value, *empty, of),
+        Check::NotEmpty if value.is_empty() => reject("String must be non-empty".to_owned()),
         Check::GzipLevel if value != "-1" && !(1..=9).contains(&value.parse::<i32>().unwrap_or(0)) => {
-            refuse(GZIP_LEVEL.to_owned())
+            reject(GZIP_LEVEL.to_owned())
         }
         Check::ThrottledReplicas if !is_replica_list(value) => {
-            let words = format!("{} must be {THROTTLED_REPLICAS}", definition.name);
-            Err(invalid(definition.name, &format!("[{}]", list(value).join(", ")), &words))
+            let message = format!("{} must be {THROTTLED_REPLICAS}", definition.name);
+            Err(invalid(definition.name, &format!("[{}]", list(value).join(", ")), &message))
         }
         Check::OffsetReset if !is_offset_reset(value) => {
-            refuse(format!("Invalid value `{value}` for configuration {}. {OFFSET_RESET}", definition.name))
+            reject(format!("Invalid value `{value}` for configuration {}. {OFFSET_RESET}", definition.name))
         }
         _ => Ok(()),
     }
@@ -137,7 +137,7 @@ const THROTTLED_REPLICAS: &str = "the literal '*' or a list of replicas in the f
 const OFFSET_RESET: &str =
     "The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.";
 
-fn hold_list(name: &str, value: &str, empty: bool, of: &[&str]) -> Result<(), String> {
+fn check_list(name: &str, value: &str, empty: bool, of: &[&str]) -> Result<(), String> {
     let items = list(value);
     if items.is_empty() && !empty {
         let among = if of.is_empty() { "any non-empty value".to_owned() } else { format!("[{}]", of.join(", ")) };

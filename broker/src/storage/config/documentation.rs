@@ -6,13 +6,13 @@ use super::definition::Definition;
 
 /// Returns the documentation string of a config.
 pub(crate) fn of(definition: &Definition) -> String {
-    match about(definition.name) {
-        Some(sentence) => sentence.to_owned(),
-        None => facts(definition),
+    match description(definition.name) {
+        Some(default_message) => default_message.to_owned(),
+        None => type_and_range(definition),
     }
 }
 
-fn about(name: &str) -> Option<&'static str> {
+fn description(name: &str) -> Option<&'static str> {
     Some(match name {
         "segment.bytes" => "The size in bytes at which a log segment is rolled.",
         "segment.ms" => "The age at which a log segment is rolled even if it is not full.",
@@ -67,7 +67,7 @@ fn about(name: &str) -> Option<&'static str> {
     })
 }
 
-fn facts(definition: &Definition) -> String {
+fn type_and_range(definition: &Definition) -> String {
     let kind = definition.kind.name().to_lowercase();
     let bounds = match &definition.check {
         Check::Range { min: Some(min), max: Some(max) } => format!(" from {min} to {max}"),

@@ -7,7 +7,7 @@ use super::definition::{Scope, definitions};
 use super::sources::listener_config;
 
 /// The defaults that do not depend on the size of the cluster.
-const SMALL: [(&str, &str); 10] = [
+const DEFAULTS: [(&str, &str); 10] = [
     ("auto.create.topics.enable", "false"),
     ("background.threads", "2"),
     ("group.initial.rebalance.delay.ms", "0"),
@@ -21,9 +21,9 @@ const SMALL: [(&str, &str); 10] = [
 ];
 
 /// Returns the static configs of a cluster of this size. The user's `overrides` take precedence.
-pub(crate) fn configs(brokers: u16, person: BTreeMap<String, String>) -> BTreeMap<String, String> {
+pub(crate) fn configs(brokers: u16, overrides: BTreeMap<String, String>) -> BTreeMap<String, String> {
     let mut configs: BTreeMap<String, String> =
-        SMALL.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
+        DEFAULTS.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
     let replicas = brokers.min(3);
     let in_sync = if replicas >= 3 { 2 } else { 1 };
     for (key, value) in [
@@ -38,12 +38,12 @@ pub(crate) fn configs(brokers: u16, person: BTreeMap<String, String>) -> BTreeMa
     ] {
         configs.insert(key.to_owned(), value.to_string());
     }
-    configs.extend(person);
+    configs.extend(overrides);
     configs
 }
 
 /// Configs that differ between brokers, and so cannot be set for the whole cluster.
-const OF_EACH: [&str; 8] = [
+const PER_BROKER_CONFIGS: [&str; 8] = [
     "advertised.listeners",
     "broker.id",
     "broker.rack",
@@ -55,7 +55,7 @@ const OF_EACH: [&str; 8] = [
 ];
 
 /// The authorizer's configs, which are not in the table of definitions.
-const OF_AUTHORIZER: [&str; 2] = ["allow.everyone.if.no.acl.found", "super.users"];
+const AUTHORIZER_CONFIGS: [&str; 2] = ["allow.everyone.if.no.acl.found", "super.users"];
 
 /// Validates the user's static configs. Kafka ignores an unknown name because a plugin may read it. This broker has no
 /// plugins, so an unknown name is an error.
@@ -63,21 +63,21 @@ const OF_AUTHORIZER: [&str; 2] = ["allow.everyone.if.no.acl.found", "super.users
 /// # Errors
 ///
 /// Returns a message about the first invalid config.
-pub(crate) fn check(person: &BTreeMap<String, String>) -> Result<(), String> {
-    person.iter().try_for_each(|(name, value)| check_one(name, value))
+pub(crate) fn check(overrides: &BTreeMap<String, String>) -> Result<(), String> {
+    overrides.iter().try_for_each(|(name, value)| check_one(name, value))
 }
 
 fn check_one(name: &str, value: &str) -> Result<(), String> {
-    if OF_EACH.contains(&name) {
+    if PER_BROKER_CONFIGS.contains(&name) {
         return Err(format!("`{name}` cannot be set: the cluster assigns it to each broker"));
     }
-    if OF_AUTHORIZER.contains(&name) {
+    if AUTHORIZER_CONFIGS.contains(&name) {
         return Ok(());
     }
     let base = listener_config(name).unwrap_or(name);
     let known = |name: &str| definitions(Scope::Broker).get(name);
     if let Some(definition) = known(base).or_else(|| known(base.split_once('.')?.1)) {
-        return definition.normal(value).map(drop);
+        return definition.normalize(value).map(drop);
     }
     let of_topic = definitions(Scope::Topic).get(name).and_then(|definition| definition.synonyms.first());
     Err(match of_topic {

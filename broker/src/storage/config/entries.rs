@@ -7,7 +7,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::ClusterConfig;
 use super::definition::{Definition, Scope, definitions};
-use super::sources::{self, Held, Source};
+use super::sources::{self, Source, SourceValue};
 use crate::storage::metadata::ConfigResource;
 
 /// A config with its effective value.
@@ -28,7 +28,7 @@ impl Entry {
     pub(crate) fn overridden(&self, own: Option<&String>, source: Source) -> Self {
         let mut entry = self.clone();
         if let Some(own) = own {
-            let value = StrBytes::from_string(self.definition.normal(own).unwrap_or_else(|_| own.clone()));
+            let value = StrBytes::from_string(self.definition.normalize(own).unwrap_or_else(|_| own.clone()));
             entry.synonyms.insert(0, synonym(self.name(), Some(value.clone()), source));
             (entry.value, entry.source) = (Some(value), source);
         }
@@ -53,8 +53,8 @@ pub(crate) fn inherited_by_groups(config: ClusterConfig<'_>, broker: i32) -> Vec
 
 fn inherited(config: ClusterConfig<'_>, broker: i32, scope: Scope) -> Vec<Entry> {
     let entry = |definition| {
-        let (value, held) = sources::inherited(config, broker, definition);
-        of(definition, value, held)
+        let (value, sourced) = sources::inherited(config, broker, definition);
+        of(definition, value, sourced)
     };
     sorted(definitions(scope).iter().filter(|definition| !definition.internal).map(entry).collect())
 }
@@ -69,10 +69,10 @@ pub(crate) fn client_metrics() -> Vec<Entry> {
 /// Returns every config of a broker, sorted by name.
 pub(crate) fn of_broker(config: ClusterConfig<'_>, broker: i32) -> Vec<Entry> {
     let entry = |definition: &'static Definition| {
-        let held = sources::told_of_broker(config, broker, definition.name);
-        let own = held.iter().find(|held| *held.name == *definition.name).map(|held| held.value.clone());
-        let normal = own.map(|own| definition.normal(&own).map_or(own, StrBytes::from_string));
-        of(definition, normal, held)
+        let sourced = sources::described_of_broker(config, broker, definition.name);
+        let own = sourced.iter().find(|sourced| *sourced.name == *definition.name).map(|sourced| sourced.value.clone());
+        let normal = own.map(|own| definition.normalize(&own).map_or(own, StrBytes::from_string));
+        of(definition, normal, sourced)
     };
     let shown = |definition: &&Definition| !definition.internal && !QUOTAS.contains(&definition.name);
     sorted(definitions(Scope::Broker).iter().filter(shown).map(entry).collect())
@@ -80,7 +80,7 @@ pub(crate) fn of_broker(config: ClusterConfig<'_>, broker: i32) -> Vec<Entry> {
 
 /// A broker config that is described only when it is set.
 #[derive(Clone, Debug)]
-pub(crate) struct Other {
+pub(crate) struct UnlistedEntry {
     pub(crate) name: String,
     /// The definition, if the name is known with or without its listener prefix.
     pub(crate) definition: Option<&'static Definition>,
@@ -90,46 +90,57 @@ pub(crate) struct Other {
 }
 
 /// Returns the dynamic cluster-wide defaults.
-pub(crate) fn cluster_wide(config: ClusterConfig<'_>) -> Vec<Other> {
+pub(crate) fn cluster_wide(config: ClusterConfig<'_>) -> Vec<UnlistedEntry> {
     let resource = ConfigResource { kind: ConfigResource::BROKER, name: String::new() };
     let set = config.metadata.configs.get(&resource).into_iter().flatten();
     let other = |(name, value): (&String, &String)| {
-        let (name_told, value) = (StrBytes::from_string(name.clone()), StrBytes::from_string(value.clone()));
-        other(name, vec![Held { name: name_told, value, source: Source::DynamicDefaultBroker }])
+        let (synonym_name, value) = (StrBytes::from_string(name.clone()), StrBytes::from_string(value.clone()));
+        other(name, vec![SourceValue { name: synonym_name, value, source: Source::DynamicDefaultBroker }])
     };
     set.map(other).collect()
 }
 
 /// Returns the configs that are set for a broker, but that [`of_broker`] does not list.
-pub(crate) fn others_of_broker(config: ClusterConfig<'_>, broker: i32) -> Vec<Other> {
+pub(crate) fn unlisted_of_broker(config: ClusterConfig<'_>, broker: i32) -> Vec<UnlistedEntry> {
     let mut names: BTreeSet<&String> = config.settings.configs.keys().collect();
     for resource in [String::new(), broker.to_string()] {
         let resource = ConfigResource { kind: ConfigResource::BROKER, name: resource };
         names.extend(config.metadata.configs.get(&resource).into_iter().flat_map(|set| set.keys()));
     }
-    let unshown = |name: &&String| {
+    let unlisted = |name: &&String| {
         QUOTAS.contains(&name.as_str()) || definitions(Scope::Broker).get(name).is_none_or(|known| known.internal)
     };
-    names.into_iter().filter(unshown).map(|name| other(name, sources::told_of_broker(config, broker, name))).collect()
+    names
+        .into_iter()
+        .filter(unlisted)
+        .map(|name| other(name, sources::described_of_broker(config, broker, name)))
+        .collect()
 }
 
-fn other(name: &str, held: Vec<Held>) -> Other {
+fn other(name: &str, sourced: Vec<SourceValue>) -> UnlistedEntry {
     let table = definitions(Scope::Broker);
     let base = || sources::listener_config(name).and_then(|base| table.get(base));
     let definition = table.get(name).or_else(base);
     let hidden = definition.is_none_or(Definition::is_sensitive);
-    let value = held.first().map(|held| held.value.clone()).filter(|_| !hidden);
-    let source = held.first().map_or(Source::Default, |held| held.source);
-    let tell = |held: Held| synonym(held.name, Some(held.value).filter(|_| !hidden), held.source);
-    Other { name: name.to_owned(), definition, value, source, synonyms: held.into_iter().map(tell).collect() }
+    let value = sourced.first().map(|sourced| sourced.value.clone()).filter(|_| !hidden);
+    let source = sourced.first().map_or(Source::Default, |sourced| sourced.source);
+    let to_synonym =
+        |sourced: SourceValue| synonym(sourced.name, Some(sourced.value).filter(|_| !hidden), sourced.source);
+    UnlistedEntry {
+        name: name.to_owned(),
+        definition,
+        value,
+        source,
+        synonyms: sourced.into_iter().map(to_synonym).collect(),
+    }
 }
 
 /// Returns the entry of an internal topic config, which is described only when it is set.
 pub(crate) fn internal_of_topic(name: &str, value: &str) -> Option<Entry> {
     let definition = definitions(Scope::Topic).get(name).filter(|definition| definition.internal)?;
     let (name, value) = (StrBytes::from_static_str(definition.name), StrBytes::from_string(value.to_owned()));
-    let held = Held { name, value: value.clone(), source: Source::Topic };
-    Some(of(definition, Some(value), vec![held]))
+    let sourced = SourceValue { name, value: value.clone(), source: Source::Topic };
+    Some(of(definition, Some(value), vec![sourced]))
 }
 
 /// The replication quotas, which Kafka describes only when they are set.
@@ -144,11 +155,12 @@ fn sorted(mut entries: Vec<Entry>) -> Vec<Entry> {
     entries
 }
 
-fn of(definition: &'static Definition, value: Option<StrBytes>, held: Vec<Held>) -> Entry {
+fn of(definition: &'static Definition, value: Option<StrBytes>, sourced: Vec<SourceValue>) -> Entry {
     let hidden = definition.is_sensitive();
-    let source = held.first().map_or(Source::Default, |held| held.source);
-    let tell = |held: Held| synonym(held.name, Some(held.value).filter(|_| !hidden), held.source);
-    let synonyms = held.into_iter().map(tell).collect();
+    let source = sourced.first().map_or(Source::Default, |sourced| sourced.source);
+    let to_synonym =
+        |sourced: SourceValue| synonym(sourced.name, Some(sourced.value).filter(|_| !hidden), sourced.source);
+    let synonyms = sourced.into_iter().map(to_synonym).collect();
     Entry { definition, value: value.filter(|_| !hidden), source, synonyms }
 }
 

@@ -21,20 +21,20 @@ pub(crate) enum Source {
 
 /// The value of a config in one source.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Held {
+pub(crate) struct SourceValue {
     pub(crate) name: StrBytes,
     pub(crate) value: StrBytes,
     pub(crate) source: Source,
 }
 
 /// Returns the values of a broker config and its synonyms from every source, in order of precedence.
-pub(crate) fn of_broker(config: ClusterConfig<'_>, broker: i32, name: &str) -> Vec<Held> {
-    let names = together(name);
-    let mut held = Vec::new();
+pub(crate) fn of_broker(config: ClusterConfig<'_>, broker: i32, name: &str) -> Vec<SourceValue> {
+    let names = with_synonyms(name);
+    let mut sourced = Vec::new();
     let mut add = |name: &str, value: Option<String>, source| {
         if let Some(value) = value {
             let (name, value) = (StrBytes::from_string(name.to_owned()), StrBytes::from_string(value));
-            held.push(Held { name, value, source });
+            sourced.push(SourceValue { name, value, source });
         }
     };
     for (resource, source) in
@@ -54,17 +54,17 @@ pub(crate) fn of_broker(config: ClusterConfig<'_>, broker: i32, name: &str) -> V
         let default = definitions(Scope::Broker).get(name).and_then(|definition| definition.default);
         add(name, default.map(str::to_owned), Source::Default);
     }
-    held
+    sourced
 }
 
 /// Like [`of_broker`], but as `DescribeConfigs` reports it: the list starts at the first source that sets the config
 /// under its own name.
-pub(crate) fn told_of_broker(config: ClusterConfig<'_>, broker: i32, name: &str) -> Vec<Held> {
-    of_broker(config, broker, name).into_iter().skip_while(|held| *held.name != *name).collect()
+pub(crate) fn described_of_broker(config: ClusterConfig<'_>, broker: i32, name: &str) -> Vec<SourceValue> {
+    of_broker(config, broker, name).into_iter().skip_while(|sourced| *sourced.name != *name).collect()
 }
 
 /// Returns the config together with its synonyms in other units, the finest unit first.
-fn together(name: &str) -> Vec<&str> {
+fn with_synonyms(name: &str) -> Vec<&str> {
     const ROLL: [&str; 2] = ["log.roll.ms", "log.roll.hours"];
     const JITTER: [&str; 2] = ["log.roll.jitter.ms", "log.roll.jitter.hours"];
     const RETENTION: [&str; 3] = ["log.retention.ms", "log.retention.minutes", "log.retention.hours"];
@@ -90,13 +90,14 @@ pub(crate) fn inherited(
     config: ClusterConfig<'_>,
     broker: i32,
     definition: &Definition,
-) -> (Option<StrBytes>, Vec<Held>) {
-    let held = definition.synonyms.first().map(|synonym| of_broker(config, broker, synonym.name)).unwrap_or_default();
-    let factor = |held: &Held| {
-        let is = |synonym: &&Synonym| *held.name == *synonym.name;
+) -> (Option<StrBytes>, Vec<SourceValue>) {
+    let sourced =
+        definition.synonyms.first().map(|synonym| of_broker(config, broker, synonym.name)).unwrap_or_default();
+    let factor = |sourced: &SourceValue| {
+        let is = |synonym: &&Synonym| *sourced.name == *synonym.name;
         definition.synonyms.iter().find(is).map_or(1, |synonym| synonym.factor)
     };
-    let value = match held.first() {
+    let value = match sourced.first() {
         Some(first) if factor(first) == 1 => Some(first.value.clone()),
         Some(first) => {
             let value = first.value.trim().parse::<i64>().unwrap_or(0).saturating_mul(factor(first));
@@ -104,7 +105,7 @@ pub(crate) fn inherited(
         }
         None => definition.default.map(StrBytes::from_static_str),
     };
-    let normal = value.map(|value| definition.normal(&value).map_or(value, StrBytes::from_string));
+    let normal = value.map(|value| definition.normalize(&value).map_or(value, StrBytes::from_string));
     let first = definition.synonyms.first().map_or("", |synonym| synonym.name);
-    (normal, held.into_iter().skip_while(|held| *held.name != *first).collect())
+    (normal, sourced.into_iter().skip_while(|sourced| *sourced.name != *first).collect())
 }

@@ -39,7 +39,7 @@ impl Strategy {
 
     /// Whether a schema of `subject` is valid for this part of the topic's records. The broker does not parse schemas,
     /// so it accepts any record name.
-    pub(crate) fn admits(self, topic: &str, part: Part, subject: &str) -> bool {
+    pub(crate) fn accepts(self, topic: &str, part: Part, subject: &str) -> bool {
         match self {
             Self::Topic => {
                 let rest = subject.strip_prefix(topic).and_then(|rest| rest.strip_prefix('-'));

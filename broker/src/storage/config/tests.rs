@@ -11,7 +11,7 @@ fn every_default_is_a_value_that_its_config_takes() {
     for scope in SCOPES {
         for definition in definitions(scope).iter() {
             if let Some(default) = definition.default {
-                assert_eq!(definition.normal(default).as_deref(), Ok(default), "{}", definition.name);
+                assert_eq!(definition.normalize(default).as_deref(), Ok(default), "{}", definition.name);
             }
         }
     }
@@ -25,14 +25,14 @@ fn a_number_below_its_range_is_refused() {
             let Check::Range { min: Some(min), .. } = &definition.check else { continue };
             let Ok(low) = min.parse::<i64>() else { continue };
             let (value, name) = (low - 1, definition.name);
-            let words = format!("Invalid value {value} for configuration {name}: Value must be at least {min}");
+            let message = format!("Invalid value {value} for configuration {name}: Value must be at least {min}");
             let value = if definition.kind == super::definition::Type::Double {
                 format!("{value}.0")
             } else {
                 value.to_string()
             };
-            let words = words.replace(&format!("Invalid value {} ", low - 1), &format!("Invalid value {value} "));
-            assert_eq!(definition.normal(&value), Err(words));
+            let message = message.replace(&format!("Invalid value {} ", low - 1), &format!("Invalid value {value} "));
+            assert_eq!(definition.normalize(&value), Err(message));
             ranges += 1;
         }
     }
@@ -52,7 +52,7 @@ fn a_cluster_starts_with_configs_of_brokers_and_listeners_and_the_authorizer() {
 
 #[test]
 fn a_cluster_is_not_started_with_what_is_no_config_or_no_value_of_it() {
-    for (name, value, words) in [
+    for (name, value, message) in [
         ("num.partitions", "x", "Invalid value x for configuration num.partitions: Not a number of type INT"),
         ("num.partitions", "0", "Invalid value 0 for configuration num.partitions: Value must be at least 1"),
         ("num.partition", "1", "`num.partition` is not a broker config of Kafka 4.3"),
@@ -60,7 +60,7 @@ fn a_cluster_is_not_started_with_what_is_no_config_or_no_value_of_it() {
         ("node.id", "7", "`node.id` cannot be set: the cluster assigns it to each broker"),
         ("listener.name.a.nothing", "1", "`listener.name.a.nothing` is not a broker config of Kafka 4.3"),
     ] {
-        assert_eq!(embedded::check(&started_with(&[(name, value)])), Err(words.to_owned()));
+        assert_eq!(embedded::check(&started_with(&[(name, value)])), Err(message.to_owned()));
     }
 }
 

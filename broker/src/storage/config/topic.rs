@@ -28,13 +28,13 @@ pub(crate) enum TimestampType {
 
 /// A topic's schema validation: the subject name strategy for keys and for values, or `None` if they are not validated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Contracts {
+pub(crate) struct SchemaValidation {
     pub(crate) key: Option<Strategy>,
     pub(crate) value: Option<Strategy>,
 }
 
-impl Contracts {
-    pub(crate) fn demand_anything(self) -> bool {
+impl SchemaValidation {
+    pub(crate) fn is_enabled(self) -> bool {
         self.key.is_some() || self.value.is_some()
     }
 }
@@ -66,7 +66,7 @@ pub(crate) struct TopicConfig {
     pub(crate) message_timestamp_after_max_ms: i64,
     pub(crate) min_insync_replicas: i64,
     pub(crate) unclean_leader_election: bool,
-    pub(crate) contracts: Contracts,
+    pub(crate) schema_validation: SchemaValidation,
 }
 
 impl ClusterConfig<'_> {
@@ -109,7 +109,7 @@ impl ClusterConfig<'_> {
             message_timestamp_after_max_ms: values.number("message.timestamp.after.max.ms"),
             min_insync_replicas: values.number("min.insync.replicas"),
             unclean_leader_election: values.text("unclean.leader.election.enable").eq_ignore_ascii_case("true"),
-            contracts: Contracts { key: values.contract("key"), value: values.contract("value") },
+            schema_validation: SchemaValidation { key: values.strategy("key"), value: values.strategy("value") },
         }
     }
 
@@ -136,8 +136,8 @@ impl<'a> Values<'a> {
         }
         let Some(definition) = definitions(Scope::Topic).get(name) else { return ("", 1) };
         for synonym in &definition.synonyms {
-            let mut places = self.brokers.iter().flatten();
-            if let Some(value) = places.find_map(|place| place.get(synonym.name)) {
+            let mut sources = self.brokers.iter().flatten();
+            if let Some(value) = sources.find_map(|source| source.get(synonym.name)) {
                 return (value.trim(), synonym.factor);
             }
         }
@@ -153,9 +153,9 @@ impl<'a> Values<'a> {
         value.parse::<i64>().unwrap_or(0).saturating_mul(factor)
     }
 
-    fn contract(&self, part: &str) -> Option<Strategy> {
-        let demanded = self.text(&format!("confluent.{part}.schema.validation")).eq_ignore_ascii_case("true");
-        demanded.then(|| Strategy::of_class(self.text(&format!("confluent.{part}.subject.name.strategy"))))
+    fn strategy(&self, part: &str) -> Option<Strategy> {
+        let enabled = self.text(&format!("confluent.{part}.schema.validation")).eq_ignore_ascii_case("true");
+        enabled.then(|| Strategy::of_class(self.text(&format!("confluent.{part}.subject.name.strategy"))))
     }
 
     fn level(&self, name: &str) -> i32 {

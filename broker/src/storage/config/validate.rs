@@ -8,17 +8,17 @@ use kafka_protocol::error::ResponseError;
 
 use super::definition::{Scope, definitions};
 use super::{ClusterConfig, check};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 
 /// The configs that a resource overrides.
-pub(crate) type Set = BTreeMap<String, String>;
+pub(crate) type Overrides = BTreeMap<String, String>;
 
 /// The maximum length of a value in Kafka's metadata log.
-const LONGEST_VALUE: usize = 32_767;
+const MAX_VALUE_LENGTH: usize = 32_767;
 
 /// Validates a topic's configs.
-pub(crate) fn topic(config: ClusterConfig<'_>, set: &Set) -> Result<(), Refusal> {
-    known(Scope::Topic, set, "Unknown topic config name: ")?;
+pub(crate) fn topic(config: ClusterConfig<'_>, set: &Overrides) -> Result<(), ApiError> {
+    check_names(Scope::Topic, set, "Unknown topic config name: ")?;
     values(Scope::Topic, set)?;
     let number = |name: &str| {
         let value = set.get(name).map(|value| value.trim().parse::<i64>());
@@ -41,8 +41,8 @@ pub(crate) fn topic(config: ClusterConfig<'_>, set: &Set) -> Result<(), Refusal>
 }
 
 /// Validates a group's configs, including the bounds that broker configs set for them.
-pub(crate) fn group(config: ClusterConfig<'_>, set: &Set) -> Result<(), Refusal> {
-    known(Scope::Group, set, "Unknown group config name: ")?;
+pub(crate) fn group(config: ClusterConfig<'_>, set: &Overrides) -> Result<(), ApiError> {
+    check_names(Scope::Group, set, "Unknown group config name: ")?;
     values(Scope::Group, set)?;
     let value = |name: &str| {
         let own = set.get(name).and_then(|value| value.trim().parse::<i64>().ok());
@@ -53,14 +53,14 @@ pub(crate) fn group(config: ClusterConfig<'_>, set: &Set) -> Result<(), Refusal>
         for (end, broken) in [("min", i64::lt as fn(&i64, &i64) -> bool), ("max", i64::gt)] {
             let bound = format!("group.{kind}.{end}.{rest}");
             if definitions(Scope::Broker).get(&bound).is_some() && broken(&value(name), &config.broker_i64(&bound)) {
-                let words = if end == "min" { "greater than or equal to" } else { "less than or equal to" };
-                return Err(invalid(format!("{name} must be {words} {bound}")));
+                let message = if end == "min" { "greater than or equal to" } else { "less than or equal to" };
+                return Err(invalid(format!("{name} must be {message} {bound}")));
             }
         }
     }
     if value("streams.num.standby.replicas") > config.broker_i64("group.streams.max.standby.replicas") {
-        let words = "streams.num.standby.replicas must be less than or equal to group.streams.max.standby.replicas";
-        return Err(invalid(words));
+        let message = "streams.num.standby.replicas must be less than or equal to group.streams.max.standby.replicas";
+        return Err(invalid(message));
     }
     for kind in ["consumer", "share", "streams"] {
         let (session, heartbeat) = (format!("{kind}.session.timeout.ms"), format!("{kind}.heartbeat.interval.ms"));
@@ -88,28 +88,28 @@ const BOUNDED: [&str; 12] = [
 ];
 
 /// Validates the configs of a client metrics subscription.
-pub(crate) fn client_metrics(set: &Set) -> Result<(), Refusal> {
+pub(crate) fn client_metrics(set: &Overrides) -> Result<(), ApiError> {
     for (name, value) in set {
         match name.as_str() {
             "interval.ms" => {
                 let interval: i64 = definitions(Scope::ClientMetrics)
                     .get(name)
-                    .map_or(Ok(String::new()), |definition| definition.normal(value))
+                    .map_or(Ok(String::new()), |definition| definition.normalize(value))
                     .map_err(invalid)?
                     .parse()
                     .unwrap_or(0);
                 if !(100..=3_600_000).contains(&interval) {
-                    let words = format!(
+                    let message = format!(
                         "Invalid value {value} for interval.ms, interval must be between 100 and 3600000 (1 hour)"
                     );
-                    return Err(Refusal::new(ResponseError::InvalidRequest, words));
+                    return Err(ApiError::new(ResponseError::InvalidRequest, message));
                 }
             }
             "match" => check::list(value).into_iter().try_for_each(matches)?,
             "metrics" => {}
             _ => {
-                let words = format!("Unknown client metrics configuration: {name}");
-                return Err(Refusal::new(ResponseError::InvalidRequest, words));
+                let message = format!("Unknown client metrics configuration: {name}");
+                return Err(ApiError::new(ResponseError::InvalidRequest, message));
             }
         }
     }
@@ -126,44 +126,44 @@ const SELECTORS: [&str; 6] = [
     "client_source_port",
 ];
 
-fn matches(pattern: &str) -> Result<(), Refusal> {
-    let refuse = |words: String| Err(Refusal::new(ResponseError::InvalidConfig, words));
+fn matches(pattern: &str) -> Result<(), ApiError> {
+    let reject = |message: String| Err(ApiError::new(ResponseError::InvalidConfig, message));
     match pattern.split_once('=') {
         Some((name, value)) if !value.contains('=') => {
             if SELECTORS.contains(&name.trim()) && regex_lite::Regex::new(value.trim()).is_ok() {
                 Ok(())
             } else {
-                refuse(format!("Illegal client matching pattern: {pattern}"))
+                reject(format!("Illegal client matching pattern: {pattern}"))
             }
         }
-        _ => refuse(format!("Illegal client matching pattern: {pattern}")),
+        _ => reject(format!("Illegal client matching pattern: {pattern}")),
     }
 }
 
-fn known(scope: Scope, set: &Set, words: &str) -> Result<(), Refusal> {
+fn check_names(scope: Scope, set: &Overrides, message: &str) -> Result<(), ApiError> {
     let unknown = set.keys().find(|name| definitions(scope).get(name).is_none());
-    unknown.map_or(Ok(()), |name| Err(invalid(format!("{words}{name}"))))
+    unknown.map_or(Ok(()), |name| Err(invalid(format!("{message}{name}"))))
 }
 
-fn values(scope: Scope, set: &Set) -> Result<(), Refusal> {
+fn values(scope: Scope, set: &Overrides) -> Result<(), ApiError> {
     for definition in definitions(scope).iter() {
         if let Some(value) = set.get(definition.name) {
-            definition.normal(value).map_err(invalid)?;
+            definition.normalize(value).map_err(invalid)?;
         }
     }
     Ok(())
 }
 
 /// Checks that a value fits in Kafka's metadata log.
-pub(crate) fn length(value: &str) -> Result<(), Refusal> {
-    if value.len() <= LONGEST_VALUE {
+pub(crate) fn length(value: &str) -> Result<(), ApiError> {
+    if value.len() <= MAX_VALUE_LENGTH {
         return Ok(());
     }
     Err(invalid(format!(
-        "The configuration value cannot be added because it exceeds the maximum value size of {LONGEST_VALUE} bytes."
+        "The configuration value cannot be added because it exceeds the maximum value size of {MAX_VALUE_LENGTH} bytes."
     )))
 }
 
-fn invalid(words: impl Into<String>) -> Refusal {
-    Refusal::new(ResponseError::InvalidConfig, words)
+fn invalid(message: impl Into<String>) -> ApiError {
+    ApiError::new(ResponseError::InvalidConfig, message)
 }

@@ -11,21 +11,21 @@ use std::io;
 
 use bytes::Bytes;
 
-use super::compaction_filter::{Filter, Verdict};
+use super::compaction_filter::{Decision, Filter};
 use super::partition::Log;
-use super::segment::{Segment, Walk};
-use super::segment_data::{Body, Chunks};
+use super::segment::{BatchIter, Segment};
+use super::segment_data::{Chunks, SegmentData};
 use crate::protocol::Timestamp;
 use crate::protocol::records::read;
 use crate::storage::config::TopicConfig;
 use crate::storage::metadata::TopicPartition;
 
 /// The maximum size of the offset map, about 32 MB. A log with more dirty keys needs several compactions.
-const KEYS: usize = 1 << 19;
+const MAX_OFFSET_MAP_KEYS: usize = 1 << 19;
 
 /// The cleanable section of a log.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Dirt {
+pub(crate) struct DirtyRange {
     /// The first uncleanable offset, which is the base offset of a segment.
     pub(crate) until: i64,
     /// The dirty ratio: the share of the bytes before `until` that were written since the last compaction.
@@ -36,7 +36,7 @@ pub(crate) struct Dirt {
 
 impl Log {
     /// Returns the cleanable section, or `None` if it has no dirty bytes.
-    pub(crate) fn dirt(&self, settings: &TopicConfig, now: Timestamp) -> Option<Dirt> {
+    pub(crate) fn dirty_range(&self, settings: &TopicConfig, now: Timestamp) -> Option<DirtyRange> {
         let until = self.compactable_until(settings.min_compaction_lag_ms, now);
         let clean = self.clean_until();
         let size = |from: i64, to: i64| -> u64 {
@@ -51,7 +51,7 @@ impl Log {
         let overdue = waiting.any(|segment| segment.first_timestamp.is_some_and(|first| first > 0 && first < latest));
         #[expect(clippy::cast_precision_loss, reason = "a ratio of sizes need not be exact")]
         let ratio = dirty as f64 / (before + dirty) as f64;
-        Some(Dirt { until, ratio, overdue })
+        Some(DirtyRange { until, ratio, overdue })
     }
 
     /// Returns the offset up to which the log has been compacted.
@@ -79,7 +79,7 @@ impl Log {
             return Ok(());
         }
         self.roll()?;
-        self.segments.last_mut().map_or(Ok(()), |active| active.body.touch())
+        self.segments.last_mut().map_or(Ok(()), |active| active.data.touch())
     }
 }
 
@@ -104,17 +104,17 @@ fn hash(key: &[u8]) -> KeyHash {
 
 /// The latest offset of every key in the dirty section.
 #[derive(Debug, Default)]
-pub(crate) struct LastOffsets {
+pub(crate) struct OffsetMap {
     offsets: HashMap<KeyHash, i64>,
 }
 
-impl LastOffsets {
+impl OffsetMap {
     /// Whether the map has no later offset for this key.
     pub(crate) fn is_last(&self, key: &[u8], offset: i64) -> bool {
         self.offsets.get(&hash(key)).is_none_or(|last| offset >= *last)
     }
 
-    fn learn(&mut self, key: &[u8], offset: i64) {
+    fn add_to_offset_map(&mut self, key: &[u8], offset: i64) {
         self.offsets.insert(hash(key), offset);
     }
 }
@@ -122,13 +122,13 @@ impl LastOffsets {
 /// The current pass of a compaction, and its position.
 #[derive(Debug)]
 enum Phase {
-    Learn { offset: i64 },
-    Write { base: i64, position: u64, new: Option<New> },
+    BuildOffsetMap { offset: i64 },
+    Write { base: i64, position: u64, new: Option<CleanedSegment> },
 }
 
 /// The replacement for a segment, while it is being written.
 #[derive(Debug)]
-struct New {
+struct CleanedSegment {
     segment: Segment,
     changed: bool,
 }
@@ -139,7 +139,7 @@ pub(crate) struct Compaction {
     key: TopicPartition,
     log: u64,
     until: i64,
-    last: LastOffsets,
+    last: OffsetMap,
     filter: Filter,
     phase: Phase,
 }
@@ -148,8 +148,8 @@ impl Compaction {
     /// Starts a compaction up to `until`, which is the base offset of a segment.
     pub(crate) fn new(key: TopicPartition, log: &Log, until: i64, delete_retention_ms: i64, now: Timestamp) -> Self {
         let filter = Filter::new(log, until, delete_retention_ms, now);
-        let phase = Phase::Learn { offset: log.clean_until() };
-        Self { key, log: log.id, until, last: LastOffsets::default(), filter, phase }
+        let phase = Phase::BuildOffsetMap { offset: log.clean_until() };
+        Self { key, log: log.id, until, last: OffsetMap::default(), filter, phase }
     }
 
     pub(crate) fn key(&self) -> TopicPartition {
@@ -164,10 +164,10 @@ impl Compaction {
             return Ok(Progress::Done);
         }
         match &mut self.phase {
-            Phase::Learn { offset } => {
+            Phase::BuildOffsetMap { offset } => {
                 let from = *offset;
-                match self.learn(log, from, budget)? {
-                    Some(next) => self.phase = Phase::Learn { offset: next },
+                match self.add_to_offset_map(log, from, budget)? {
+                    Some(next) => self.phase = Phase::BuildOffsetMap { offset: next },
                     None => match log.segments.first() {
                         Some(first) => self.phase = Phase::Write { base: first.base, position: 0, new: None },
                         None => return Ok(Progress::Done),
@@ -184,7 +184,7 @@ impl Compaction {
 
     /// Adds the keys from offset `from` to the offset map. Returns the offset to resume at, or `None` when the map is
     /// complete.
-    fn learn(&mut self, log: &Log, from: i64, budget: u64) -> io::Result<Option<i64>> {
+    fn add_to_offset_map(&mut self, log: &Log, from: i64, budget: u64) -> io::Result<Option<i64>> {
         let Some(segment) = log.segments.iter().find(|s| s.end > from && s.base < self.until) else { return Ok(None) };
         let mut walk = segment.walk();
         let mut read = 0;
@@ -203,19 +203,25 @@ impl Compaction {
             let section = read::section(&walk.batch(&located)?, &header).map_err(io::Error::other)?;
             read::each(&section, &header, |record| {
                 if let Some(key) = record.key {
-                    self.last.learn(key, record.offset(&header));
+                    self.last.add_to_offset_map(key, record.offset(&header));
                 }
             })
             .map_err(io::Error::other)?;
         }
-        if self.last.offsets.len() >= KEYS {
+        if self.last.offsets.len() >= MAX_OFFSET_MAP_KEYS {
             // The map is full, so later segments are left for the next compaction.
             self.until = log.segments.iter().map(|s| s.base).find(|base| *base >= segment.end).unwrap_or(self.until);
         }
         Ok(Some(segment.end).filter(|end| *end < self.until))
     }
 
-    fn write(&mut self, log: &mut Log, at: (i64, u64), new: Option<New>, budget: u64) -> io::Result<Progress> {
+    fn write(
+        &mut self,
+        log: &mut Log,
+        at: (i64, u64),
+        new: Option<CleanedSegment>,
+        budget: u64,
+    ) -> io::Result<Progress> {
         let (base, position) = at;
         let Some(index) = log.segments.iter().position(|s| s.base >= base && s.base < self.until) else {
             return self.finish(log);
@@ -225,7 +231,9 @@ impl Compaction {
         let (position, new) = if old.base == base { (position, new) } else { (0, None) };
         let mut new = match new {
             Some(new) => new,
-            None => New { segment: Segment::new(old.base, cleaned_body(log, old), old.created), changed: false },
+            None => {
+                CleanedSegment { segment: Segment::new(old.base, cleaned_data(log, old), old.created), changed: false }
+            }
         };
         let next = self.copy(old, &mut new, position, budget)?;
         if let Some(position) = next {
@@ -240,21 +248,21 @@ impl Compaction {
 
     /// Copies the retained batches of a segment. Returns the position to resume at, or `None` at the end of the
     /// segment.
-    fn copy(&mut self, old: &Segment, new: &mut New, from: u64, budget: u64) -> io::Result<Option<u64>> {
-        let mut walk = Walk::new(old, from);
+    fn copy(&mut self, old: &Segment, new: &mut CleanedSegment, from: u64, budget: u64) -> io::Result<Option<u64>> {
+        let mut walk = BatchIter::new(old, from);
         let mut out = Vec::new();
         let mut headers = Vec::new();
         while walk.position() - from < budget
             && let Some(located) = walk.next()?
         {
             let batch = walk.batch(&located)?;
-            match self.filter.judge(&located.header, &batch, &self.last)? {
-                Verdict::Keep => {
+            match self.filter.decide(&located.header, &batch, &self.last)? {
+                Decision::Keep => {
                     out.extend_from_slice(&batch);
                     headers.push(located.header);
                 }
-                Verdict::Drop => new.changed = true,
-                Verdict::Replace(header, bytes) => {
+                Decision::Drop => new.changed = true,
+                Decision::Replace(header, bytes) => {
                     new.changed = true;
                     out.extend_from_slice(&bytes);
                     headers.push(header);
@@ -262,9 +270,9 @@ impl Compaction {
             }
         }
         if !out.is_empty() {
-            new.segment.body.write(new.segment.size, &Bytes::from(out))?;
+            new.segment.data.write(new.segment.size, &Bytes::from(out))?;
             for header in &headers {
-                new.segment.note(header);
+                new.segment.index_batch(header);
             }
         }
         Ok(Some(walk.position()).filter(|position| *position < old.size && *position > from))
@@ -272,37 +280,37 @@ impl Compaction {
 
     fn finish(&mut self, log: &mut Log) -> io::Result<Progress> {
         log.cleaned = log.cleaned.max(self.until);
-        if let Some(home) = &mut log.home {
-            home.write_cleaned(log.cleaned)?;
+        if let Some(dir) = &mut log.dir {
+            dir.write_cleaned(log.cleaned)?;
         }
         Ok(Progress::Done)
     }
 }
 
-fn cleaned_body(log: &Log, old: &Segment) -> Body {
-    match &log.home {
-        None => Body::Memory(Chunks::default()),
-        Some(home) => Body::file(home.segment(old.base).with_extension("cleaned"), &log.common),
+fn cleaned_data(log: &Log, old: &Segment) -> SegmentData {
+    match &log.dir {
+        None => SegmentData::Memory(Chunks::default()),
+        Some(dir) => SegmentData::file(dir.segment(old.base).with_extension("cleaned"), &log.shared),
     }
 }
 
 /// Replaces a segment with its cleaned copy. An empty result is deleted, unless it is the first segment of the log.
-fn replace(log: &mut Log, index: usize, new: New) -> io::Result<()> {
-    let New { mut segment, changed } = new;
+fn replace(log: &mut Log, index: usize, new: CleanedSegment) -> io::Result<()> {
+    let CleanedSegment { mut segment, changed } = new;
     if !changed {
-        return segment.body.remove();
+        return segment.data.remove();
     }
-    log.common.tail().forget(log.id);
+    log.shared.tail().invalidate(log.id);
     if segment.size == 0 && index > 0 {
-        segment.body.remove()?;
-        return log.segments.remove(index).body.remove();
+        segment.data.remove()?;
+        return log.segments.remove(index).data.remove();
     }
-    if let Some(home) = &log.home {
-        segment.body.touch()?;
-        segment.body.rename(home.segment(segment.base))?;
+    if let Some(dir) = &log.dir {
+        segment.data.touch()?;
+        segment.data.rename(dir.segment(segment.base))?;
     }
     segment.last_append = log.segments[index].last_append;
     let old = std::mem::replace(&mut log.segments[index], segment);
-    old.body.close();
+    old.data.close();
     Ok(())
 }

@@ -10,20 +10,20 @@ use std::io;
 
 use bytes::Bytes;
 
-use super::compaction::LastOffsets;
+use super::compaction::OffsetMap;
 use super::partition::Log;
-use super::producer_state::Aborted;
+use super::producer_state::AbortedTxn;
 use crate::protocol::Timestamp;
 use crate::protocol::records::header::Compression;
 use crate::protocol::records::walk::RecordView;
 use crate::protocol::records::{Header, build, read};
 
 /// The batch attribute which indicates that the base timestamp is the delete horizon.
-const HORIZON: i16 = 0b100_0000;
+const DELETE_HORIZON: i16 = 0b100_0000;
 
 /// What compaction does with a batch.
 #[derive(Debug)]
-pub(crate) enum Verdict {
+pub(crate) enum Decision {
     Keep,
     Drop,
     Replace(Header, Vec<u8>),
@@ -34,7 +34,7 @@ pub(crate) enum Verdict {
 pub(crate) struct Filter {
     now: Timestamp,
     delete_retention_ms: i64,
-    aborted: Vec<Aborted>,
+    aborted: Vec<AbortedTxn>,
     /// The base offset of each producer's last batch.
     last_batches: HashMap<i64, i64>,
     /// The producers that have written a transactional batch since their last marker.
@@ -55,7 +55,7 @@ impl Filter {
 
     /// Whether a batch belongs to a transaction that was aborted.
     pub(crate) fn is_aborted(&self, header: &Header) -> bool {
-        let within = |aborted: &Aborted| {
+        let within = |aborted: &AbortedTxn| {
             aborted.producer_id == header.producer_id
                 && (aborted.first_offset..aborted.last_offset).contains(&header.base_offset)
         };
@@ -63,21 +63,21 @@ impl Filter {
     }
 
     /// Decides what to do with a batch. Must be called for all batches of the log in offset order.
-    pub(crate) fn judge(&mut self, header: &Header, batch: &Bytes, last: &LastOffsets) -> io::Result<Verdict> {
+    pub(crate) fn decide(&mut self, header: &Header, batch: &Bytes, last: &OffsetMap) -> io::Result<Decision> {
         let idle = if header.is_control() { !self.with_data.remove(&header.producer_id) } else { false };
         if header.is_transactional() && !header.is_control() {
             self.with_data.insert(header.producer_id);
         }
         if header.count == 0 {
-            return Ok(if self.is_last_of_producer(header) { Verdict::Keep } else { Verdict::Drop });
+            return Ok(if self.is_last_of_producer(header) { Decision::Keep } else { Decision::Drop });
         }
-        let horizon = (header.attributes & HORIZON != 0).then_some(header.base_timestamp);
+        let horizon = (header.attributes & DELETE_HORIZON != 0).then_some(header.base_timestamp);
         let expired = horizon.is_some_and(|horizon| horizon <= self.now);
         if header.is_control() {
             return Ok(match (idle, horizon) {
                 (true, None) => self.rewritten(header, batch, |_| true, true)?,
                 (true, Some(_)) if expired => self.emptied(header),
-                _ => Verdict::Keep,
+                _ => Decision::Keep,
             });
         }
         if self.is_aborted(header) {
@@ -95,13 +95,13 @@ impl Filter {
     }
 
     /// Removes all records of a batch. An empty batch remains if it is the last batch of its producer.
-    fn emptied(&self, header: &Header) -> Verdict {
+    fn emptied(&self, header: &Header) -> Decision {
         if !self.is_last_of_producer(header) {
-            return Verdict::Drop;
+            return Decision::Drop;
         }
         let attributes = header.attributes & 0b11_1000;
         let empty = Header { attributes, base_timestamp: -1, count: 0, ..*header };
-        replaced(&empty, Compression::None, &[]).unwrap_or(Verdict::Keep)
+        replaced(&empty, Compression::None, &[]).unwrap_or(Decision::Keep)
     }
 
     /// Rebuilds a batch from the retained records, and sets its delete horizon if it has tombstones or an obsolete
@@ -112,37 +112,37 @@ impl Filter {
         batch: &Bytes,
         stays: impl Fn(&RecordView<'_>) -> bool,
         marker: bool,
-    ) -> io::Result<Verdict> {
+    ) -> io::Result<Decision> {
         let section = read::section(batch, header).map_err(io::Error::other)?;
-        let mut kept = Vec::new();
+        let mut retained = Vec::new();
         read::each(&section, header, |record| {
             if stays(&record) {
-                kept.push(record);
+                retained.push(record);
             }
         })
         .map_err(io::Error::other)?;
-        if kept.is_empty() {
+        if retained.is_empty() {
             return Ok(self.emptied(header));
         }
-        let tombstones = marker || kept.iter().any(|record| record.value.is_none());
-        let begins = tombstones && header.attributes & HORIZON == 0;
-        if kept.len() == usize::try_from(header.count).unwrap_or(0) && !begins {
-            return Ok(Verdict::Keep);
+        let tombstones = marker || retained.iter().any(|record| record.value.is_none());
+        let begins = tombstones && header.attributes & DELETE_HORIZON == 0;
+        if retained.len() == usize::try_from(header.count).unwrap_or(0) && !begins {
+            return Ok(Decision::Keep);
         }
         let mut new = *header;
         let own = |record: &RecordView<'_>| header.base_timestamp.wrapping_add(record.timestamp_delta);
         if begins {
-            new.attributes |= HORIZON;
+            new.attributes |= DELETE_HORIZON;
             new.base_timestamp = self.now.saturating_add(self.delete_retention_ms);
-        } else if header.attributes & HORIZON == 0 {
-            new.base_timestamp = own(&kept[0]);
+        } else if header.attributes & DELETE_HORIZON == 0 {
+            new.base_timestamp = own(&retained[0]);
         }
-        new.count = i32::try_from(kept.len()).unwrap_or(i32::MAX);
+        new.count = i32::try_from(retained.len()).unwrap_or(i32::MAX);
         if header.attributes & 0b1000 == 0 {
-            new.max_timestamp = kept.iter().map(own).max().unwrap_or(-1);
+            new.max_timestamp = retained.iter().map(own).max().unwrap_or(-1);
         }
         let mut records = Vec::new();
-        for record in &kept {
+        for record in &retained {
             let timestamp_delta = own(record).wrapping_sub(new.base_timestamp);
             build::write(&mut records, &RecordView { timestamp_delta, ..*record });
         }
@@ -150,8 +150,8 @@ impl Filter {
     }
 }
 
-fn replaced(header: &Header, codec: Compression, records: &[u8]) -> io::Result<Verdict> {
-    let bytes = build::pack(header, codec, records)?;
+fn replaced(header: &Header, codec: Compression, records: &[u8]) -> io::Result<Decision> {
+    let bytes = build::compress(header, codec, records)?;
     let header = Header::parse(&bytes).map_err(io::Error::other)?;
-    Ok(Verdict::Replace(header, bytes))
+    Ok(Decision::Replace(header, bytes))
 }

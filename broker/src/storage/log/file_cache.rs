@@ -8,11 +8,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// The maximum number of open segment files. A thousand topics with eight partitions each, plus a few hundred
 /// connections, must stay well below the common limit of 1,024 descriptors. Reopening a file takes microseconds.
-const OPEN_LIMIT: usize = 256;
+const MAX_OPEN_FILES: usize = 256;
 
 /// Open segment files, by the id of their [`SegmentData`](super::segment_data::SegmentData).
 #[derive(Debug, Default)]
-pub(crate) struct Files {
+pub(crate) struct FileCache {
     open: Mutex<Open>,
 }
 
@@ -22,7 +22,7 @@ struct Open {
     uses: u64,
 }
 
-impl Files {
+impl FileCache {
     /// Returns the file, opened for reading and writing. Creates the file if it does not exist.
     pub(crate) fn get(&self, id: u64, path: &Path) -> io::Result<Arc<File>> {
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
@@ -33,7 +33,7 @@ impl Files {
             return Ok(Arc::clone(file));
         }
         let file = Arc::new(OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?);
-        if open.files.len() >= OPEN_LIMIT
+        if open.files.len() >= MAX_OPEN_FILES
             && let Some(oldest) = open.files.iter().min_by_key(|(_, (_, used))| *used).map(|(id, _)| *id)
         {
             open.files.remove(&oldest);

@@ -19,18 +19,18 @@ pub(super) const STRAY: &str = ".stray";
 
 /// The directory of one log.
 #[derive(Clone, Debug)]
-pub(crate) struct Home {
+pub(crate) struct LogDir {
     logs: PathBuf,
     topic: Uuid,
     name: String,
     partition: i32,
-    made: bool,
+    exists: bool,
 }
 
-impl Home {
+impl LogDir {
     /// Describes the directory of a partition under `logs`, without accessing the disk.
     pub(super) fn new(logs: &Path, topic: Uuid, name: &str, partition: i32) -> Self {
-        Self { logs: logs.to_owned(), topic, name: name.to_owned(), partition, made: false }
+        Self { logs: logs.to_owned(), topic, name: name.to_owned(), partition, exists: false }
     }
 
     pub(super) fn topic_name(&self) -> &str {
@@ -50,14 +50,14 @@ impl Home {
     }
 
     /// Creates the directory, unless it is known to exist.
-    pub(super) fn make(&mut self) -> io::Result<()> {
-        if self.made {
+    pub(super) fn create(&mut self) -> io::Result<()> {
+        if self.exists {
             return Ok(());
         }
         let path = self.path();
         fs::create_dir_all(&path)?;
         replace(&path.join(TOPIC_ID), self.topic.to_string().as_bytes())?;
-        self.made = true;
+        self.exists = true;
         Ok(())
     }
 
@@ -65,12 +65,12 @@ impl Home {
     pub(super) fn find(&mut self) -> io::Result<bool> {
         match fs::read_to_string(self.path().join(TOPIC_ID)) {
             Ok(id) if id.trim() == self.topic.to_string() => {
-                self.made = true;
+                self.exists = true;
                 Ok(true)
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound && !self.path().exists() => Ok(false),
-            Ok(_) => stray(&self.path()).map(|()| false),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => stray(&self.path()).map(|()| false),
+            Ok(_) => mark_stray(&self.path()).map(|()| false),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => mark_stray(&self.path()).map(|()| false),
             Err(error) => Err(error),
         }
     }
@@ -119,30 +119,30 @@ impl Home {
     }
 
     fn write_offset(&mut self, name: &str, offset: i64) -> io::Result<()> {
-        self.make()?;
+        self.create()?;
         replace(&self.path().join(name), offset.to_string().as_bytes())
     }
 
     /// Deletes the directory. It is renamed first, so that the log disappears atomically.
     pub(super) fn remove(self) -> io::Result<()> {
         let path = self.path();
-        let gone = self.logs.join(format!("{}-{}{DELETED}", self.topic, self.partition));
-        match fs::rename(&path, &gone) {
+        let deleted = self.logs.join(format!("{}-{}{DELETED}", self.topic, self.partition));
+        match fs::rename(&path, &deleted) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error),
-            Ok(()) => fs::remove_dir_all(gone),
+            Ok(()) => fs::remove_dir_all(deleted),
         }
     }
 }
 
 /// Renames a directory that belongs to no partition. Its data is preserved, because no request deleted it.
-pub(super) fn stray(path: &Path) -> io::Result<()> {
+pub(super) fn mark_stray(path: &Path) -> io::Result<()> {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    let kept: String = name.chars().take(200).collect();
-    let mut to = path.with_file_name(format!("{kept}{STRAY}"));
+    let retained: String = name.chars().take(200).collect();
+    let mut to = path.with_file_name(format!("{retained}{STRAY}"));
     let mut count = 1;
     while to.exists() {
-        to = path.with_file_name(format!("{kept}.{count}{STRAY}"));
+        to = path.with_file_name(format!("{retained}.{count}{STRAY}"));
         count += 1;
     }
     fs::rename(path, to)

@@ -5,29 +5,29 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::leader_epochs::Epochs;
-use super::log_dir::Home;
+use super::leader_epochs::LeaderEpochCache;
+use super::log_dir::LogDir;
 use super::producer_state::Producers;
 use super::segment::{self, Segment};
-use super::segment_data::{Body, Chunks};
-use super::shared::Common;
+use super::segment_data::{Chunks, SegmentData};
+use super::shared::SharedResources;
 use crate::protocol::Timestamp;
 use crate::protocol::records::Header;
-use crate::protocol::records::header::place;
+use crate::protocol::records::header::set_offset_and_epoch;
 
 /// The number of bytes that a scan of the whole log reads at a time.
-const STRETCH: usize = 1 << 20;
+const SCAN_BYTES: usize = 1 << 20;
 
 /// The limits at which the active segment is rolled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Rolling {
+pub(crate) struct RollConfig {
     /// `segment.bytes`.
     pub(crate) bytes: u64,
     /// `segment.ms`.
     pub(crate) ms: i64,
 }
 
-impl Default for Rolling {
+impl Default for RollConfig {
     fn default() -> Self {
         Self { bytes: 1 << 30, ms: 7 * 24 * 3_600_000 }
     }
@@ -37,16 +37,16 @@ impl Default for Rolling {
 #[derive(Debug)]
 pub(crate) struct Log {
     pub(super) id: u64,
-    pub(super) common: Arc<Common>,
+    pub(super) shared: Arc<SharedResources>,
     /// The log's directory, or `None` for a log in memory.
-    pub(super) home: Option<Home>,
+    pub(super) dir: Option<LogDir>,
     /// Sorted by base offset. Empty until the first append.
     pub(super) segments: Vec<Segment>,
     pub(super) start: i64,
     pub(super) end: i64,
     pub(super) producers: Producers,
-    pub(super) epochs: Epochs,
-    pub(super) rolling: Rolling,
+    pub(super) epochs: LeaderEpochCache,
+    pub(super) roll_config: RollConfig,
     /// The offset up to which the log has been compacted.
     pub(super) cleaned: i64,
     /// Whether appends fail with a simulated full disk.
@@ -54,17 +54,17 @@ pub(crate) struct Log {
 }
 
 impl Log {
-    pub(super) fn new(common: &Arc<Common>, home: Option<Home>) -> Self {
+    pub(super) fn new(shared: &Arc<SharedResources>, dir: Option<LogDir>) -> Self {
         Self {
-            id: common.next_id(),
-            common: Arc::clone(common),
-            home,
+            id: shared.next_id(),
+            shared: Arc::clone(shared),
+            dir,
             segments: Vec::new(),
             start: 0,
             end: 0,
             producers: Producers::default(),
-            epochs: Epochs::default(),
-            rolling: Rolling::default(),
+            epochs: LeaderEpochCache::default(),
+            roll_config: RollConfig::default(),
             cleaned: 0,
             disk_full: false,
         }
@@ -95,7 +95,7 @@ impl Log {
     }
 
     /// Whether the log has never had a record.
-    pub(crate) fn is_bare(&self) -> bool {
+    pub(crate) fn has_no_segments(&self) -> bool {
         self.segments.is_empty()
     }
 
@@ -104,19 +104,19 @@ impl Log {
         self.segments.iter().map(|segment| segment.size).sum()
     }
 
-    pub(crate) fn set_rolling(&mut self, rolling: Rolling) {
-        self.rolling = rolling;
+    pub(crate) fn set_roll_config(&mut self, roll_config: RollConfig) {
+        self.roll_config = roll_config;
     }
 
     /// Starts a new leader epoch at the log end offset.
-    pub(crate) fn lead(&mut self, epoch: i32) {
+    pub(crate) fn start_leader_epoch(&mut self, epoch: i32) {
         self.epochs.begin(epoch, self.end);
     }
 
     /// Returns the largest leader epoch that is at most `requested`, and its end offset. Returns `None` for a future
     /// epoch.
-    pub(crate) fn epoch_end(&self, asked: i32) -> Option<(i32, i64)> {
-        self.epochs.end(asked, self.end)
+    pub(crate) fn epoch_end(&self, requested: i32) -> Option<(i32, i64)> {
+        self.epochs.end(requested, self.end)
     }
 
     /// Returns the leader epoch of the record at an offset.
@@ -131,7 +131,7 @@ impl Log {
         let mut bytes = batches.to_vec();
         let (mut headers, mut at, mut next) = (Headers::default(), 0, first);
         while at < bytes.len() {
-            place(&mut bytes[at..], next, leader_epoch);
+            set_offset_and_epoch(&mut bytes[at..], next, leader_epoch);
             let header = Header::parse(&bytes[at..]).map_err(io::Error::other)?;
             if at + header.size > bytes.len() {
                 return Err(io::Error::other("the batch to append is truncated"));
@@ -146,9 +146,9 @@ impl Log {
         let bytes = Bytes::from(bytes);
         self.write(&bytes, headers.max_timestamp())?;
         self.epochs.begin(leader_epoch, first);
-        self.take_in(headers.as_slice(), &bytes);
-        if self.home.is_some() {
-            self.common.tail().push(self.id, first, next, bytes);
+        self.index_appended(headers.as_slice(), &bytes);
+        if self.dir.is_some() {
+            self.shared.tail().push(self.id, first, next, bytes);
         }
         Ok(first)
     }
@@ -157,24 +157,24 @@ impl Log {
         if self.disk_full {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        if self.is_full(bytes.len() as u64, max_timestamp) {
+        if self.should_roll(bytes.len() as u64, max_timestamp) {
             self.roll()?;
         }
-        let now = self.common.now();
+        let now = self.shared.now();
         let Some(active) = self.segments.last_mut() else { return Err(io::Error::other("a log has no segment")) };
         let at = active.size;
-        active.body.write(at, bytes)?;
+        active.data.write(at, bytes)?;
         active.last_append = now;
         Ok(())
     }
 
     /// Updates the index, the producer state and the log end offset for batches that were written to the active
     /// segment.
-    fn take_in(&mut self, headers: &[Header], bytes: &Bytes) {
-        let (now, mut at) = (self.common.now(), 0);
+    fn index_appended(&mut self, headers: &[Header], bytes: &Bytes) {
+        let (now, mut at) = (self.shared.now(), 0);
         let Some(active) = self.segments.last_mut() else { return };
         for header in headers {
-            active.note(header);
+            active.index_batch(header);
             let marker =
                 if header.is_control() { segment::marker(header, &bytes.slice(at..at + header.size)) } else { None };
             self.producers.observe(header, marker, header.base_offset, now);
@@ -184,36 +184,36 @@ impl Log {
     }
 
     /// Whether a new segment must be rolled before `bytes` more bytes are appended.
-    fn is_full(&self, bytes: u64, max_timestamp: Timestamp) -> bool {
+    fn should_roll(&self, bytes: u64, max_timestamp: Timestamp) -> bool {
         let Some(active) = self.segments.last() else { return true };
         active.size > 0
-            && (active.size + bytes > self.rolling.bytes
-                || self.waited(active, max_timestamp) > self.rolling.ms
+            && (active.size + bytes > self.roll_config.bytes
+                || self.age_for_roll(active, max_timestamp) > self.roll_config.ms
                 || self.end - active.base > i64::from(i32::MAX))
     }
 
     /// Returns the segment's age as Kafka computes it: from the timestamp of its first batch to that of the new batch.
-    fn waited(&self, active: &Segment, timestamp: Timestamp) -> i64 {
+    fn age_for_roll(&self, active: &Segment, timestamp: Timestamp) -> i64 {
         match active.first_timestamp {
             Some(first) if first >= 0 && timestamp >= 0 => timestamp.saturating_sub(first),
-            _ => self.common.now().saturating_sub(active.created),
+            _ => self.shared.now().saturating_sub(active.created),
         }
     }
 
     /// Starts a new segment at the log end offset.
     pub(super) fn roll(&mut self) -> io::Result<()> {
-        let body = self.new_body(self.end)?;
-        self.segments.push(Segment::new(self.end, body, self.common.now()));
-        self.common.set_used();
+        let data = self.new_segment_data(self.end)?;
+        self.segments.push(Segment::new(self.end, data, self.shared.now()));
+        self.shared.set_used();
         Ok(())
     }
 
-    pub(super) fn new_body(&mut self, base: i64) -> io::Result<Body> {
-        match &mut self.home {
-            None => Ok(Body::Memory(Chunks::default())),
-            Some(home) => {
-                home.make()?;
-                Ok(Body::file(home.segment(base), &self.common))
+    pub(super) fn new_segment_data(&mut self, base: i64) -> io::Result<SegmentData> {
+        match &mut self.dir {
+            None => Ok(SegmentData::Memory(Chunks::default())),
+            Some(dir) => {
+                dir.create()?;
+                Ok(SegmentData::file(dir.segment(base), &self.shared))
             }
         }
     }
@@ -224,8 +224,8 @@ impl Log {
         if from >= bound.min(self.end) {
             return Ok(Bytes::new());
         }
-        if self.home.is_some()
-            && let Some(bytes) = self.common.tail().read(self.id, from, bound, max_bytes)
+        if self.dir.is_some()
+            && let Some(bytes) = self.shared.tail().read(self.id, from, bound, max_bytes)
         {
             return Ok(bytes);
         }
@@ -245,7 +245,7 @@ impl Log {
     /// Reads about one megabyte of batches as [`read`](Self::read) does, and parses their headers. The result is empty
     /// at the end of the log, or if the bytes are not a valid batch.
     pub(crate) fn batches(&self, from: i64, bound: i64) -> io::Result<Vec<(Header, Bytes)>> {
-        let mut bytes = self.read(from, bound, STRETCH)?;
+        let mut bytes = self.read(from, bound, SCAN_BYTES)?;
         let mut batches = Vec::new();
         while let Ok(header) = Header::parse(&bytes) {
             let batch = bytes.split_to(header.size.min(bytes.len()));
@@ -261,8 +261,8 @@ impl Log {
         if offset <= self.start {
             return Ok(());
         }
-        if let Some(home) = &mut self.home {
-            home.write_start(offset)?;
+        if let Some(dir) = &mut self.dir {
+            dir.write_start(offset)?;
         }
         self.start = offset;
         self.producers.trim(offset);
@@ -275,31 +275,31 @@ impl Log {
     pub(super) fn drop_before(&mut self, offset: i64) -> io::Result<()> {
         let last = self.segments.last().is_some_and(|last| last.end <= offset && last.size > 0);
         let next_bases = self.segments.iter().skip(1).map(|segment| segment.base);
-        let gone = next_bases.take_while(|base| *base <= offset).count();
-        let gone = if last && gone + 1 == self.segments.len() { gone + 1 } else { gone };
-        if gone == 0 {
+        let deleted = next_bases.take_while(|base| *base <= offset).count();
+        let deleted = if last && deleted + 1 == self.segments.len() { deleted + 1 } else { deleted };
+        if deleted == 0 {
             return Ok(());
         }
-        if gone == self.segments.len() {
+        if deleted == self.segments.len() {
             self.roll()?;
             if let Some(active) = self.segments.last_mut() {
-                active.body.touch()?;
+                active.data.touch()?;
             }
         }
-        self.common.tail().forget(self.id);
-        for segment in self.segments.drain(..gone) {
-            segment.body.remove()?;
+        self.shared.tail().invalidate(self.id);
+        for segment in self.segments.drain(..deleted) {
+            segment.data.remove()?;
         }
         Ok(())
     }
 
     /// Deletes the log and its files.
     pub(super) fn remove(mut self) -> io::Result<()> {
-        self.common.tail().forget(self.id);
+        self.shared.tail().invalidate(self.id);
         for segment in &self.segments {
-            segment.body.close();
+            segment.data.close();
         }
-        self.home.take().map_or(Ok(()), Home::remove)
+        self.dir.take().map_or(Ok(()), LogDir::remove)
     }
 }
 

@@ -12,7 +12,7 @@ use crate::protocol::Timestamp;
 use crate::protocol::records::Header;
 
 /// The number of recent batches to retain for each producer, which is the most that a client has in flight.
-const REMEMBERED: usize = 5;
+const RETAINED_BATCHES: usize = 5;
 
 /// The content of a transaction marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub(crate) enum Check {
 
 /// An aborted transaction. `read_committed` consumers skip the producer's records in this offset range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Aborted {
+pub(crate) struct AbortedTxn {
     pub(crate) producer_id: i64,
     pub(crate) first_offset: i64,
     /// The offset of the marker.
@@ -76,7 +76,7 @@ impl Producer {
         self.batches.back().map(|batch| batch.first_offset)
     }
 
-    fn enter(&mut self, epoch: i16) {
+    fn set_epoch(&mut self, epoch: i16) {
         if self.epoch != epoch {
             self.epoch = epoch;
             self.batches.clear();
@@ -95,11 +95,11 @@ impl Producer {
 /// The state of all producers of a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Producers {
-    known: HashMap<i64, Producer>,
+    by_id: HashMap<i64, Producer>,
     /// Maps the first offset of each open transaction to its producer id.
     open: BTreeMap<i64, i64>,
     /// Sorted by the offset of the abort marker.
-    aborted: Vec<Aborted>,
+    aborted: Vec<AbortedTxn>,
     /// The log start offset.
     start: i64,
 }
@@ -116,7 +116,7 @@ impl Producers {
         if header.producer_id < 0 {
             return Ok(Check::Append);
         }
-        let Some(producer) = self.known.get(&header.producer_id) else { return Ok(Check::Append) };
+        let Some(producer) = self.by_id.get(&header.producer_id) else { return Ok(Check::Append) };
         if producer.epoch == header.producer_epoch {
             let range = (header.base_sequence, header.last_sequence());
             let same = |batch: &&Batch| (batch.first_sequence, batch.last_sequence) == range;
@@ -138,7 +138,7 @@ impl Producers {
     ///
     /// `INVALID_PRODUCER_EPOCH` for a fenced producer.
     pub(crate) fn check_epoch(&self, producer_id: i64, epoch: i16) -> Result<(), ResponseError> {
-        let fenced = self.known.get(&producer_id).is_some_and(|producer| epoch < producer.epoch);
+        let fenced = self.by_id.get(&producer_id).is_some_and(|producer| epoch < producer.epoch);
         if fenced { Err(ResponseError::InvalidProducerEpoch) } else { Ok(()) }
     }
 
@@ -156,9 +156,9 @@ impl Producers {
         coordinator_epoch: i32,
         transaction_version: i16,
     ) -> Result<(), ResponseError> {
-        let Some(producer) = self.known.get(&producer_id) else { return Ok(()) };
-        let conflates = transaction_version >= 2 && epoch == producer.epoch && producer.open.is_some();
-        if epoch < producer.epoch || conflates {
+        let Some(producer) = self.by_id.get(&producer_id) else { return Ok(()) };
+        let lacks_epoch_bump = transaction_version >= 2 && epoch == producer.epoch && producer.open.is_some();
+        if epoch < producer.epoch || lacks_epoch_bump {
             return Err(ResponseError::InvalidProducerEpoch);
         }
         if producer.coordinator_epoch > coordinator_epoch {
@@ -174,8 +174,8 @@ impl Producers {
             return;
         }
         let new = || Producer::new(header.producer_epoch);
-        let producer = self.known.entry(header.producer_id).or_insert_with(new);
-        producer.enter(header.producer_epoch);
+        let producer = self.by_id.entry(header.producer_id).or_insert_with(new);
+        producer.set_epoch(header.producer_epoch);
         producer.last_timestamp = header.max_timestamp;
         if let Some(marker) = marker {
             producer.coordinator_epoch = marker.coordinator_epoch;
@@ -183,14 +183,14 @@ impl Producers {
             self.open.remove(&first_offset);
             if !marker.commit {
                 let (producer_id, last_offset) = (header.producer_id, header.last_offset());
-                self.aborted.push(Aborted { producer_id, first_offset, last_offset });
+                self.aborted.push(AbortedTxn { producer_id, first_offset, last_offset });
             }
             return;
         }
         let (first_sequence, timestamp) = (header.base_sequence, header.max_timestamp);
         let last_sequence = if first_sequence < 0 { -1 } else { header.last_sequence() };
         producer.batches.push_back(Batch { first_sequence, last_sequence, first_offset, timestamp });
-        if producer.batches.len() > REMEMBERED {
+        if producer.batches.len() > RETAINED_BATCHES {
             producer.batches.pop_front();
         }
         if header.is_transactional() && producer.open.is_none() {
@@ -205,7 +205,7 @@ impl Producers {
     }
 
     /// Returns the aborted transactions that overlap the offsets `from..to`, sorted by the offset of their markers.
-    pub(crate) fn aborted(&self, from: i64, to: i64) -> Vec<Aborted> {
+    pub(crate) fn aborted(&self, from: i64, to: i64) -> Vec<AbortedTxn> {
         let first = self.aborted.partition_point(|aborted| aborted.last_offset < from);
         self.aborted[first..].iter().filter(|aborted| aborted.first_offset < to).copied().collect()
     }
@@ -214,23 +214,23 @@ impl Producers {
     /// continue.
     pub(crate) fn trim(&mut self, start_offset: i64) {
         self.start = self.start.max(start_offset);
-        let gone = self.aborted.partition_point(|aborted| aborted.last_offset < start_offset);
-        self.aborted.drain(..gone);
+        let deleted = self.aborted.partition_point(|aborted| aborted.last_offset < start_offset);
+        self.aborted.drain(..deleted);
     }
 
     /// Removes the producers that have been inactive for `after` milliseconds (`producer.id.expiration.ms`) and have no
     /// open transaction.
     pub(crate) fn expire(&mut self, now: Timestamp, after: i64) {
-        self.known.retain(|_, producer| producer.open.is_some() || now - producer.last_timestamp < after);
+        self.by_id.retain(|_, producer| producer.open.is_some() || now - producer.last_timestamp < after);
     }
 
     pub(crate) fn get(&self, producer_id: i64) -> Option<&Producer> {
-        self.known.get(&producer_id)
+        self.by_id.get(&producer_id)
     }
 
     /// Iterates over all producers in arbitrary order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (i64, &Producer)> {
-        self.known.iter().map(|(id, producer)| (*id, producer))
+        self.by_id.iter().map(|(id, producer)| (*id, producer))
     }
 }
 

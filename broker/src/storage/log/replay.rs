@@ -15,12 +15,12 @@ pub(crate) struct Source {
     pub(crate) topic: &'static str,
     pub(crate) partition: i32,
     /// Describes what the records store, such as "groups and committed offsets".
-    pub(crate) keeps: &'static str,
+    pub(crate) contents: &'static str,
 }
 
 impl Source {
     /// Warns that the offsets `first..=last` are unreadable, and that their state is lost.
-    pub(crate) fn lost(&self, first: i64, last: i64, error: &(dyn Error + 'static)) {
+    pub(crate) fn warn_lost(&self, first: i64, last: i64, error: &(dyn Error + 'static)) {
         tracing::warn!(
             topic = self.topic,
             partition = self.partition,
@@ -28,7 +28,7 @@ impl Source {
             last_offset = last,
             error,
             "skipped an unreadable part of an internal topic: its {} are lost, and the rest is restored",
-            self.keeps,
+            self.contents,
         );
     }
 }
@@ -41,7 +41,7 @@ struct NoBatch;
 /// A record of an internal topic cannot be decoded.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("the record is malformed or has an unknown version")]
-pub(crate) struct Unknown;
+pub(crate) struct UnreadableRecord;
 
 impl Log {
     /// Reads the next batches from offset `at` up to the exclusive `bound`, and advances `at` past everything that was
@@ -58,7 +58,7 @@ impl Log {
             if let Some(segment) = self.segments.iter().find(|segment| segment.size > 0 && segment.end > from) {
                 *at = segment.end.min(bound);
                 let error: &(dyn Error + 'static) = error.as_ref().map_or(&NoBatch, |error| error);
-                source.lost(from, *at - 1, error);
+                source.warn_lost(from, *at - 1, error);
             }
         }
         let mut readable = Vec::new();
@@ -69,7 +69,7 @@ impl Log {
             *at = header.next_offset().max(from + 1);
             match Header::check(&batch).map_err(ReadError::Batch).and_then(|_| read::records(&batch)) {
                 Ok(records) => readable.push((header, records)),
-                Err(error) => source.lost(header.base_offset, header.last_offset(), &error),
+                Err(error) => source.warn_lost(header.base_offset, header.last_offset(), &error),
             }
         }
         readable

@@ -9,26 +9,26 @@ use crate::protocol::Timestamp;
 impl Log {
     /// Deletes the oldest segments that exceed `retention.ms` or `retention.bytes`. A limit of −1 is disabled.
     pub(crate) fn retain(&mut self, ms: i64, bytes: i64, now: Timestamp) -> io::Result<()> {
-        let gone = self.too_large(bytes).max(self.too_old(ms, now));
-        if gone == 0 {
+        let deleted = self.too_large(bytes).max(self.too_old(ms, now));
+        if deleted == 0 {
             return Ok(());
         }
-        let until = self.segments.get(gone).map_or(self.end, |next| next.base);
+        let until = self.segments.get(deleted).map_or(self.end, |next| next.base);
         self.delete_before(until)
     }
 
     fn too_large(&self, bytes: i64) -> usize {
         let Ok(bound) = u64::try_from(bytes) else { return 0 };
         let mut over = self.size().saturating_sub(bound);
-        let mut gone = 0;
+        let mut deleted = 0;
         for segment in &self.segments {
             if over == 0 || segment.size > over {
                 break;
             }
             over -= segment.size;
-            gone += 1;
+            deleted += 1;
         }
-        gone
+        deleted
     }
 
     fn too_old(&self, ms: i64, now: Timestamp) -> usize {
@@ -36,9 +36,9 @@ impl Log {
             return 0;
         }
         let old = |segment: &&Segment| now.saturating_sub(segment.newest()) > ms;
-        let gone = self.segments.iter().take_while(old).count();
+        let deleted = self.segments.iter().take_while(old).count();
         // An empty active segment must remain, because it preserves the log end offset.
-        let bare = gone == self.segments.len() && self.segments.last().is_some_and(|last| last.size == 0);
-        if bare { gone - 1 } else { gone }
+        let active_is_empty = deleted == self.segments.len() && self.segments.last().is_some_and(|last| last.size == 0);
+        if active_is_empty { deleted - 1 } else { deleted }
     }
 }

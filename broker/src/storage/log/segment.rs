@@ -5,7 +5,7 @@ use std::io;
 use bytes::Bytes;
 
 use super::producer_state::Marker;
-use super::segment_data::Body;
+use super::segment_data::SegmentData;
 use crate::protocol::Timestamp;
 use crate::protocol::records::header::HEADER_LENGTH;
 use crate::protocol::records::{Header, read};
@@ -13,7 +13,7 @@ use crate::protocol::records::{Header, read};
 /// The minimum number of bytes between two index entries, which is Kafka's default `log.index.interval.bytes`.
 const INDEX_INTERVAL: u64 = 4096;
 /// The number of bytes that a scan of a segment reads at a time.
-const WINDOW: usize = 128 * 1024;
+const READ_BUFFER_SIZE: usize = 128 * 1024;
 
 /// An index entry: the offset and position of a batch, and the largest timestamp before it in the segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ struct Entry {
 
 /// A batch header with the batch's byte position in the segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Located {
+pub(crate) struct BatchPosition {
     pub(crate) header: Header,
     pub(crate) position: u64,
 }
@@ -37,7 +37,7 @@ pub(crate) struct Segment {
     /// The offset after the last batch, or `base` if the segment is empty.
     pub(crate) end: i64,
     pub(crate) size: u64,
-    pub(crate) body: Body,
+    pub(crate) data: SegmentData,
     index: Vec<Entry>,
     /// The largest timestamp, or −1. `max_position` is the position of the first batch with that timestamp.
     pub(crate) max_timestamp: Timestamp,
@@ -49,12 +49,12 @@ pub(crate) struct Segment {
 }
 
 impl Segment {
-    pub(crate) fn new(base: i64, body: Body, now: Timestamp) -> Self {
+    pub(crate) fn new(base: i64, data: SegmentData, now: Timestamp) -> Self {
         Self {
             base,
             end: base,
             size: 0,
-            body,
+            data,
             index: Vec::new(),
             max_timestamp: -1,
             max_position: 0,
@@ -70,7 +70,7 @@ impl Segment {
     }
 
     /// Updates the index, size and timestamps for a batch that was appended.
-    pub(crate) fn note(&mut self, header: &Header) {
+    pub(crate) fn index_batch(&mut self, header: &Header) {
         let position = self.size;
         if self.index.last().is_none_or(|entry| position - entry.position >= INDEX_INTERVAL) {
             self.index.push(Entry { offset: header.base_offset, position, max_before: self.max_timestamp });
@@ -88,7 +88,7 @@ impl Segment {
         let entry = self.index.partition_point(|entry| entry.offset <= from).saturating_sub(1);
         let mut at = self.index.get(entry).map_or(0, |entry| entry.position);
         loop {
-            let want = max_bytes.max(HEADER_LENGTH).saturating_add(WINDOW / 8);
+            let want = max_bytes.max(HEADER_LENGTH).saturating_add(READ_BUFFER_SIZE / 8);
             let bytes = self.bytes(at, want)?;
             let cut = super::slices::whole_batches(std::iter::once(&bytes), from, bound, max_bytes);
             if !cut.is_empty() {
@@ -108,16 +108,16 @@ impl Segment {
 
     fn bytes(&self, at: u64, length: usize) -> io::Result<Bytes> {
         let left = usize::try_from(self.size - at.min(self.size)).unwrap_or(usize::MAX);
-        self.body.read(at, length.min(left))
+        self.data.read(at, length.min(left))
     }
 
     /// Reads the bytes of a batch.
-    pub(crate) fn batch(&self, located: &Located) -> io::Result<Bytes> {
+    pub(crate) fn batch(&self, located: &BatchPosition) -> io::Result<Bytes> {
         self.bytes(located.position, located.header.size)
     }
 
     /// Finds the first batch that ends after offset `from` and whose largest timestamp is at least `timestamp`.
-    pub(crate) fn first_at(&self, timestamp: Timestamp, from: i64) -> io::Result<Option<Located>> {
+    pub(crate) fn first_at(&self, timestamp: Timestamp, from: i64) -> io::Result<Option<BatchPosition>> {
         if self.max_timestamp < timestamp {
             return Ok(None);
         }
@@ -126,7 +126,7 @@ impl Segment {
         // Every batch before the later of the two entries has too low an offset or too old a timestamp.
         let entry = by_time.max(by_offset).saturating_sub(1);
         let at = self.index.get(entry).map_or(0, |entry| entry.position);
-        let mut walk = Walk::new(self, at);
+        let mut walk = BatchIter::new(self, at);
         while let Some(located) = walk.next()? {
             if located.header.next_offset() > from && located.header.max_timestamp >= timestamp {
                 return Ok(Some(located));
@@ -136,41 +136,41 @@ impl Segment {
     }
 
     /// Finds the first batch that has the segment's largest timestamp.
-    pub(crate) fn latest(&self) -> io::Result<Option<Located>> {
-        if self.max_timestamp < 0 { Ok(None) } else { Walk::new(self, self.max_position).next() }
+    pub(crate) fn latest(&self) -> io::Result<Option<BatchPosition>> {
+        if self.max_timestamp < 0 { Ok(None) } else { BatchIter::new(self, self.max_position).next() }
     }
 
     /// Iterates over all batches in offset order.
-    pub(crate) fn walk(&self) -> Walk<'_> {
-        Walk::new(self, 0)
+    pub(crate) fn walk(&self) -> BatchIter<'_> {
+        BatchIter::new(self, 0)
     }
 }
 
 /// Iterates over the batch headers of a segment, with buffered reads.
 #[derive(Debug)]
-pub(crate) struct Walk<'a> {
+pub(crate) struct BatchIter<'a> {
     segment: &'a Segment,
     at: u64,
     window: Bytes,
     window_at: u64,
 }
 
-impl<'a> Walk<'a> {
+impl<'a> BatchIter<'a> {
     pub(crate) fn new(segment: &'a Segment, at: u64) -> Self {
         Self { segment, at, window: Bytes::new(), window_at: 0 }
     }
 
     /// Returns the next batch, or `None` at the end of the segment or at an invalid batch.
-    pub(crate) fn next(&mut self) -> io::Result<Option<Located>> {
+    pub(crate) fn next(&mut self) -> io::Result<Option<BatchPosition>> {
         let position = self.at;
         let bytes = self.bytes(position, HEADER_LENGTH)?;
         let Ok(header) = Header::parse(&bytes) else { return Ok(None) };
         self.at = position + header.size as u64;
-        if self.at > self.segment.size { Ok(None) } else { Ok(Some(Located { header, position })) }
+        if self.at > self.segment.size { Ok(None) } else { Ok(Some(BatchPosition { header, position })) }
     }
 
     /// Reads the bytes of a batch that [`next`](Self::next) returned. Consecutive batches share one buffer.
-    pub(crate) fn batch(&mut self, located: &Located) -> io::Result<Bytes> {
+    pub(crate) fn batch(&mut self, located: &BatchPosition) -> io::Result<Bytes> {
         self.bytes(located.position, located.header.size)
     }
 
@@ -184,18 +184,18 @@ impl<'a> Walk<'a> {
         if let Some(start) = inside.filter(|start| start.saturating_add(length) <= self.window.len()) {
             return Ok(self.window.slice(start..start + length));
         }
-        self.window = self.segment.bytes(at, length.max(WINDOW))?;
+        self.window = self.segment.bytes(at, length.max(READ_BUFFER_SIZE))?;
         self.window_at = at;
         Ok(self.window.slice(..length.min(self.window.len())))
     }
 }
 
 /// Finds the first batch that ends after offset `from` and has its header in `bytes`, which were read at position `at`.
-fn first_from(at: u64, bytes: &[u8], from: i64) -> Option<Located> {
+fn first_from(at: u64, bytes: &[u8], from: i64) -> Option<BatchPosition> {
     let mut position = 0;
     while let Some(header) = bytes.get(position..).and_then(|bytes| Header::parse(bytes).ok()) {
         if header.next_offset() > from {
-            return Some(Located { header, position: at + position as u64 });
+            return Some(BatchPosition { header, position: at + position as u64 });
         }
         position += header.size;
     }

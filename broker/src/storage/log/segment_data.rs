@@ -9,27 +9,27 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 
-use super::shared::Common;
+use super::shared::SharedResources;
 
 /// The bytes of one segment.
 #[derive(Debug)]
-pub(crate) enum Body {
+pub(crate) enum SegmentData {
     Memory(Chunks),
-    File { id: u64, path: PathBuf, common: Arc<Common> },
+    File { id: u64, path: PathBuf, shared: Arc<SharedResources> },
 }
 
-impl Body {
+impl SegmentData {
     /// Creates file-backed data. The file is created on first use.
-    pub(crate) fn file(path: PathBuf, common: &Arc<Common>) -> Self {
-        Self::File { id: common.next_id(), path, common: Arc::clone(common) }
+    pub(crate) fn file(path: PathBuf, shared: &Arc<SharedResources>) -> Self {
+        Self::File { id: shared.next_id(), path, shared: Arc::clone(shared) }
     }
 
     /// Appends bytes at position `at`, which must be the current end. After an I/O error, the end is unchanged.
     pub(crate) fn write(&mut self, at: u64, bytes: &Bytes) -> io::Result<()> {
         match self {
             Self::Memory(chunks) => chunks.push(bytes.clone()),
-            Self::File { id, path, common } => {
-                let file = common.files.get(*id, path)?;
+            Self::File { id, path, shared } => {
+                let file = shared.files.get(*id, path)?;
                 if let Err(error) = file.write_all_at(bytes, at) {
                     // This is only cleanup: bytes beyond `at` are never read, and the next write overwrites them.
                     if let Err(error) = file.set_len(at) {
@@ -46,8 +46,8 @@ impl Body {
     pub(crate) fn read(&self, at: u64, length: usize) -> io::Result<Bytes> {
         match self {
             Self::Memory(chunks) => Ok(chunks.read(at, length)),
-            Self::File { id, path, common } => {
-                let file = common.files.get(*id, path)?;
+            Self::File { id, path, shared } => {
+                let file = shared.files.get(*id, path)?;
                 let mut bytes = vec![0; length];
                 let mut filled = 0;
                 while filled < length {
@@ -68,7 +68,7 @@ impl Body {
     pub(crate) fn truncate(&mut self, to: u64) -> io::Result<()> {
         match self {
             Self::Memory(chunks) => chunks.truncate(to),
-            Self::File { id, path, common } => common.files.get(*id, path)?.set_len(to)?,
+            Self::File { id, path, shared } => shared.files.get(*id, path)?.set_len(to)?,
         }
         Ok(())
     }
@@ -77,7 +77,7 @@ impl Body {
     pub(crate) fn touch(&mut self) -> io::Result<()> {
         match self {
             Self::Memory(_) => Ok(()),
-            Self::File { id, path, common } => common.files.get(*id, path).map(|_| ()),
+            Self::File { id, path, shared } => shared.files.get(*id, path).map(|_| ()),
         }
     }
 
@@ -92,8 +92,8 @@ impl Body {
 
     /// Closes the file, for example after it has been replaced.
     pub(crate) fn close(&self) {
-        if let Self::File { id, common, .. } = self {
-            common.files.close(*id);
+        if let Self::File { id, shared, .. } = self {
+            shared.files.close(*id);
         }
     }
 

@@ -3,22 +3,22 @@
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::file_cache::Files;
-use super::tail_cache::Tail;
+use super::file_cache::FileCache;
+use super::tail_cache::TailCache;
 use crate::protocol::Timestamp;
 
 /// The resources that all logs share. Their locks are never contended, because one lock guards the whole state machine.
 #[derive(Debug, Default)]
-pub(crate) struct Common {
-    pub(crate) files: Files,
-    tail: Mutex<Tail>,
+pub(crate) struct SharedResources {
+    pub(crate) files: FileCache,
+    tail: Mutex<TailCache>,
     now: AtomicI64,
     used: AtomicBool,
     ids: AtomicU64,
 }
 
-impl Common {
-    pub(crate) fn tail(&self) -> MutexGuard<'_, Tail> {
+impl SharedResources {
+    pub(crate) fn tail(&self) -> MutexGuard<'_, TailCache> {
         self.tail.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

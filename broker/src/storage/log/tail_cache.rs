@@ -7,9 +7,9 @@ use bytes::Bytes;
 use super::slices;
 
 /// The capacity of the cache, including the overhead of its entries.
-const LIMIT: usize = 32 * 1024 * 1024;
+const CAPACITY: usize = 32 * 1024 * 1024;
 /// The approximate memory that an entry needs in addition to its batches.
-const OVERHEAD: usize = 128;
+const ENTRY_OVERHEAD: usize = 128;
 
 /// The batches of one append.
 #[derive(Clone, Debug)]
@@ -21,19 +21,19 @@ struct Entry {
 
 /// The recent appends of each log, and their global eviction order.
 #[derive(Debug, Default)]
-pub(crate) struct Tail {
+pub(crate) struct TailCache {
     logs: HashMap<u64, VecDeque<Entry>>,
     order: VecDeque<(u64, i64)>,
     size: usize,
 }
 
-impl Tail {
+impl TailCache {
     /// Caches an append of the offsets `first_offset..next_offset`, and evicts the oldest entries if the cache is full.
     pub(crate) fn push(&mut self, log: u64, first_offset: i64, next_offset: i64, bytes: Bytes) {
-        self.size += bytes.len() + OVERHEAD;
+        self.size += bytes.len() + ENTRY_OVERHEAD;
         self.logs.entry(log).or_default().push_back(Entry { first_offset, next_offset, bytes });
         self.order.push_back((log, first_offset));
-        while self.size > LIMIT {
+        while self.size > CAPACITY {
             let Some((log, first_offset)) = self.order.pop_front() else { break };
             self.drop_oldest(log, first_offset);
         }
@@ -47,7 +47,7 @@ impl Tail {
             return;
         }
         if let Some(entry) = entries.pop_front() {
-            self.size -= entry.bytes.len() + OVERHEAD;
+            self.size -= entry.bytes.len() + ENTRY_OVERHEAD;
         }
         if entries.is_empty() {
             self.logs.remove(&log);
@@ -66,9 +66,9 @@ impl Tail {
     }
 
     /// Removes all entries of a log.
-    pub(crate) fn forget(&mut self, log: u64) {
+    pub(crate) fn invalidate(&mut self, log: u64) {
         for entry in self.logs.remove(&log).unwrap_or_default() {
-            self.size -= entry.bytes.len() + OVERHEAD;
+            self.size -= entry.bytes.len() + ENTRY_OVERHEAD;
         }
         self.order.retain(|(known, _)| *known != log);
     }

@@ -9,8 +9,8 @@ use std::path::Path;
 use bytes::Bytes;
 use uuid::Uuid;
 
-use super::recovery::{Stop, Truncated};
-use super::{Log, Logs, Rolling};
+use super::recovery::{Shutdown, Truncated};
+use super::{Log, Logs, RollConfig};
 use crate::protocol::records::Header;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
 use crate::storage::metadata::change::Change;
@@ -25,8 +25,8 @@ fn metadata() -> Metadata {
     metadata
 }
 
-fn opened(folder: &Path, stop: Stop) -> (Logs, Vec<Truncated>) {
-    Logs::open(folder, &metadata(), stop, 1_000).unwrap()
+fn opened(folder: &Path, shutdown: Shutdown) -> (Logs, Vec<Truncated>) {
+    Logs::open(folder, &metadata(), shutdown, 1_000).unwrap()
 }
 
 fn in_memory() -> Logs {
@@ -59,10 +59,10 @@ fn ranges(bytes: &Bytes) -> Vec<(i64, i64)> {
     headers(bytes).iter().map(|header| (header.base_offset, header.last_offset())).collect()
 }
 
-fn both(claim: impl Fn(&mut Log)) {
-    claim(in_memory().get_mut(KEY).unwrap());
+fn both(check: impl Fn(&mut Log)) {
+    check(in_memory().get_mut(KEY).unwrap());
     let folder = tempfile::tempdir().unwrap();
-    claim(opened(folder.path(), Stop::Clean).0.get_mut(KEY).unwrap());
+    check(opened(folder.path(), Shutdown::Clean).0.get_mut(KEY).unwrap());
 }
 
 #[test]
@@ -72,9 +72,9 @@ fn gives_offsets_and_reads_whole_batches_from_any_of_their_offsets() {
         assert_eq!(log.append(&batch(&[4], 10), 4).unwrap(), 3);
         assert_eq!(log.append(&[batch(&[5, 6], 10), batch(&[7], 10)].concat(), 5).unwrap(), 4);
         assert_eq!((log.start_offset(), log.end_offset(), log.last_stable_offset()), (0, 7, 7));
-        for forgotten in [false, true] {
-            if forgotten {
-                log.common.tail().forget(log.id);
+        for uncached in [false, true] {
+            if uncached {
+                log.shared.tail().invalidate(log.id);
             }
             assert_eq!(ranges(&log.read(1, 7, 1 << 20).unwrap()), [(0, 2), (3, 3), (4, 5), (6, 6)]);
             assert_eq!(ranges(&log.read(5, 7, 1 << 20).unwrap()), [(4, 5), (6, 6)]);
@@ -94,7 +94,7 @@ fn reads_batches_that_are_larger_than_what_is_read_at_once() {
         for _ in 0..3 {
             log.append(&batch(&[1], 300_000), 0).unwrap();
         }
-        log.common.tail().forget(log.id);
+        log.shared.tail().invalidate(log.id);
         assert_eq!(ranges(&log.read(1, 3, 1_000).unwrap()), [(1, 1)]);
         assert_eq!(ranges(&log.read(0, 3, 650_000).unwrap()), [(0, 0), (1, 1)]);
         assert!(log.read(1, 1, 1_000).unwrap().is_empty());
@@ -104,22 +104,22 @@ fn reads_batches_that_are_larger_than_what_is_read_at_once() {
 #[test]
 fn rolls_segments_by_size_and_by_the_time_of_records() {
     both(|log| {
-        log.set_rolling(Rolling { bytes: 200, ms: 1_000 });
+        log.set_roll_config(RollConfig { bytes: 200, ms: 1_000 });
         for _ in 0..4 {
             log.append(&batch(&[5_000], 20), 0).unwrap();
         }
         assert_eq!(log.segments.len(), 2);
-        log.set_rolling(Rolling { bytes: 1 << 20, ms: 1_000 });
+        log.set_roll_config(RollConfig { bytes: 1 << 20, ms: 1_000 });
         log.append(&batch(&[6_001], 20), 0).unwrap();
         assert_eq!(log.segments.len(), 3);
-        assert_eq!(ranges(&log.read(0, 5, 1 << 20).unwrap()).len(), if log.home.is_some() { 5 } else { 2 });
+        assert_eq!(ranges(&log.read(0, 5, 1 << 20).unwrap()).len(), if log.dir.is_some() { 5 } else { 2 });
     });
 }
 
 #[test]
 fn finds_records_by_time() {
     both(|log| {
-        log.set_rolling(Rolling { bytes: 400, ms: i64::MAX });
+        log.set_roll_config(RollConfig { bytes: 400, ms: i64::MAX });
         for start in [10, 30, 20, 50, 40] {
             log.append(&batch(&[start, start + 5], 40), 3).unwrap();
         }
@@ -137,21 +137,21 @@ fn finds_records_by_time() {
 #[test]
 fn begins_where_records_were_deleted_up_to_also_after_a_restart() {
     let folder = tempfile::tempdir().unwrap();
-    let (mut logs, _) = opened(folder.path(), Stop::Clean);
+    let (mut logs, _) = opened(folder.path(), Shutdown::Clean);
     let log = logs.get_mut(KEY).unwrap();
-    log.set_rolling(Rolling { bytes: 150, ms: i64::MAX });
+    log.set_roll_config(RollConfig { bytes: 150, ms: i64::MAX });
     for _ in 0..5 {
         log.append(&batch(&[1, 2], 20), 0).unwrap();
     }
     log.delete_before(5).unwrap();
     assert_eq!((log.start_offset(), log.segments.len()), (5, 3));
-    let (mut logs, _) = opened(folder.path(), Stop::Clean);
+    let (mut logs, _) = opened(folder.path(), Shutdown::Clean);
     let log = logs.get_mut(KEY).unwrap();
     assert_eq!((log.start_offset(), log.end_offset()), (5, 10));
     assert_eq!(ranges(&log.read(5, 10, 1 << 20).unwrap())[0], (4, 5));
     log.delete_before(10).unwrap();
     assert_eq!(log.size(), 0);
-    let (mut logs, _) = opened(folder.path(), Stop::Unclean);
+    let (mut logs, _) = opened(folder.path(), Shutdown::Unclean);
     let log = logs.get_mut(KEY).unwrap();
     assert_eq!((log.start_offset(), log.end_offset()), (10, 10));
     assert_eq!(log.append(&batch(&[1], 1), 0).unwrap(), 10);
@@ -160,7 +160,7 @@ fn begins_where_records_were_deleted_up_to_also_after_a_restart() {
 #[test]
 fn never_shows_records_of_a_deleted_topic_to_one_of_the_same_name() {
     let folder = tempfile::tempdir().unwrap();
-    let (mut logs, _) = opened(folder.path(), Stop::Clean);
+    let (mut logs, _) = opened(folder.path(), Shutdown::Clean);
     logs.get_mut(KEY).unwrap().append(&batch(&[1], 1), 0).unwrap();
     let other = Uuid::from_u128(8);
     logs.create(other, "orders", 0).unwrap();
@@ -175,7 +175,7 @@ fn never_shows_records_of_a_deleted_topic_to_one_of_the_same_name() {
 #[test]
 fn keeps_few_files_open() {
     let folder = tempfile::tempdir().unwrap();
-    let mut logs = Logs::open(folder.path(), &Metadata::default(), Stop::Clean, 0).unwrap().0;
+    let mut logs = Logs::open(folder.path(), &Metadata::default(), Shutdown::Clean, 0).unwrap().0;
     for partition in 0..600 {
         logs.create(TOPIC, "orders", partition).unwrap();
     }
@@ -186,13 +186,13 @@ fn keeps_few_files_open() {
             assert_eq!(log.append(&batch(&[1], 1), 0).unwrap(), round);
         }
     }
-    assert!(logs.common.files.count() <= 256);
+    assert!(logs.shared.files.count() <= 256);
 }
 
 #[test]
 fn refuses_appends_on_a_full_disk_and_shows_nothing_of_them() {
     let folder = tempfile::tempdir().unwrap();
-    let (mut logs, _) = opened(folder.path(), Stop::Clean);
+    let (mut logs, _) = opened(folder.path(), Shutdown::Clean);
     logs.get_mut(KEY).unwrap().append(&batch(&[1], 1), 0).unwrap();
     logs.set_full(|_| true);
     assert!(logs.get_mut(KEY).unwrap().append(&batch(&[1], 1), 0).is_err());
@@ -203,15 +203,15 @@ fn refuses_appends_on_a_full_disk_and_shows_nothing_of_them() {
 
 #[test]
 fn keeps_the_newest_batches_of_all_logs_in_bounded_memory() {
-    let mut tail = super::tail_cache::Tail::default();
+    let mut tail = super::tail_cache::TailCache::default();
     let bytes = Bytes::from(batch(&[1], 1 << 20));
     for offset in 0..100 {
         tail.push(offset % 3, i64::try_from(offset).unwrap(), i64::try_from(offset).unwrap() + 1, bytes.clone());
     }
     assert!(tail.size() <= 32 << 20);
     assert!(tail.read(0, 0, 100, 1).is_none());
-    tail.forget(0);
-    tail.forget(1);
-    tail.forget(2);
+    tail.invalidate(0);
+    tail.invalidate(1);
+    tail.invalidate(2);
     assert_eq!(tail.size(), 0);
 }

@@ -5,14 +5,14 @@ use std::io;
 use bytes::Bytes;
 
 use super::partition::Log;
-use super::segment::{Located, Segment};
+use super::segment::{BatchPosition, Segment};
 use crate::protocol::Timestamp;
 use crate::protocol::records::header::TimestampType;
 use crate::protocol::records::{Header, read};
 
 /// The timestamp, offset and leader epoch of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Found {
+pub(crate) struct TimestampAndOffset {
     pub(crate) timestamp: Timestamp,
     pub(crate) offset: i64,
     pub(crate) leader_epoch: i32,
@@ -20,7 +20,7 @@ pub(crate) struct Found {
 
 impl Log {
     /// Finds the first record whose timestamp is at least `timestamp`.
-    pub(crate) fn at_time(&self, timestamp: Timestamp) -> io::Result<Option<Found>> {
+    pub(crate) fn at_time(&self, timestamp: Timestamp) -> io::Result<Option<TimestampAndOffset>> {
         let mut from = self.start;
         for segment in self.segments.iter().filter(|segment| segment.end > self.start) {
             while let Some(located) = segment.first_at(timestamp, from)? {
@@ -35,7 +35,7 @@ impl Log {
     }
 
     /// Finds the first record that has the largest timestamp in the log.
-    pub(crate) fn latest_time(&self) -> io::Result<Option<Found>> {
+    pub(crate) fn latest_time(&self) -> io::Result<Option<TimestampAndOffset>> {
         let mut best: Option<&Segment> = None;
         for segment in &self.segments {
             if best.is_none_or(|best| segment.max_timestamp > best.max_timestamp) {
@@ -52,16 +52,20 @@ impl Log {
 
 /// Finds the first record of a batch whose offset and timestamp match. With `LogAppendTime`, all records have the
 /// batch's timestamp, so the batch is not decompressed.
-fn record(segment: &Segment, located: &Located, wanted: impl Fn(i64, Timestamp) -> bool) -> io::Result<Option<Found>> {
+fn record(
+    segment: &Segment,
+    located: &BatchPosition,
+    wanted: impl Fn(i64, Timestamp) -> bool,
+) -> io::Result<Option<TimestampAndOffset>> {
     let header = &located.header;
     let leader_epoch = header.leader_epoch;
     if header.timestamp_type() == TimestampType::LogAppendTime {
         let timestamp = header.max_timestamp;
         let offset = (header.base_offset..header.next_offset()).find(|offset| wanted(*offset, timestamp));
-        return Ok(offset.map(|offset| Found { timestamp, offset, leader_epoch }));
+        return Ok(offset.map(|offset| TimestampAndOffset { timestamp, offset, leader_epoch }));
     }
     let batch = segment.batch(located)?;
-    Ok(first(&batch, header, wanted).map(|(offset, timestamp)| Found { timestamp, offset, leader_epoch }))
+    Ok(first(&batch, header, wanted).map(|(offset, timestamp)| TimestampAndOffset { timestamp, offset, leader_epoch }))
 }
 
 fn first(batch: &Bytes, header: &Header, wanted: impl Fn(i64, Timestamp) -> bool) -> Option<(i64, Timestamp)> {

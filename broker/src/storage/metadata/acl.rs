@@ -25,7 +25,7 @@ pub(crate) enum Operation {
 }
 
 impl Operation {
-    pub(crate) const EACH: [Self; 14] = [
+    pub(crate) const ALL: [Self; 14] = [
         Self::All,
         Self::Read,
         Self::Write,
@@ -44,7 +44,7 @@ impl Operation {
 
     /// Looks up an operation by Kafka's code.
     pub(crate) fn from_code(code: i8) -> Option<Self> {
-        Self::EACH.into_iter().find(|operation| *operation as i8 == code)
+        Self::ALL.into_iter().find(|operation| *operation as i8 == code)
     }
 }
 
@@ -60,12 +60,12 @@ pub(crate) enum ResourceType {
 }
 
 impl ResourceType {
-    const EACH: [Self; 6] =
+    const ALL: [Self; 6] =
         [Self::Topic, Self::Group, Self::Cluster, Self::TransactionalId, Self::DelegationToken, Self::User];
 
     /// Looks up a resource type by Kafka's code.
     pub(crate) fn from_code(code: i8) -> Option<Self> {
-        Self::EACH.into_iter().find(|kind| *kind as i8 == code)
+        Self::ALL.into_iter().find(|kind| *kind as i8 == code)
     }
 }
 
@@ -159,12 +159,12 @@ impl Acls {
     }
 
     /// Returns the ACLs that match a resource by its name, by a prefix of its name, or by the wildcard.
-    pub(crate) fn about<'a>(&'a self, kind: ResourceType, name: &'a str) -> impl Iterator<Item = &'a AclBinding> {
+    pub(crate) fn matching<'a>(&'a self, kind: ResourceType, name: &'a str) -> impl Iterator<Item = &'a AclBinding> {
         self.sections.get(&kind).into_iter().flat_map(move |section| {
             let exact = section.literal.get(name).into_iter().flatten();
             let every = section.literal.get(WILDCARD).filter(|_| name != WILDCARD).into_iter().flatten();
-            let beginnings = section.lengths.keys().filter_map(|length| name.get(..*length));
-            let prefixed = beginnings.filter_map(|start| section.prefixed.get(start)).flatten();
+            let prefixes = section.lengths.keys().filter_map(|length| name.get(..*length));
+            let prefixed = prefixes.filter_map(|start| section.prefixed.get(start)).flatten();
             exact.chain(every).chain(prefixed)
         })
     }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{ConfigResource, Partition};
-use crate::storage::metadata::Entity;
+use crate::storage::metadata::QuotaEntity;
 use crate::storage::metadata::acl::AclBinding;
 use crate::storage::metadata::scram::ScramCredential;
 
@@ -50,7 +50,7 @@ pub(crate) enum Change {
         credential: Option<ScramCredential>,
     },
     QuotaChanged {
-        entity: Entity,
+        entity: QuotaEntity,
         key: String,
         value: Option<f64>,
     },

@@ -14,11 +14,11 @@ use std::path::{Path, PathBuf};
 use crate::storage::metadata::change::Change;
 
 /// The size below which the journal is never rewritten.
-const SMALL: u64 = 256 * 1024;
+const MIN_REWRITE_SIZE: u64 = 256 * 1024;
 /// The factor by which the journal may grow between rewrites.
-const GROWTH: u64 = 4;
+const GROWTH_FACTOR: u64 = 4;
 /// The length of an entry's prefix: two eight-digit numbers, each followed by a space.
-const FRONT: usize = 18;
+const PREFIX_LENGTH: usize = 18;
 
 /// The metadata journal. For an in-memory cluster, it discards all changes.
 #[derive(Debug, Default)]
@@ -33,12 +33,12 @@ struct Open {
     path: PathBuf,
     size: u64,
     /// The file's size after the last rewrite.
-    settled: u64,
+    size_after_rewrite: u64,
 }
 
 /// The content of a journal file.
 #[derive(Debug)]
-pub(crate) struct Found {
+pub(crate) struct Contents {
     pub(crate) changes: Vec<Change>,
     /// The number of bytes that were truncated, starting at the first invalid entry.
     pub(crate) cut: u64,
@@ -46,17 +46,17 @@ pub(crate) struct Found {
 
 impl Journal {
     /// Opens or creates the journal, reads it, and truncates it at the first invalid entry.
-    pub(crate) fn open(path: &Path) -> io::Result<(Self, Found)> {
+    pub(crate) fn open(path: &Path) -> io::Result<(Self, Contents)> {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
         let bytes = fs::read(path)?;
-        let (changes, good) = parse(&bytes);
-        let cut = (bytes.len() - good) as u64;
+        let (changes, valid) = parse(&bytes);
+        let cut = (bytes.len() - valid) as u64;
         if cut > 0 {
-            fs::write(path.with_extension("cut"), &bytes[good..])?;
-            file.set_len(good as u64)?;
+            fs::write(path.with_extension("cut"), &bytes[valid..])?;
+            file.set_len(valid as u64)?;
         }
-        let open = Open { file, path: path.to_owned(), size: good as u64, settled: 0 };
-        Ok((Self { open: Some(open), closed: false }, Found { changes, cut }))
+        let open = Open { file, path: path.to_owned(), size: valid as u64, size_after_rewrite: 0 };
+        Ok((Self { open: Some(open), closed: false }, Contents { changes, cut }))
     }
 
     /// Appends changes as one entry, so that after a crash either all or none of them are present.
@@ -81,7 +81,9 @@ impl Journal {
 
     /// Whether the journal is large enough for a [`rewrite`](Self::rewrite).
     pub(crate) fn has_grown(&self) -> bool {
-        self.open.as_ref().is_some_and(|open| open.size > SMALL.max(open.settled.saturating_mul(GROWTH)))
+        self.open
+            .as_ref()
+            .is_some_and(|open| open.size > MIN_REWRITE_SIZE.max(open.size_after_rewrite.saturating_mul(GROWTH_FACTOR)))
     }
 
     /// Atomically replaces the journal with one that has only these changes. After an error, the old journal remains.
@@ -93,7 +95,7 @@ impl Journal {
         let file = OpenOptions::new().read(true).write(true).open(&new)?;
         file.sync_data()?;
         fs::rename(&new, &open.path)?;
-        (open.file, open.size, open.settled) = (file, line.len() as u64, line.len() as u64);
+        (open.file, open.size, open.size_after_rewrite) = (file, line.len() as u64, line.len() as u64);
         Ok(())
     }
 }
@@ -109,23 +111,23 @@ fn line(changes: &[Change]) -> io::Result<Vec<u8>> {
 /// Returns the changes of the leading valid entries, and the length of those entries in bytes.
 fn parse(bytes: &[u8]) -> (Vec<Change>, usize) {
     let (mut changes, mut at) = (Vec::new(), 0);
-    while let Some((unit, length)) = unit(&bytes[at..]) {
-        changes.extend(unit);
+    while let Some((entry, length)) = parse_entry(&bytes[at..]) {
+        changes.extend(entry);
         at += length;
     }
     (changes, at)
 }
 
-fn unit(bytes: &[u8]) -> Option<(Vec<Change>, usize)> {
-    let front = std::str::from_utf8(bytes.get(..FRONT)?).ok()?;
-    let length = usize::from_str_radix(front.get(..8)?, 16).ok()?;
-    let checksum = u32::from_str_radix(front.get(9..17)?, 16).ok()?;
-    let json = bytes.get(FRONT..FRONT.checked_add(length)?)?;
-    let ended = bytes.get(FRONT + length) == Some(&b'\n');
+fn parse_entry(bytes: &[u8]) -> Option<(Vec<Change>, usize)> {
+    let prefix = std::str::from_utf8(bytes.get(..PREFIX_LENGTH)?).ok()?;
+    let length = usize::from_str_radix(prefix.get(..8)?, 16).ok()?;
+    let checksum = u32::from_str_radix(prefix.get(9..17)?, 16).ok()?;
+    let json = bytes.get(PREFIX_LENGTH..PREFIX_LENGTH.checked_add(length)?)?;
+    let ended = bytes.get(PREFIX_LENGTH + length) == Some(&b'\n');
     if !ended || crc32c::crc32c(json) != checksum {
         return None;
     }
-    Some((serde_json::from_slice(json).ok()?, FRONT + length + 1))
+    Some((serde_json::from_slice(json).ok()?, PREFIX_LENGTH + length + 1))
 }
 
 #[cfg(test)]

@@ -8,10 +8,10 @@ use kafka_protocol::messages::describe_configs_response::{DescribeConfigsResourc
 use kafka_protocol::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::{guard, is_kind, loggers};
+use super::{acl_resource, invalid, is_kind, loggers};
 use crate::api::admin::topic_name;
 use crate::api::machine::{Context, Machine, Outcome};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::config::definition::{Type, Update};
 use crate::storage::config::documentation;
 use crate::storage::config::entries::{self, Entry};
@@ -28,13 +28,14 @@ pub(crate) fn describe_configs(machine: &mut Machine, cx: &Context, request: Des
         documentation: request.include_documentation,
         topics: OnceCell::new(),
     };
-    let strange = request.resources.iter().any(|resource| !is_kind(resource.resource_type));
+    let has_unknown_type = request.resources.iter().any(|resource| !is_kind(resource.resource_type));
     let results = request.resources.into_iter().map(|resource| {
-        let told = if strange { Err(ResponseError::InvalidRequest.into()) } else { view.resource(&resource) };
+        let response =
+            if has_unknown_type { Err(ResponseError::InvalidRequest.into()) } else { view.resource(&resource) };
         let result = DescribeConfigsResult::default()
             .with_resource_type(resource.resource_type)
             .with_resource_name(resource.resource_name);
-        match told {
+        match response {
             Ok(configs) => result.with_configs(configs).with_error_message(Some(StrBytes::default())),
             Err(why) => result.with_error_code(why.code()).with_error_message(why.text()),
         }
@@ -52,13 +53,13 @@ struct View<'a> {
 }
 
 impl View<'_> {
-    fn resource(&self, asked: &DescribeConfigsResource) -> Result<Vec<DescribeConfigsResourceResult>, Refusal> {
-        let (kind, name) = (asked.resource_type, asked.resource_name.as_str());
-        let (guarded, guarded_name, denied) = guard(kind, name);
-        if !self.cx.may(self.machine, Operation::DescribeConfigs, guarded, guarded_name) {
+    fn resource(&self, requested: &DescribeConfigsResource) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
+        let (kind, name) = (requested.resource_type, requested.resource_name.as_str());
+        let (guarded, guarded_name, denied) = acl_resource(kind, name);
+        if !self.cx.is_authorized(self.machine, Operation::DescribeConfigs, guarded, guarded_name) {
             return Err(denied.into());
         }
-        let keys = asked.configuration_keys.as_deref().filter(|keys| !keys.is_empty());
+        let keys = requested.configuration_keys.as_deref().filter(|keys| !keys.is_empty());
         let wanted = |name: &str| keys.is_none_or(|keys| keys.iter().any(|key| key.as_str() == name));
         match kind {
             ConfigResource::TOPIC => self.topic(name, &wanted),
@@ -68,33 +69,33 @@ impl View<'_> {
                 Err(invalid("Client metrics subscription name must not be empty"))
             }
             ConfigResource::CLIENT_METRICS => {
-                Ok(self.own(kind, name, &entries::client_metrics(), Source::ClientMetrics, &wanted))
+                Ok(self.with_overrides(kind, name, &entries::client_metrics(), Source::ClientMetrics, &wanted))
             }
             _ if name.is_empty() => Err(invalid("Group name must not be empty")),
             _ => {
                 let inherited = entries::inherited_by_groups(self.machine.config(), self.cx.broker);
-                Ok(self.own(kind, name, &inherited, Source::Group, &wanted))
+                Ok(self.with_overrides(kind, name, &inherited, Source::Group, &wanted))
             }
         }
     }
 
-    fn topic(&self, name: &str, wanted: &Wanted<'_>) -> Result<Vec<DescribeConfigsResourceResult>, Refusal> {
+    fn topic(&self, name: &str, wanted: &Wanted<'_>) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
         topic_name::check(name)?;
         if self.machine.metadata.topic(name).is_none() {
-            return Err(Refusal::new(ResponseError::UnknownTopicOrPartition, ""));
+            return Err(ApiError::new(ResponseError::UnknownTopicOrPartition, ""));
         }
         let inherited = self.topics.get_or_init(|| entries::inherited_by_topics(self.machine.config(), self.cx.broker));
-        let mut told = self.own(ConfigResource::TOPIC, name, inherited, Source::Topic, wanted);
+        let mut response = self.with_overrides(ConfigResource::TOPIC, name, inherited, Source::Topic, wanted);
         let set = self.machine.metadata.configs.get(&ConfigResource::topic(name));
         for (name, value) in set.into_iter().flatten().filter(|(name, _)| wanted(name)) {
             if let Some(hidden) = entries::internal_of_topic(name, value) {
-                told.push(self.told(hidden));
+                response.push(self.describe_entry(hidden));
             }
         }
-        Ok(told)
+        Ok(response)
     }
 
-    fn own(
+    fn with_overrides(
         &self,
         kind: i8,
         name: &str,
@@ -105,13 +106,16 @@ impl View<'_> {
         let set = self.machine.metadata.configs.get(&ConfigResource { kind, name: name.to_owned() });
         let shown = inherited.iter().filter(|entry| wanted(entry.definition.name));
         let entry = |entry: &Entry| entry.overridden(set.and_then(|set| set.get(entry.definition.name)), source);
-        shown.map(|inherited| self.told(entry(inherited)).with_read_only(false)).collect()
+        shown.map(|inherited| self.describe_entry(entry(inherited)).with_read_only(false)).collect()
     }
 
-    fn broker(&self, name: &str, wanted: &Wanted<'_>) -> Result<Vec<DescribeConfigsResourceResult>, Refusal> {
+    fn broker(&self, name: &str, wanted: &Wanted<'_>) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
         if name.is_empty() {
             let entries = entries::cluster_wide(self.machine.config()).into_iter();
-            return Ok(entries.filter(|entry| wanted(&entry.name)).map(|unknown| self.unknown(unknown)).collect());
+            return Ok(entries
+                .filter(|entry| wanted(&entry.name))
+                .map(|unknown| self.describe_unlisted(unknown))
+                .collect());
         }
         let id: i32 = name.parse().map_err(|_| invalid(format!("Broker id must be an integer, but it is: {name}")))?;
         if id != self.cx.broker {
@@ -119,14 +123,15 @@ impl View<'_> {
             return Err(invalid(format!("Unexpected broker id, expected {here} or empty string, but received {name}")));
         }
         let known = entries::of_broker(self.machine.config(), id).into_iter();
-        let mut told: Vec<_> = known.filter(|entry| wanted(entry.definition.name)).map(|e| self.told(e)).collect();
+        let mut response: Vec<_> =
+            known.filter(|entry| wanted(entry.definition.name)).map(|e| self.describe_entry(e)).collect();
         let others =
-            entries::others_of_broker(self.machine.config(), id).into_iter().filter(|entry| wanted(&entry.name));
-        told.extend(others.map(|other| self.unknown(other)));
-        Ok(told)
+            entries::unlisted_of_broker(self.machine.config(), id).into_iter().filter(|entry| wanted(&entry.name));
+        response.extend(others.map(|other| self.describe_unlisted(other)));
+        Ok(response)
     }
 
-    fn loggers(&self, name: &str, wanted: &Wanted<'_>) -> Result<Vec<DescribeConfigsResourceResult>, Refusal> {
+    fn loggers(&self, name: &str, wanted: &Wanted<'_>) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
         let here = self.cx.broker;
         if name.is_empty() {
             return Err(invalid("Broker id must not be empty"));
@@ -136,17 +141,17 @@ impl View<'_> {
             return Err(invalid(format!("Unexpected broker id, expected {here} but received {name}")));
         }
         let levels = loggers::levels(self.machine, id).into_iter().filter(|(name, _)| wanted(name));
-        let told = levels.map(|(name, level)| {
+        let response = levels.map(|(name, level)| {
             DescribeConfigsResourceResult::default()
                 .with_name(StrBytes::from_static_str(name))
                 .with_value(Some(StrBytes::from_static_str(level)))
                 .with_config_source(Source::BrokerLogger as i8)
                 .with_documentation(Some(StrBytes::default()))
         });
-        Ok(told.collect())
+        Ok(response.collect())
     }
 
-    fn told(&self, entry: Entry) -> DescribeConfigsResourceResult {
+    fn describe_entry(&self, entry: Entry) -> DescribeConfigsResourceResult {
         let definition = entry.definition;
         let about = || StrBytes::from_string(documentation::of(definition));
         DescribeConfigsResourceResult::default()
@@ -160,7 +165,7 @@ impl View<'_> {
             .with_documentation(self.documentation.then(about))
     }
 
-    fn unknown(&self, entry: entries::Other) -> DescribeConfigsResourceResult {
+    fn describe_unlisted(&self, entry: entries::UnlistedEntry) -> DescribeConfigsResourceResult {
         let kind = entry.definition.map(|definition| definition.kind);
         let about = || entry.definition.map(|definition| StrBytes::from_string(documentation::of(definition)));
         DescribeConfigsResourceResult::default()
@@ -176,7 +181,3 @@ impl View<'_> {
 }
 
 type Wanted<'a> = dyn Fn(&str) -> bool + 'a;
-
-fn invalid(words: impl Into<String>) -> Refusal {
-    Refusal::new(ResponseError::InvalidRequest, words)
-}

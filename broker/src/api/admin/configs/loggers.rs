@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 
 use kafka_protocol::error::ResponseError;
 
-use super::alter::Step;
+use super::alter::ConfigOp;
+use super::invalid;
 use crate::api::machine::{Context, Machine};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 
 /// The loggers that operators commonly adjust.
 const LOGGERS: [&str; 8] = [
@@ -39,35 +40,35 @@ pub(super) fn alter(
     machine: &mut Machine,
     cx: &Context,
     name: &str,
-    steps: &[Step],
+    ops: &[ConfigOp],
     validate_only: bool,
-) -> Result<(), Refusal> {
+) -> Result<(), ApiError> {
     let id: i32 = name.parse().map_err(|_| invalid(format!("Node id must be an integer, but it is: {name}")))?;
     if id != cx.broker {
         return Err(invalid(format!("Unexpected node id. Expected {}, but received {name}", cx.broker)));
     }
     let mut levels = machine.admin.levels.clone();
-    for step in steps {
-        let verb = match step.operation {
-            Step::SET | Step::DELETE => "",
-            Step::APPEND => "APPEND",
-            Step::SUBTRACT => "SUBTRACT",
+    for op in ops {
+        let verb = match op.operation {
+            ConfigOp::SET | ConfigOp::DELETE => "",
+            ConfigOp::APPEND => "APPEND",
+            ConfigOp::SUBTRACT => "SUBTRACT",
             other => return Err(invalid(format!("Unknown log4j operation {other}"))),
         };
         if !verb.is_empty() {
             return Err(invalid(format!("{verb} operation is not allowed for the BROKER_LOGGER resource")));
         }
-        let Some(logger) = LOGGERS.into_iter().find(|known| *known == step.name) else {
-            return Err(config(format!("Logger {} does not exist!", step.name)));
+        let Some(logger) = LOGGERS.into_iter().find(|known| *known == op.name) else {
+            return Err(config(format!("Logger {} does not exist!", op.name)));
         };
-        if step.operation == Step::DELETE {
+        if op.operation == ConfigOp::DELETE {
             if logger == "root" {
                 return Err(invalid("Removing the log level of the root logger is not allowed"));
             }
             levels.remove(&(id, logger));
             continue;
         }
-        let level = step.value.as_deref().unwrap_or_default();
+        let level = op.value.as_deref().unwrap_or_default();
         let Some(level) = LEVELS.into_iter().find(|known| *known == level) else {
             return Err(config(format!(
                 "Cannot set the log level of {logger} to {level} as it is not a supported log level. Valid log levels \
@@ -83,10 +84,6 @@ pub(super) fn alter(
     Ok(())
 }
 
-fn config(words: String) -> Refusal {
-    Refusal::new(ResponseError::InvalidConfig, words)
-}
-
-fn invalid(words: impl Into<String>) -> Refusal {
-    Refusal::new(ResponseError::InvalidRequest, words)
+fn config(message: String) -> ApiError {
+    ApiError::new(ResponseError::InvalidConfig, message)
 }

@@ -17,9 +17,9 @@ use crate::storage::metadata::ConfigResource;
 use crate::storage::metadata::change::Change;
 
 /// Requests a topic's metadata, and returns its error code and its number of partitions.
-fn ask(world: &mut World, name: &str) -> (i16, usize) {
-    let asked = MetadataRequestTopic::default().with_name(Some(TopicName(text(name))));
-    let request = MetadataRequest::default().with_topics(Some(vec![asked])).with_allow_auto_topic_creation(true);
+fn request_metadata(world: &mut World, name: &str) -> (i16, usize) {
+    let requested = MetadataRequestTopic::default().with_name(Some(TopicName(text(name))));
+    let request = MetadataRequest::default().with_topics(Some(vec![requested])).with_allow_auto_topic_creation(true);
     match reply(metadata(&mut world.machine, &World::cx(13), &request)) {
         ResponseKind::Metadata(response) => (response.topics[0].error_code, response.topics[0].partitions.len()),
         other => panic!("{other:?}"),
@@ -29,12 +29,12 @@ fn ask(world: &mut World, name: &str) -> (i16, usize) {
 #[test]
 fn a_topic_that_is_asked_for_is_made_where_that_is_allowed() {
     let mut world = World::new();
-    assert_eq!(ask(&mut world, "asked"), (3, 0));
-    assert_eq!(ask(&mut world, "asked"), (3, 0));
+    assert_eq!(request_metadata(&mut world, "asked"), (3, 0));
+    assert_eq!(request_metadata(&mut world, "asked"), (3, 0));
     world.machine.settings.configs.insert("auto.create.topics.enable".to_owned(), "true".to_owned());
-    assert_eq!(ask(&mut world, "a b"), (17, 0));
-    assert_eq!(ask(&mut world, "asked"), (3, 0));
-    assert_eq!(ask(&mut world, "asked"), (0, 3));
+    assert_eq!(request_metadata(&mut world, "a b"), (17, 0));
+    assert_eq!(request_metadata(&mut world, "asked"), (3, 0));
+    assert_eq!(request_metadata(&mut world, "asked"), (0, 3));
 }
 
 #[test]
@@ -51,11 +51,11 @@ fn partitions_are_told_page_by_page() {
             .with_cursor(cursor);
         let outcome = describe_topic_partitions(&mut world.machine, &World::cx(0), &request);
         let ResponseKind::DescribeTopicPartitions(response) = reply(outcome) else { panic!("another reply") };
-        let told = |topic: &kafka_protocol::messages::describe_topic_partitions_response::DescribeTopicPartitionsResponseTopic| {
+        let result = |topic: &kafka_protocol::messages::describe_topic_partitions_response::DescribeTopicPartitionsResponseTopic| {
             let name = topic.name.as_ref().map(|name| name.to_string()).unwrap_or_default();
             (name, topic.partitions.iter().map(|partition| partition.partition_index).collect::<Vec<_>>())
         };
-        pages.push(response.topics.iter().map(told).collect::<Vec<_>>());
+        pages.push(response.topics.iter().map(result).collect::<Vec<_>>());
         let Some(next) = response.next_cursor else { break };
         cursor = Some(Cursor::default().with_topic_name(next.topic_name).with_partition_index(next.partition_index));
     }
@@ -68,29 +68,31 @@ fn partitions_are_told_page_by_page() {
 #[test]
 fn a_feature_moves_only_as_kafka_lets_it() {
     let mut world = World::new();
-    let mut update = |name: &str, level: i16, way: i8| {
-        let key =
-            FeatureUpdateKey::default().with_feature(text(name)).with_max_version_level(level).with_upgrade_type(way);
+    let mut update = |name: &str, level: i16, upgrade_type: i8| {
+        let key = FeatureUpdateKey::default()
+            .with_feature(text(name))
+            .with_max_version_level(level)
+            .with_upgrade_type(upgrade_type);
         let request = UpdateFeaturesRequest::default().with_feature_updates(vec![key]);
         match reply(update_features(&mut world.machine, &World::cx(2), request)) {
             ResponseKind::UpdateFeatures(response) => {
-                let words = response.error_message.as_deref().unwrap_or_default();
-                (response.error_code, words.rsplit(": ").next().unwrap_or_default().to_owned())
+                let message = response.error_message.as_deref().unwrap_or_default();
+                (response.error_code, message.rsplit(": ").next().unwrap_or_default().to_owned())
             }
             other => panic!("{other:?}"),
         }
     };
-    let refused =
+    let error_result =
         |name: &str, level: i16, why: &str| (95, format!("Invalid update version {level} for feature {name}. {why}"));
     assert_eq!(update("transaction.version", 2, 1).0, 0);
     let why = "Local controller 1 only supports versions 0-2";
-    assert_eq!(update("transaction.version", 3, 1), refused("transaction.version", 3, why));
+    assert_eq!(update("transaction.version", 3, 1), error_result("transaction.version", 3, why));
     let why = "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe \
                downgrade.";
-    assert_eq!(update("transaction.version", 0, 1), refused("transaction.version", 0, why));
+    assert_eq!(update("transaction.version", 0, 1), error_result("transaction.version", 0, why));
     assert_eq!(update("transaction.version", 0, 2).0, 0);
     let why = "Local controller 1 does not support this feature.";
-    assert_eq!(update("bogus", 1, 1), refused("bogus", 1, why));
+    assert_eq!(update("bogus", 1, 1), error_result("bogus", 1, why));
 }
 
 #[test]
@@ -103,11 +105,11 @@ fn a_client_pushes_what_a_subscription_wants_as_often_as_it_wants() {
     }
     let cx = |now| crate::api::machine::Context { now, ..World::cx(0) };
     let outcome = get_subscriptions(&mut world.machine, &cx(0), &GetTelemetrySubscriptionsRequest::default());
-    let ResponseKind::GetTelemetrySubscriptions(told) = reply(outcome) else { panic!("another reply") };
-    assert_eq!((told.push_interval_ms, told.requested_metrics.as_slice()), (100, [text("org.a")].as_slice()));
+    let ResponseKind::GetTelemetrySubscriptions(result) = reply(outcome) else { panic!("another reply") };
+    assert_eq!((result.push_interval_ms, result.requested_metrics.as_slice()), (100, [text("org.a")].as_slice()));
     let mut pushed = |now, subscription: i32, terminating| {
         let request = PushTelemetryRequest::default()
-            .with_client_instance_id(told.client_instance_id)
+            .with_client_instance_id(result.client_instance_id)
             .with_subscription_id(subscription)
             .with_terminating(terminating);
         match reply(push(&mut world.machine, &cx(now), &request)) {
@@ -115,7 +117,7 @@ fn a_client_pushes_what_a_subscription_wants_as_often_as_it_wants() {
             other => panic!("{other:?}"),
         }
     };
-    let id = told.subscription_id;
+    let id = result.subscription_id;
     assert_eq!(pushed(100, id, false), 0);
     assert_eq!(pushed(150, id, false), 89);
     assert_eq!(pushed(300, id.wrapping_add(1), false), 117);

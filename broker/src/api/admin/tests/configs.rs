@@ -50,7 +50,7 @@ fn describe(world: &mut World, kind: i8, name: &str, key: &str) -> DescribeConfi
 }
 
 /// Returns a config's value, its source, and its synonyms as `source name=value`.
-fn told(config: &DescribeConfigsResourceResult) -> (String, i8, Vec<String>) {
+fn summary(config: &DescribeConfigsResourceResult) -> (String, i8, Vec<String>) {
     let place = |synonym: &kafka_protocol::messages::describe_configs_response::DescribeConfigsSynonym| {
         let value = synonym.value.as_deref().unwrap_or("-");
         format!("{} {}={value}", synonym.source, synonym.name.as_str())
@@ -73,13 +73,13 @@ fn a_value_comes_from_the_nearest_place_that_has_one() {
     let mut world = world();
     let min = "min.insync.replicas";
     let places = ["4 min.insync.replicas=2", "5 min.insync.replicas=1"].map(str::to_owned).to_vec();
-    assert_eq!(told(&describe(&mut world, TOPIC, "t", min)), ("2".to_owned(), 4, places.clone()));
+    assert_eq!(summary(&describe(&mut world, TOPIC, "t", min)), ("2".to_owned(), 4, places.clone()));
     assert_eq!(alter(&mut world, (TOPIC, "t"), (min, SET, Some(" 3 "))), (0, String::new()));
-    let (value, source, own) = told(&describe(&mut world, TOPIC, "t", min));
+    let (value, source, own) = summary(&describe(&mut world, TOPIC, "t", min));
     assert_eq!((value.as_str(), source, own[0].as_str(), own.len()), ("3", 1, "1 min.insync.replicas=3", 3));
     assert_eq!(world.machine.config().topic("t").min_insync_replicas, 3);
     assert_eq!(alter(&mut world, (TOPIC, "t"), (min, DELETE, None)).0, 0);
-    assert_eq!(told(&describe(&mut world, TOPIC, "t", min)).2, places);
+    assert_eq!(summary(&describe(&mut world, TOPIC, "t", min)).2, places);
 }
 
 #[test]
@@ -87,10 +87,10 @@ fn a_broker_config_of_another_unit_reaches_topics_at_once() {
     let mut world = world();
     world.machine.settings.configs.insert("log.retention.hours".to_owned(), "2".to_owned());
     assert_eq!(world.machine.config().topic("t").retention_ms, 7_200_000);
-    assert_eq!(told(&describe(&mut world, TOPIC, "t", "retention.ms")).0, "7200000");
+    assert_eq!(summary(&describe(&mut world, TOPIC, "t", "retention.ms")).0, "7200000");
     assert_eq!(alter(&mut world, (BROKER, ""), ("log.retention.ms", SET, Some("5"))).0, 0);
     assert_eq!(world.machine.config().topic("t").retention_ms, 5);
-    let (value, source, places) = told(&describe(&mut world, TOPIC, "t", "retention.ms"));
+    let (value, source, places) = summary(&describe(&mut world, TOPIC, "t", "retention.ms"));
     assert_eq!((value.as_str(), source), ("5", 3));
     assert_eq!(places, ["3 log.retention.ms=5", "4 log.retention.hours=2", "5 log.retention.hours=168"]);
 }
@@ -100,7 +100,7 @@ fn lists_are_appended_to_and_subtracted_from_beginning_with_their_default() {
     let mut world = world();
     let mut policy = |operation, value| {
         assert_eq!(alter(&mut world, (TOPIC, "t"), ("cleanup.policy", operation, Some(value))).0, 0);
-        told(&describe(&mut world, TOPIC, "t", "cleanup.policy")).0
+        summary(&describe(&mut world, TOPIC, "t", "cleanup.policy")).0
     };
     assert_eq!(policy(APPEND, "compact"), "delete,compact");
     assert_eq!(policy(APPEND, "delete,compact"), "delete,compact");
@@ -175,8 +175,8 @@ fn changes_that_cannot_be_are_refused_in_kafkas_words() {
             "consumer.session.timeout.ms must be greater than or equal to group.consumer.min.session.timeout.ms",
         ),
     ];
-    for (resource, step, code, words) in cases {
-        assert_eq!(alter(&mut world, *resource, *step), (*code, (*words).to_owned()), "{step:?}");
+    for (resource, step, code, message) in cases {
+        assert_eq!(alter(&mut world, *resource, *step), (*code, (*message).to_owned()), "{step:?}");
     }
     assert!(world.machine.metadata.configs.is_empty());
 }

@@ -35,14 +35,14 @@ fn defaults_are_those_of_the_brokers() {
 #[test]
 fn names_that_cannot_be_are_refused_in_kafkas_words() {
     let mut world = World::new();
-    let refused = |why: &str| (17, format!("Topic name is invalid: {why}"));
-    assert_eq!(world.create(topic("", 1, 1)), refused("the empty string is not allowed"));
-    assert_eq!(world.create(topic("..", 1, 1)), refused("'..' is not allowed"));
+    let error_result = |why: &str| (17, format!("Topic name is invalid: {why}"));
+    assert_eq!(world.create(topic("", 1, 1)), error_result("the empty string is not allowed"));
+    assert_eq!(world.create(topic("..", 1, 1)), error_result("'..' is not allowed"));
     let why = "'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'";
-    assert_eq!(world.create(topic("a b", 1, 1)), refused(why));
+    assert_eq!(world.create(topic("a b", 1, 1)), error_result(why));
     let long = "x".repeat(250);
     let why = format!("the length of '{long}' is longer than the max allowed length 249");
-    assert_eq!(world.create(topic(&long, 1, 1)), refused(&why));
+    assert_eq!(world.create(topic(&long, 1, 1)), error_result(&why));
     assert_eq!(world.create(topic("a.b", 1, 1)).0, 0);
     assert_eq!(world.create(topic("a.b", 1, 1)), (36, "Topic 'a.b' already exists.".to_owned()));
     assert_eq!(world.create(topic("a_b", 1, 1)), (17, "Topic 'a_b' collides with existing topic: a.b".to_owned()));
@@ -52,8 +52,9 @@ fn names_that_cannot_be_are_refused_in_kafkas_words() {
 fn a_topic_named_twice_is_refused_once_and_the_others_are_made() {
     let mut world = World::new();
     let response = world.create_all(vec![topic("twice", 1, 1), topic("twice", 2, 1), topic("once", 1, 1)]);
-    let told: Vec<(&str, i16)> = response.topics.iter().map(|topic| (topic.name.as_str(), topic.error_code)).collect();
-    assert_eq!(told, [("once", 0), ("twice", 42)]);
+    let result: Vec<(&str, i16)> =
+        response.topics.iter().map(|topic| (topic.name.as_str(), topic.error_code)).collect();
+    assert_eq!(result, [("once", 0), ("twice", 42)]);
     assert!(world.machine.metadata.topic("once").is_some());
 }
 
@@ -68,20 +69,20 @@ fn a_request_for_too_many_partitions_makes_none() {
 #[test]
 fn chosen_replicas_are_checked_in_kafkas_words() {
     let mut world = World::new();
-    let refused = |why: &str| (39, why.to_owned());
+    let error_result = |why: &str| (39, why.to_owned());
     let gap = "partitions should be a consecutive 0-based integer sequence";
-    assert_eq!(world.create(assigned(&[(0, &[1]), (2, &[1])])), refused(gap));
+    assert_eq!(world.create(assigned(&[(0, &[1]), (2, &[1])])), error_result(gap));
     let twice = "Found multiple manual partition assignments for partition 0";
-    assert_eq!(world.create(assigned(&[(0, &[1]), (0, &[2])])), refused(twice));
+    assert_eq!(world.create(assigned(&[(0, &[1]), (0, &[2])])), error_result(twice));
     let empty = "The manual partition assignment includes an empty replica list.";
-    assert_eq!(world.create(assigned(&[(0, &[])])), refused(empty));
+    assert_eq!(world.create(assigned(&[(0, &[])])), error_result(empty));
     let more = "The manual partition assignment includes the broker 1 more than once.";
-    assert_eq!(world.create(assigned(&[(0, &[1, 1])])), refused(more));
+    assert_eq!(world.create(assigned(&[(0, &[1, 1])])), error_result(more));
     let unknown = "The manual partition assignment includes broker 9, but no such broker is registered.";
-    assert_eq!(world.create(assigned(&[(0, &[9])])), refused(unknown));
+    assert_eq!(world.create(assigned(&[(0, &[9])])), error_result(unknown));
     let uneven = "The manual partition assignment includes a partition with 1 replica(s), but this is not consistent \
                   with previous partitions, which have 2 replica(s).";
-    assert_eq!(world.create(assigned(&[(0, &[1, 2]), (1, &[1])])), refused(uneven));
+    assert_eq!(world.create(assigned(&[(0, &[1, 2]), (1, &[1])])), error_result(uneven));
     assert_eq!(world.create(assigned(&[(1, &[1]), (0, &[2])])).0, 0);
     let partitions = &world.machine.metadata.topic("assigned").unwrap().partitions;
     assert_eq!((partitions[0].leader, partitions[1].leader), (2, 1));
@@ -90,7 +91,7 @@ fn chosen_replicas_are_checked_in_kafkas_words() {
 #[test]
 fn configs_are_checked_in_kafkas_words() {
     let mut world = World::new();
-    let refused = |why: &str| (40, why.to_owned());
+    let error_result = |why: &str| (40, why.to_owned());
     for (key, value, why) in [
         ("bogus", "1", "Unknown topic config name: bogus"),
         ("retention.ms", "x", "Invalid value x for configuration retention.ms: Not a number of type LONG"),
@@ -107,7 +108,7 @@ fn configs_are_checked_in_kafkas_words() {
         ),
         ("cleanup.policy", "delete,", "Configuration 'cleanup.policy' values must not be empty."),
     ] {
-        assert_eq!(world.create(with_config(key, value)), refused(why));
+        assert_eq!(world.create(with_config(key, value)), error_result(why));
     }
 }
 
@@ -153,11 +154,11 @@ fn topics_are_deleted_by_name_and_by_id() {
     let ResponseKind::DeleteTopics(response) = reply(delete_topics(&mut world.machine, &World::cx(6), request)) else {
         panic!("another reply");
     };
-    let mut told: Vec<(String, i16)> = (response.responses.iter())
+    let mut result: Vec<(String, i16)> = (response.responses.iter())
         .map(|one| (one.name.as_ref().map(|name| name.to_string()).unwrap_or_default(), one.error_code))
         .collect();
-    told.sort();
+    result.sort();
     let expected = [("by-id", 0), ("by-name", 0), ("nowhere", 3), ("twice", 42)];
-    assert_eq!(told, expected.map(|(name, code)| (name.to_owned(), code)));
+    assert_eq!(result, expected.map(|(name, code)| (name.to_owned(), code)));
     assert_eq!(world.machine.metadata.topics().map(|topic| topic.name.as_str()).collect::<Vec<_>>(), ["twice"]);
 }

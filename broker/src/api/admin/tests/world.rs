@@ -10,7 +10,7 @@ use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, CreateTopicsRespon
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::admin::create::create_topics;
-use crate::api::machine::{ConnectionId, Context, Machine, Outcome, Ticket};
+use crate::api::machine::{ConnectionId, Context, Machine, Outcome, RequestId};
 use crate::api::security::Principal;
 use crate::storage::config::{Settings, embedded};
 use crate::storage::log::Logs;
@@ -42,7 +42,7 @@ impl World {
     pub(super) fn cx(version: i16) -> Context {
         Context {
             now: 0,
-            ticket: Ticket(1),
+            request_id: RequestId(1),
             connection: ConnectionId(1),
             broker: 1,
             listener: "PLAINTEXT".to_owned(),

@@ -57,7 +57,7 @@ fn take(world: &mut World, step: Step) {
     }
 }
 
-fn holds(world: &World, before: &Partition, after: &Partition) -> Result<(), TestCaseError> {
+fn check_invariants(world: &World, before: &Partition, after: &Partition) -> Result<(), TestCaseError> {
     let is_up = |broker: &i32| world.machine.metadata.is_alive(*broker);
     prop_assert!(!after.isr.is_empty(), "the ISR is never empty");
     prop_assert!(after.isr.iter().all(|broker| after.replicas.contains(broker)), "the ISR is of replicas");
@@ -93,7 +93,7 @@ proptest! {
             let before = world.partitions();
             take(&mut world, step);
             for (before, after) in before.iter().zip(&world.partitions()) {
-                holds(&world, before, after)?;
+                check_invariants(&world, before, after)?;
             }
         }
     }
@@ -106,9 +106,9 @@ proptest! {
         }
         inject::clear_all(&mut world.machine).expect("it is in memory");
         world.pass(super::world::COPY_MS);
-        for known in world.partitions() {
-            prop_assert!(known.leader >= 0 && known.adding.is_empty() && known.removing.is_empty());
-            prop_assert!(known.replicas.iter().all(|broker| known.isr.contains(broker)), "{known:?}");
+        for current in world.partitions() {
+            prop_assert!(current.leader >= 0 && current.adding.is_empty() && current.removing.is_empty());
+            prop_assert!(current.replicas.iter().all(|broker| current.isr.contains(broker)), "{current:?}");
         }
     }
 }

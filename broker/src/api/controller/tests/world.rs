@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use crate::api::fault::{Action, Fault, inject};
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{ConnectionId, Machine, Outcome, Ticket};
+use crate::api::machine::{ConnectionId, Machine, Outcome, RequestId};
 use crate::error::FaultError;
 use crate::protocol::Timestamp;
 use crate::storage::config::Settings;
@@ -121,10 +121,10 @@ impl World {
         self.machine.commit(vec![change]).expect("it is in memory");
     }
 
-    fn ask(&mut self, broker: i32, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
+    fn call(&mut self, broker: i32, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
         let peer = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let mut connection = self.machine.connected(ConnectionId(1), broker, "PLAINTEXT", peer);
-        let request = Request { ticket: Ticket(1), version, client_id: "test".to_owned(), body: body.into() };
+        let request = Request { request_id: RequestId(1), version, client_id: "test".to_owned(), body: body.into() };
         match self.machine.handle(self.wall, &mut connection, request) {
             Outcome::Reply(response) => *response,
             other => panic!("no answer: {other:?}"),
@@ -132,57 +132,61 @@ impl World {
     }
 
     /// Returns the leader of partition 0 in a broker's `Metadata` response.
-    pub(super) fn leader_as_told_by(&mut self, broker: i32) -> i32 {
+    pub(super) fn leader_reported_by(&mut self, broker: i32) -> i32 {
         let request = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(true);
-        let ResponseKind::Metadata(response) = self.ask(broker, 12, request) else { panic!("another API's answer") };
+        let ResponseKind::Metadata(response) = self.call(broker, 12, request) else { panic!("another API's answer") };
         response.topics[0].partitions[0].leader_id.0
     }
 
     pub(super) fn elect(&mut self, election: i8, partition: i32) -> Option<ResponseError> {
-        let asked = TopicPartitions::default().with_topic(name()).with_partitions(vec![partition]);
-        self.elections(election, Some(vec![asked]))[0].1
+        let requested = TopicPartitions::default().with_topic(name()).with_partitions(vec![partition]);
+        self.elections(election, Some(vec![requested]))[0].1
     }
 
     pub(super) fn elect_all(&mut self, election: i8) -> Vec<(i32, Option<ResponseError>)> {
         self.elections(election, None)
     }
 
-    fn elections(&mut self, election: i8, asked: Option<Vec<TopicPartitions>>) -> Vec<(i32, Option<ResponseError>)> {
-        let request = ElectLeadersRequest::default().with_election_type(election).with_topic_partitions(asked);
-        let ResponseKind::ElectLeaders(response) = self.ask(1, 2, request) else { panic!("another API's answer") };
+    fn elections(
+        &mut self,
+        election: i8,
+        requested: Option<Vec<TopicPartitions>>,
+    ) -> Vec<(i32, Option<ResponseError>)> {
+        let request = ElectLeadersRequest::default().with_election_type(election).with_topic_partitions(requested);
+        let ResponseKind::ElectLeaders(response) = self.call(1, 2, request) else { panic!("another API's answer") };
         let results = response.replica_election_results.iter().flat_map(|topic| &topic.partition_result);
-        results.map(|told| (told.partition_id, told.error_code.err())).collect()
+        results.map(|result| (result.partition_id, result.error_code.err())).collect()
     }
 
     pub(super) fn reassign(&mut self, partition: i32, replicas: Option<&[i32]>) -> Option<ResponseError> {
         self.alter(partition, replicas, true)
     }
 
-    pub(super) fn resize(&mut self, partition: i32, replicas: &[i32], may: bool) -> Option<ResponseError> {
-        self.alter(partition, Some(replicas), may)
+    pub(super) fn resize(&mut self, partition: i32, replicas: &[i32], allowed: bool) -> Option<ResponseError> {
+        self.alter(partition, Some(replicas), allowed)
     }
 
     fn alter(&mut self, partition: i32, replicas: Option<&[i32]>, may_resize: bool) -> Option<ResponseError> {
         let replicas = replicas.map(|replicas| replicas.iter().copied().map(BrokerId).collect());
-        let asked = ReassignablePartition::default().with_partition_index(partition).with_replicas(replicas);
-        let topic = ReassignableTopic::default().with_name(name()).with_partitions(vec![asked]);
+        let requested = ReassignablePartition::default().with_partition_index(partition).with_replicas(replicas);
+        let topic = ReassignableTopic::default().with_name(name()).with_partitions(vec![requested]);
         let request = AlterPartitionReassignmentsRequest::default()
             .with_topics(vec![topic])
             .with_allow_replication_factor_change(may_resize);
-        let answer = self.ask(1, 1, request);
-        let ResponseKind::AlterPartitionReassignments(response) = answer else { panic!("another API's answer") };
+        let result = self.call(1, 1, request);
+        let ResponseKind::AlterPartitionReassignments(response) = result else { panic!("another API's answer") };
         response.responses[0].partitions[0].error_code.err()
     }
 
     /// Lists the ongoing reassignments.
     pub(super) fn reassignments(&mut self) -> Vec<Reassignment> {
-        let answer = self.ask(1, 0, ListPartitionReassignmentsRequest::default().with_topics(None));
-        let ResponseKind::ListPartitionReassignments(response) = answer else { panic!("another API's answer") };
+        let reply = self.call(1, 0, ListPartitionReassignmentsRequest::default().with_topics(None));
+        let ResponseKind::ListPartitionReassignments(response) = reply else { panic!("another API's answer") };
         let ids = |brokers: &[BrokerId]| brokers.iter().map(|broker| broker.0).collect::<Vec<_>>();
         let all = response.topics.iter().flat_map(|topic| &topic.partitions);
-        all.map(|told| {
-            let (adding, removing) = (ids(&told.adding_replicas), ids(&told.removing_replicas));
-            (told.partition_index, ids(&told.replicas), adding, removing)
+        all.map(|result| {
+            let (adding, removing) = (ids(&result.adding_replicas), ids(&result.removing_replicas));
+            (result.partition_index, ids(&result.replicas), adding, removing)
         })
         .collect()
     }

@@ -4,7 +4,7 @@ use kafka_protocol::error::ResponseError as E;
 
 use super::world::{NAME, TOPIC, World, batch, fetch_request, fetch_response, from, key};
 use crate::api::machine::Outcome;
-use crate::protocol::records::header::seal;
+use crate::protocol::records::header::update_checksum;
 use crate::storage::metadata::change::{Change, PartitionState};
 
 fn size(data: &kafka_protocol::messages::fetch_response::PartitionData) -> usize {
@@ -25,7 +25,7 @@ fn a_fetch_at_the_end_waits_for_the_next_append() {
     assert!(world.pass(100).is_empty());
     let now = world.now;
     world.produce(0, &batch(now, &["a"]));
-    let answers = world.answers();
+    let answers = world.responses();
     assert_eq!(answers.len(), 1);
     let response = fetch_response(answers.into_iter().next().expect("one"));
     assert!(size(&response.responses[0].partitions[0]) > 0);
@@ -45,13 +45,13 @@ fn a_fetch_that_waited_long_enough_is_answered_with_nothing() {
 fn a_fetch_waits_for_as_many_bytes_as_it_wants() {
     let mut world = World::new();
     let one = batch(world.now, &["a"]);
-    let least = i32::try_from(2 * one.len()).expect("it is small");
-    let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500).with_min_bytes(least);
+    let min = i32::try_from(2 * one.len()).expect("it is small");
+    let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500).with_min_bytes(min);
     assert!(matches!(world.send(1, 12, request), Outcome::Parked));
     world.produce(0, &one);
-    assert!(world.answers().is_empty());
+    assert!(world.responses().is_empty());
     world.produce(0, &one);
-    assert_eq!(world.answers().len(), 1);
+    assert_eq!(world.responses().len(), 1);
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn a_moved_leader_ends_the_wait() {
     let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500);
     assert!(matches!(world.send(1, 10, request), Outcome::Parked));
     lead(&mut world, 0, 2, 1);
-    let response = fetch_response(world.answers().remove(0));
+    let response = fetch_response(world.responses().remove(0));
     assert_eq!(response.responses[0].partitions[0].error_code, E::NotLeaderOrFollower.code());
 }
 
@@ -70,7 +70,7 @@ fn a_deleted_topic_ends_the_wait() {
     let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500);
     assert!(matches!(world.send(1, 13, request), Outcome::Parked));
     world.machine.commit(vec![Change::TopicDeleted { id: TOPIC, name: NAME.to_owned() }]).expect("it is in memory");
-    let response = fetch_response(world.answers().remove(0));
+    let response = fetch_response(world.responses().remove(0));
     assert_eq!(response.responses[0].partitions[0].error_code, E::UnknownTopicId.code());
 }
 
@@ -170,7 +170,7 @@ fn read_committed_ends_before_an_open_transaction() {
     world.produce(0, &batch(now, &["a"]));
     let mut open = super::world::sequenced(now, 5, 0, 0);
     open[22] |= 0b1_0000;
-    seal(&mut open);
+    update_checksum(&mut open);
     world.machine.logs.get_mut(key(0)).expect("there").append(&open, 0).expect("memory");
     let committed = |offset| fetch_request(vec![from(0, offset)]).with_isolation_level(1);
     let response = world.fetched(1, 12, committed(0));

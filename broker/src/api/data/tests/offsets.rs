@@ -8,20 +8,20 @@ use kafka_protocol::messages::{BrokerId, DeleteRecordsRequest, ListOffsetsReques
 use super::world::{World, batch, from, name};
 
 fn list(world: &mut World, version: i16, timestamp: i64) -> (i16, i64, i64) {
-    let asked = ListOffsetsPartition::default().with_partition_index(0).with_timestamp(timestamp);
+    let requested = ListOffsetsPartition::default().with_partition_index(0).with_timestamp(timestamp);
     let topic =
-        ListOffsetsTopic::default().with_name(name()).with_partitions(vec![asked.with_current_leader_epoch(-1)]);
+        ListOffsetsTopic::default().with_name(name()).with_partitions(vec![requested.with_current_leader_epoch(-1)]);
     let request = ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]);
-    let ResponseKind::ListOffsets(response) = world.ask(1, version, request) else { panic!("another kind of reply") };
+    let ResponseKind::ListOffsets(response) = world.call(1, version, request) else { panic!("another kind of reply") };
     let found = &response.topics[0].partitions[0];
     (found.error_code, found.offset, found.timestamp)
 }
 
 fn delete(world: &mut World, offset: i64) -> (i16, i64) {
-    let asked = DeleteRecordsPartition::default().with_partition_index(0).with_offset(offset);
-    let topic = DeleteRecordsTopic::default().with_name(name()).with_partitions(vec![asked]);
+    let requested = DeleteRecordsPartition::default().with_partition_index(0).with_offset(offset);
+    let topic = DeleteRecordsTopic::default().with_name(name()).with_partitions(vec![requested]);
     let request = DeleteRecordsRequest::default().with_topics(vec![topic]);
-    let ResponseKind::DeleteRecords(response) = world.ask(1, 2, request) else { panic!("another kind of reply") };
+    let ResponseKind::DeleteRecords(response) = world.call(1, 2, request) else { panic!("another kind of reply") };
     let result = &response.topics[0].partitions[0];
     (result.error_code, result.low_watermark)
 }

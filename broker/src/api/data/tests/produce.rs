@@ -52,15 +52,15 @@ fn from_version_13_on_topics_have_ids() {
 fn a_failure_without_acks_closes_the_connection() {
     let mut world = World::new();
     let good = produce_request(0, 0, &batch(world.now, &["a"]));
-    assert!(matches!(world.send(1, 12, good.clone()), Outcome::Silent));
+    assert!(matches!(world.send(1, 12, good.clone()), Outcome::NoResponse));
     assert!(matches!(world.send(2, 12, good), Outcome::Close));
 }
 
 #[test]
 fn acks_are_0_or_1_or_all() {
     let mut world = World::new();
-    let answer = world.produce_as(1, 12, 2, 0, &batch(1, &["a"]));
-    assert_eq!(answer.error_code, E::InvalidRequiredAcks.code());
+    let response = world.produce_as(1, 12, 2, 0, &batch(1, &["a"]));
+    assert_eq!(response.error_code, E::InvalidRequiredAcks.code());
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn transactional_batches_need_a_transactional_id() {
     let mut world = World::new();
     let mut bytes = sequenced(world.now, 5, 0, 0);
     bytes[22] |= 0b1_0000;
-    crate::protocol::records::header::seal(&mut bytes);
+    crate::protocol::records::header::update_checksum(&mut bytes);
     assert_eq!(world.produce(0, &bytes).error_code, E::TransactionalIdAuthorizationFailed.code());
 }
 

@@ -20,7 +20,7 @@ struct Client {
     /// The current fetch positions.
     positions: BTreeMap<i32, i64>,
     /// The positions that were last sent to the broker.
-    told: BTreeMap<i32, i64>,
+    sent: BTreeMap<i32, i64>,
     known: BTreeMap<i32, (i64, i64)>,
     forgotten: Vec<i32>,
 }
@@ -28,17 +28,17 @@ struct Client {
 impl Client {
     fn fetch(&mut self, world: &mut World) -> FetchResponse {
         let changed = |(partition, offset): (&i32, &i64)| {
-            (self.told.get(partition) != Some(offset)).then(|| from(*partition, *offset))
+            (self.sent.get(partition) != Some(offset)).then(|| from(*partition, *offset))
         };
         let mut request = fetch_request(self.positions.iter().filter_map(changed).collect());
         request.session_id = self.session;
         request.session_epoch = self.epoch;
         if !self.forgotten.is_empty() {
             self.known.retain(|partition, _| !self.forgotten.contains(partition));
-            let gone = ForgottenTopic::default().with_topic(name()).with_topic_id(TOPIC);
-            request.forgotten_topics_data = vec![gone.with_partitions(std::mem::take(&mut self.forgotten))];
+            let removed = ForgottenTopic::default().with_topic(name()).with_topic_id(TOPIC);
+            request.forgotten_topics_data = vec![removed.with_partitions(std::mem::take(&mut self.forgotten))];
         }
-        self.told.clone_from(&self.positions);
+        self.sent.clone_from(&self.positions);
         let response = world.fetched(1, 12, request);
         self.session = response.session_id;
         self.epoch = if self.session == 0 { 0 } else { self.epoch + 1 };
@@ -77,21 +77,21 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 /// Checks that after an incremental fetch, the client knows everything that a full fetch reports.
 fn agrees(world: &mut World, client: &mut Client) -> Result<(), proptest::test_runner::TestCaseError> {
-    let asked: BTreeMap<i32, i64> = client.positions.clone();
-    let full = fetch_request(asked.iter().map(|(partition, offset)| from(*partition, *offset)).collect());
+    let requested: BTreeMap<i32, i64> = client.positions.clone();
+    let full = fetch_request(requested.iter().map(|(partition, offset)| from(*partition, *offset)).collect());
     let full = world.fetched(1, 12, full);
     let response = client.fetch(world);
     prop_assert_eq!(response.error_code, 0);
-    let told: Vec<&PartitionData> = response.responses.iter().flat_map(|topic| &topic.partitions).collect();
+    let sent: Vec<&PartitionData> = response.responses.iter().flat_map(|topic| &topic.partitions).collect();
     let records = |data: &[&PartitionData], partition: i32| {
         let found = data.iter().find(|data| data.partition_index == partition);
         found.and_then(|data| data.records.clone()).unwrap_or_default()
     };
     let full: Vec<&PartitionData> = full.responses.iter().flat_map(|topic| &topic.partitions).collect();
-    for partition in asked.keys() {
-        prop_assert_eq!(records(&told, *partition), records(&full, *partition));
+    for partition in requested.keys() {
+        prop_assert_eq!(records(&sent, *partition), records(&full, *partition));
     }
-    for data in &told {
+    for data in &sent {
         client.take(data);
     }
     for data in full {
@@ -120,10 +120,10 @@ proptest! {
                 Step::Add(partition) => {
                     let start = world.machine.logs.get(key(partition)).expect("there").start_offset();
                     client.positions.entry(partition).or_insert(start);
-                    client.forgotten.retain(|gone| *gone != partition);
+                    client.forgotten.retain(|removed| *removed != partition);
                 }
                 Step::Remove(partition) => {
-                    if client.positions.remove(&partition).is_some() && client.told.remove(&partition).is_some() {
+                    if client.positions.remove(&partition).is_some() && client.sent.remove(&partition).is_some() {
                         client.forgotten.push(partition);
                     }
                 }
@@ -143,8 +143,8 @@ fn a_session_ends_with_its_last_partition() {
     (client.positions, client.forgotten) = (BTreeMap::new(), vec![0]);
     let last = client.fetch(&mut world);
     assert_eq!((last.error_code, last.session_id), (0, 0));
-    let gone = world.fetched(1, 12, fetch_request(Vec::new()).with_session_id(id).with_session_epoch(3));
-    assert_eq!(gone.error_code, E::FetchSessionIdNotFound.code());
+    let removed = world.fetched(1, 12, fetch_request(Vec::new()).with_session_id(id).with_session_epoch(3));
+    assert_eq!(removed.error_code, E::FetchSessionIdNotFound.code());
 }
 
 #[test]

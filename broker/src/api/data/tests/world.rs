@@ -15,10 +15,10 @@ use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{ConnectionId, Effect, Machine, Outcome, Ticket};
+use crate::api::machine::{ConnectionId, Effect, Machine, Outcome, RequestId};
 use crate::protocol::Timestamp;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
-use crate::protocol::records::header::seal;
+use crate::protocol::records::header::update_checksum;
 use crate::storage::config::Settings;
 use crate::storage::log::Logs;
 use crate::storage::metadata::change::Change;
@@ -33,7 +33,7 @@ pub(crate) const NAME: &str = "orders";
 pub(crate) struct World {
     pub(crate) machine: Machine,
     pub(crate) now: Timestamp,
-    last_ticket: u64,
+    last_request_id: u64,
 }
 
 pub(super) fn name() -> TopicName {
@@ -67,19 +67,19 @@ impl World {
             value: Some((*value).to_owned()),
         }));
         machine.commit(changes).expect("it is in memory");
-        Self { machine, now, last_ticket: 0 }
+        Self { machine, now, last_request_id: 0 }
     }
 
     pub(crate) fn send(&mut self, broker: i32, version: i16, body: impl Into<RequestKind>) -> Outcome {
         let peer = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let mut connection = self.machine.connected(ConnectionId(1), broker, "PLAINTEXT", peer);
-        self.last_ticket += 1;
-        let ticket = Ticket(self.last_ticket);
-        let request = Request { ticket, version, client_id: "test".to_owned(), body: body.into() };
+        self.last_request_id += 1;
+        let request_id = RequestId(self.last_request_id);
+        let request = Request { request_id, version, client_id: "test".to_owned(), body: body.into() };
         self.machine.handle(self.now, &mut connection, request)
     }
 
-    pub(super) fn ask(&mut self, broker: i32, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
+    pub(super) fn call(&mut self, broker: i32, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
         match self.send(broker, version, body) {
             Outcome::Reply(reply) => *reply,
             other => panic!("no reply but {other:?}"),
@@ -90,11 +90,11 @@ impl World {
     pub(crate) fn pass(&mut self, ms: i64) -> Vec<ResponseKind> {
         self.now += ms;
         self.machine.tick(self.now);
-        self.answers()
+        self.responses()
     }
 
     /// Takes the new responses to parked requests.
-    pub(super) fn answers(&mut self) -> Vec<ResponseKind> {
+    pub(super) fn responses(&mut self) -> Vec<ResponseKind> {
         let reply = |effect| match effect {
             Effect::Reply(_, response) => Some(*response),
             _ => None,
@@ -115,7 +115,7 @@ impl World {
         partition: i32,
         batch: &[u8],
     ) -> PartitionProduceResponse {
-        let ResponseKind::Produce(mut response) = self.ask(broker, version, produce_request(acks, partition, batch))
+        let ResponseKind::Produce(mut response) = self.call(broker, version, produce_request(acks, partition, batch))
         else {
             panic!("another kind of reply")
         };
@@ -123,14 +123,14 @@ impl World {
     }
 
     pub(super) fn produced(&mut self, broker: i32, version: i16, request: ProduceRequest) -> ProduceResponse {
-        match self.ask(broker, version, request) {
+        match self.call(broker, version, request) {
             ResponseKind::Produce(response) => response,
             other => panic!("another kind of reply: {other:?}"),
         }
     }
 
     pub(super) fn fetched(&mut self, broker: i32, version: i16, request: FetchRequest) -> FetchResponse {
-        fetch_response(self.ask(broker, version, request))
+        fetch_response(self.call(broker, version, request))
     }
 
     /// Fetches one partition without a session and without waiting.
@@ -188,6 +188,6 @@ pub(super) fn sequenced(now: Timestamp, producer: i64, epoch: i16, sequence: i32
     bytes[43..51].copy_from_slice(&producer.to_be_bytes());
     bytes[51..53].copy_from_slice(&epoch.to_be_bytes());
     bytes[53..57].copy_from_slice(&sequence.to_be_bytes());
-    seal(&mut bytes);
+    update_checksum(&mut bytes);
     bytes
 }

@@ -123,7 +123,7 @@ proptest! {
         };
         let last = Assignor::Uniform.assign(&of(&named(before)));
         let next = Assignor::Uniform.assign(&Input { last: last.clone(), ..of(&named(after)) });
-        let kept: usize = next.iter().map(|(id, now)| last.get(id).map_or(0, |was| now.intersection(was).count())).sum();
+        let retained: usize = next.iter().map(|(id, now)| last.get(id).map_or(0, |was| now.intersection(was).count())).sum();
         // Each remaining member can retain partitions up to its new quota. The remainder of the division gives some
         // members one more.
         let (all, members) = (usize::try_from(count).unwrap_or(0), after);
@@ -134,7 +134,7 @@ proptest! {
             spare -= extra;
             possible += was.len().min(share + extra);
         }
-        prop_assert_eq!(kept, possible);
+        prop_assert_eq!(retained, possible);
     }
 
     #[test]

@@ -9,15 +9,15 @@ use crate::storage::metadata::TopicPartition;
 
 /// Retains valid assignments, gives unassigned partitions to the least loaded members, and then evens out the load.
 pub(crate) fn assign(input: &Input) -> BTreeMap<String, Partitions> {
-    let mut readers: BTreeMap<Uuid, Vec<&String>> = BTreeMap::new();
+    let mut subscribers: BTreeMap<Uuid, Vec<&String>> = BTreeMap::new();
     for (member, topics) in &input.subscriptions {
         for topic in topics {
-            readers.entry(*topic).or_default().push(member);
+            subscribers.entry(*topic).or_default().push(member);
         }
     }
     let (mut out, free) = keep(input);
-    give(&mut out, free, &readers);
-    balance(&mut out, &readers);
+    give(&mut out, free, &subscribers);
+    balance(&mut out, &subscribers);
     out
 }
 
@@ -30,8 +30,8 @@ fn keep(input: &Input) -> (BTreeMap<String, Partitions>, Vec<TopicPartition>) {
             topics.contains(&key.topic) && input.topics.get(&key.topic).is_some_and(|count| key.partition < *count)
         };
         let last = input.last.get(member).into_iter().flatten().copied();
-        let kept: Partitions = last.filter(|key| valid(key) && taken.insert(*key)).collect();
-        out.insert(member.clone(), kept);
+        let retained: Partitions = last.filter(|key| valid(key) && taken.insert(*key)).collect();
+        out.insert(member.clone(), retained);
     }
     let all = input
         .topics
@@ -43,12 +43,16 @@ fn keep(input: &Input) -> (BTreeMap<String, Partitions>, Vec<TopicPartition>) {
 
 /// Assigns each partition to the least loaded subscriber of its topic, starting with the topics that have the fewest
 /// subscribers.
-fn give(out: &mut BTreeMap<String, Partitions>, mut free: Vec<TopicPartition>, readers: &BTreeMap<Uuid, Vec<&String>>) {
-    free.sort_by_key(|key| (readers.get(&key.topic).map_or(0, Vec::len), *key));
+fn give(
+    out: &mut BTreeMap<String, Partitions>,
+    mut free: Vec<TopicPartition>,
+    subscribers: &BTreeMap<Uuid, Vec<&String>>,
+) {
+    free.sort_by_key(|key| (subscribers.get(&key.topic).map_or(0, Vec::len), *key));
     for key in free {
-        let candidates = readers.get(&key.topic).into_iter().flatten();
-        let least = candidates.min_by_key(|member| out.get(**member).map_or(0, Partitions::len));
-        if let Some(member) = least {
+        let candidates = subscribers.get(&key.topic).into_iter().flatten();
+        let min = candidates.min_by_key(|member| out.get(**member).map_or(0, Partitions::len));
+        if let Some(member) = min {
             out.entry((*member).clone()).or_default().insert(key);
         }
     }
@@ -56,8 +60,8 @@ fn give(out: &mut BTreeMap<String, Partitions>, mut free: Vec<TopicPartition>, r
 
 /// Moves partitions from the most loaded members to subscribers that have at least two fewer. Each move reduces the
 /// imbalance, so the loop terminates.
-fn balance(out: &mut BTreeMap<String, Partitions>, readers: &BTreeMap<Uuid, Vec<&String>>) {
-    while let Some((from, to, key)) = next_move(out, readers) {
+fn balance(out: &mut BTreeMap<String, Partitions>, subscribers: &BTreeMap<Uuid, Vec<&String>>) {
+    while let Some((from, to, key)) = next_move(out, subscribers) {
         if let Some(partitions) = out.get_mut(&from) {
             partitions.remove(&key);
         }
@@ -67,7 +71,7 @@ fn balance(out: &mut BTreeMap<String, Partitions>, readers: &BTreeMap<Uuid, Vec<
 
 fn next_move(
     out: &BTreeMap<String, Partitions>,
-    readers: &BTreeMap<Uuid, Vec<&String>>,
+    subscribers: &BTreeMap<Uuid, Vec<&String>>,
 ) -> Option<(String, String, TopicPartition)> {
     let load = |member: &String| out.get(member).map_or(0, Partitions::len);
     let mut loaded: Vec<&String> = out.keys().collect();
@@ -75,7 +79,7 @@ fn next_move(
     for from in loaded {
         // Move the highest partitions first, so that low partitions keep their owner.
         for key in out.get(from).into_iter().flatten().rev() {
-            let to = readers.get(&key.topic).into_iter().flatten().min_by_key(|member| load(member));
+            let to = subscribers.get(&key.topic).into_iter().flatten().min_by_key(|member| load(member));
             if let Some(to) = to
                 && load(to) + 1 < load(from)
             {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use indexmap::IndexMap;
 use kafka_protocol::messages::ResponseKind;
 
-use crate::api::machine::Ticket;
+use crate::api::machine::RequestId;
 use crate::protocol::Timestamp;
 
 /// The state of a classic group, named as in `DescribeGroups`.
@@ -36,7 +36,7 @@ impl State {
 /// A parked `JoinGroup` or `SyncGroup` request, and its API version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Waiter {
-    pub(crate) ticket: Ticket,
+    pub(crate) request_id: RequestId,
     pub(crate) version: i16,
 }
 
@@ -85,7 +85,7 @@ impl JoinEnd {
 
 /// A group of the classic protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Classic {
+pub(crate) struct ClassicGroup {
     pub(crate) state: State,
     pub(crate) previous: State,
     pub(crate) since: Timestamp,
@@ -100,7 +100,7 @@ pub(crate) struct Classic {
     /// The pending members, whose ids were returned with `MEMBER_ID_REQUIRED`, and their deadlines for joining.
     pub(crate) pending: BTreeMap<String, Timestamp>,
     pub(crate) unsynced: BTreeSet<String>,
-    pub(crate) newcomers: bool,
+    pub(crate) has_new_members: bool,
     pub(crate) join_end: Option<JoinEnd>,
     pub(crate) sync_end: Option<Timestamp>,
 }
@@ -113,18 +113,18 @@ pub(crate) struct Step {
     pub(crate) initial_delay: i64,
     /// `group.max.size`.
     pub(crate) max_size: usize,
-    pub(crate) answers: Vec<(Ticket, ResponseKind)>,
+    pub(crate) responses: Vec<(RequestId, ResponseKind)>,
     /// Whether the group's metadata record must be written.
     pub(crate) persist: bool,
 }
 
 impl Step {
-    pub(crate) fn answer(&mut self, waiter: Waiter, response: impl Into<ResponseKind>) {
-        self.answers.push((waiter.ticket, response.into()));
+    pub(crate) fn respond(&mut self, waiter: Waiter, response: impl Into<ResponseKind>) {
+        self.responses.push((waiter.request_id, response.into()));
     }
 }
 
-impl Classic {
+impl ClassicGroup {
     pub(crate) fn new(now: Timestamp) -> Self {
         Self {
             state: State::Empty,
@@ -138,7 +138,7 @@ impl Classic {
             statics: BTreeMap::new(),
             pending: BTreeMap::new(),
             unsynced: BTreeSet::new(),
-            newcomers: false,
+            has_new_members: false,
             join_end: None,
             sync_end: None,
         }
@@ -186,8 +186,8 @@ impl Classic {
                 *votes.entry(name).or_default() += 1;
             }
         }
-        let most = votes.values().copied().max()?;
-        votes.iter().find(|(_, count)| **count == most).map(|(name, _)| (*name).to_owned())
+        let max = votes.values().copied().max()?;
+        votes.iter().find(|(_, count)| **count == max).map(|(name, _)| (*name).to_owned())
     }
 
     /// Adds a member. The first member becomes the leader.

@@ -4,12 +4,12 @@
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 
-use super::group::{Classic, Member, State, Step, Waiter};
-use super::response::{Listing, join_refused, joined, sync_refused, text};
+use super::group::{ClassicGroup, Member, State, Step, Waiter};
+use super::response::{Listing, join_error, joined, sync_error, text};
 
 /// How long a new member may stay parked in `JoinGroup`. As in Kafka it is five minutes, because the member cannot send
 /// heartbeats yet.
-const NEWCOMER_TIMEOUT: i64 = 300_000;
+const NEW_MEMBER_JOIN_TIMEOUT: i64 = 300_000;
 
 /// A `JoinGroup` request that has passed the checks that do not depend on the group.
 #[derive(Clone, Debug)]
@@ -43,23 +43,23 @@ impl Join {
     }
 }
 
-impl Classic {
+impl ClassicGroup {
     /// Handles a member that joins or rejoins.
     pub(crate) fn join(&mut self, join: &Join, step: &mut Step) {
-        let refuse = |step: &mut Step, id: &str, error| step.answer(join.waiter, join_refused(join.waiter, id, error));
+        let reject = |step: &mut Step, id: &str, error| step.respond(join.waiter, join_error(join.waiter, id, error));
         if !self.has_room(&join.member_id, step.max_size) {
             self.remove(&join.member_id);
-            refuse(step, "", ResponseError::GroupMaxSizeReached);
+            reject(step, "", ResponseError::GroupMaxSizeReached);
         } else if !self.supports(&join.protocol_type, &join.protocols) {
-            refuse(step, &join.member_id, ResponseError::InconsistentGroupProtocol);
+            reject(step, &join.member_id, ResponseError::InconsistentGroupProtocol);
         } else if join.member_id.is_empty() {
             self.join_new(join, step);
         } else if self.pending.contains_key(&join.member_id) {
             self.admit(join, join.member_id.clone(), step);
         } else if let Err(error) = self.check_member(&join.member_id, join.instance.as_deref()) {
-            refuse(step, &join.member_id, error);
+            reject(step, &join.member_id, error);
         } else {
-            self.join_again(join, step);
+            self.rejoin(join, step);
         }
     }
 
@@ -94,8 +94,8 @@ impl Classic {
             Some(instance) if self.statics.contains_key(instance) => self.replace(join, instance, step),
             None if join.waiter.version >= 4 => {
                 self.pending.insert(join.fresh_id.clone(), step.now + join.session_timeout);
-                let refused = join_refused(join.waiter, &join.fresh_id, ResponseError::MemberIdRequired);
-                step.answer(join.waiter, refused);
+                let response = join_error(join.waiter, &join.fresh_id, ResponseError::MemberIdRequired);
+                step.respond(join.waiter, response);
             }
             _ => self.admit(join, join.fresh_id.clone(), step),
         }
@@ -104,30 +104,30 @@ impl Classic {
     /// Adds a member and triggers a rebalance.
     fn admit(&mut self, join: &Join, id: String, step: &mut Step) {
         if self.state == State::PreparingRebalance && self.previous == State::Empty {
-            self.newcomers = true;
+            self.has_new_members = true;
         }
-        let (joining, expires) = (Some(join.waiter), Some(step.now + NEWCOMER_TIMEOUT));
+        let (joining, expires) = (Some(join.waiter), Some(step.now + NEW_MEMBER_JOIN_TIMEOUT));
         self.add(Member { joining, expires, is_new: true, ..join.member(id) }, &join.protocol_type);
         self.rebalance(step);
     }
 
-    fn join_again(&mut self, join: &Join, step: &mut Step) {
+    fn rejoin(&mut self, join: &Join, step: &mut Step) {
         let same = self.members.get(&join.member_id).is_some_and(|member| member.protocols == join.protocols);
         let leads = self.is_leader(&join.member_id);
         let listing = match self.state {
             State::CompletingRebalance if same && leads => Listing::Members,
-            State::CompletingRebalance if same => Listing::Nobody,
-            State::Stable if same && !leads => Listing::Nobody,
+            State::CompletingRebalance if same => Listing::Omitted,
+            State::Stable if same && !leads => Listing::Omitted,
             State::Empty => {
-                let refused = join_refused(join.waiter, &join.member_id, ResponseError::UnknownMemberId);
-                return step.answer(join.waiter, refused);
+                let response = join_error(join.waiter, &join.member_id, ResponseError::UnknownMemberId);
+                return step.respond(join.waiter, response);
             }
             _ => {
                 self.update(&join.member_id, join);
                 return self.rebalance(step);
             }
         };
-        step.answer(join.waiter, joined(self, join.waiter, &join.member_id, listing));
+        step.respond(join.waiter, joined(self, join.waiter, &join.member_id, listing));
     }
 
     fn update(&mut self, id: &str, join: &Join) {
@@ -148,7 +148,7 @@ impl Classic {
         match self.state {
             State::Stable if self.select_protocol() == self.protocol => {
                 step.persist = true;
-                self.answer_replacement(join, &old_leader, step);
+                self.respond_to_replacement(join, &old_leader, step);
             }
             State::Stable | State::CompletingRebalance => self.prepare(step),
             State::PreparingRebalance => self.maybe_end_joining(step),
@@ -156,18 +156,18 @@ impl Classic {
         }
     }
 
-    fn answer_replacement(&mut self, join: &Join, old_leader: &str, step: &mut Step) {
+    fn respond_to_replacement(&mut self, join: &Join, old_leader: &str, step: &mut Step) {
         let leads = self.is_leader(&join.fresh_id);
-        let knows_skipping = join.waiter.version >= 9;
-        let listing = if leads && knows_skipping { Listing::Members } else { Listing::Nobody };
+        let supports_skip_assignment = join.waiter.version >= 9;
+        let listing = if leads && supports_skip_assignment { Listing::Members } else { Listing::Omitted };
         let mut response = joined(self, join.waiter, &join.fresh_id, listing);
-        if knows_skipping {
+        if supports_skip_assignment {
             response.skip_assignment = leads;
         } else {
             // An older client cannot be told to skip the assignment, so it must not learn that it is the leader.
             response.leader = text(old_leader);
         }
-        step.answer(join.waiter, response);
+        step.respond(join.waiter, response);
         if let Some(member) = self.members.get_mut(&join.fresh_id) {
             member.joining = None;
             member.is_new = false;
@@ -178,10 +178,10 @@ impl Classic {
         let Some(index) = self.members.get_index_of(old) else { return };
         let Some((_, mut member)) = self.members.shift_remove_index(index) else { return };
         if let Some(waiter) = member.joining.take() {
-            step.answer(waiter, join_refused(waiter, old, ResponseError::FencedInstanceId));
+            step.respond(waiter, join_error(waiter, old, ResponseError::FencedInstanceId));
         }
         if let Some(waiter) = member.syncing.take() {
-            step.answer(waiter, sync_refused(ResponseError::FencedInstanceId));
+            step.respond(waiter, sync_error(ResponseError::FencedInstanceId));
         }
         new.clone_into(&mut member.id);
         member.expires = Some(step.now + member.session_timeout);

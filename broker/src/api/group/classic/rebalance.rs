@@ -2,10 +2,10 @@
 
 use kafka_protocol::error::ResponseError;
 
-use super::group::{Classic, JoinEnd, State, Step};
-use super::response::{Listing, join_refused, joined, sync_refused};
+use super::group::{ClassicGroup, JoinEnd, State, Step};
+use super::response::{Listing, join_error, joined, sync_error};
 
-impl Classic {
+impl ClassicGroup {
     /// Resumes a group that was just loaded or downgraded. If it has no leader or no assignments, a rebalance was in
     /// progress, so its members must rejoin.
     pub(crate) fn resume(&mut self, step: &mut Step) {
@@ -35,7 +35,7 @@ impl Classic {
         self.enter(State::PreparingRebalance, step.now);
         if initial {
             let left = (self.rebalance_timeout() - step.initial_delay).max(0);
-            self.newcomers = false;
+            self.has_new_members = false;
             self.join_end = Some(JoinEnd::Initial { at: step.now + step.initial_delay, left });
             if step.initial_delay <= 0 {
                 self.end_joining(step);
@@ -56,10 +56,10 @@ impl Classic {
     }
 
     /// Handles the deadline of the join phase. The initial delay is extended if new members have joined during it.
-    pub(crate) fn join_time_is_over(&mut self, step: &mut Step) {
+    pub(crate) fn on_join_timeout(&mut self, step: &mut Step) {
         match self.join_end {
-            Some(JoinEnd::Initial { left, .. }) if self.newcomers && left > 0 => {
-                self.newcomers = false;
+            Some(JoinEnd::Initial { left, .. }) if self.has_new_members && left > 0 => {
+                self.has_new_members = false;
                 let delay = step.initial_delay.min(left);
                 let left = (left - step.initial_delay).max(0);
                 self.join_end = Some(JoinEnd::Initial { at: step.now + delay, left });
@@ -88,17 +88,17 @@ impl Classic {
         } else {
             self.protocol = self.select_protocol();
             self.enter(State::CompletingRebalance, step.now);
-            self.answer_joins(step);
+            self.complete_joins(step);
         }
     }
 
-    fn answer_joins(&mut self, step: &mut Step) {
+    fn complete_joins(&mut self, step: &mut Step) {
         for index in 0..self.members.len() {
             let member = &self.members[index];
             let id = member.id.clone();
             if let Some(waiter) = member.joining {
-                let listing = if self.is_leader(&id) { Listing::Members } else { Listing::Nobody };
-                step.answer(waiter, joined(self, waiter, &id, listing));
+                let listing = if self.is_leader(&id) { Listing::Members } else { Listing::Omitted };
+                step.respond(waiter, joined(self, waiter, &id, listing));
             }
             let member = &mut self.members[index];
             member.joining = None;
@@ -126,7 +126,7 @@ impl Classic {
     }
 
     /// Removes the members that joined but did not send `SyncGroup` in time, and starts a new rebalance.
-    pub(crate) fn sync_time_is_over(&mut self, step: &mut Step) {
+    pub(crate) fn on_sync_timeout(&mut self, step: &mut Step) {
         self.sync_end = None;
         let late = std::mem::take(&mut self.unsynced);
         if late.is_empty() || !matches!(self.state, State::CompletingRebalance | State::Stable) {
@@ -143,20 +143,20 @@ impl Classic {
         for member in self.members.values_mut() {
             member.assignment = bytes::Bytes::new();
             if let Some(waiter) = member.syncing.take() {
-                step.answer(waiter, sync_refused(error));
+                step.respond(waiter, sync_error(error));
                 member.expires = Some(step.now + member.session_timeout);
             }
         }
     }
 
     /// Removes a member, fails its parked requests, and rebalances the remaining members.
-    pub(crate) fn expel(&mut self, id: &str, step: &mut Step) {
+    pub(crate) fn remove_and_rebalance(&mut self, id: &str, step: &mut Step) {
         let Some(member) = self.remove(id) else { return };
         if let Some(waiter) = member.joining {
-            step.answer(waiter, join_refused(waiter, "", ResponseError::UnknownMemberId));
+            step.respond(waiter, join_error(waiter, "", ResponseError::UnknownMemberId));
         }
         if let Some(waiter) = member.syncing {
-            step.answer(waiter, sync_refused(ResponseError::UnknownMemberId));
+            step.respond(waiter, sync_error(ResponseError::UnknownMemberId));
         }
         self.after_removal(step);
     }

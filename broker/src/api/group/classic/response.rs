@@ -6,14 +6,14 @@ use kafka_protocol::messages::join_group_response::JoinGroupResponseMember;
 use kafka_protocol::messages::{JoinGroupResponse, SyncGroupResponse};
 use kafka_protocol::protocol::StrBytes;
 
-use super::group::{Classic, Waiter};
+use super::group::{ClassicGroup, Waiter};
 
 pub(crate) fn text(value: &str) -> StrBytes {
     StrBytes::from_string(value.to_owned())
 }
 
 /// Builds a `JoinGroup` error response.
-pub(crate) fn join_refused(waiter: Waiter, member: &str, error: ResponseError) -> JoinGroupResponse {
+pub(crate) fn join_error(waiter: Waiter, member: &str, error: ResponseError) -> JoinGroupResponse {
     JoinGroupResponse::default()
         .with_error_code(error.code())
         .with_generation_id(-1)
@@ -25,11 +25,11 @@ pub(crate) fn join_refused(waiter: Waiter, member: &str, error: ResponseError) -
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Listing {
     Members,
-    Nobody,
+    Omitted,
 }
 
 /// Builds a successful `JoinGroup` response for the current generation.
-pub(crate) fn joined(group: &Classic, waiter: Waiter, member: &str, listing: Listing) -> JoinGroupResponse {
+pub(crate) fn joined(group: &ClassicGroup, waiter: Waiter, member: &str, listing: Listing) -> JoinGroupResponse {
     let protocol = group.protocol.as_deref();
     let members = group.members.values().filter(|_| listing == Listing::Members).map(|member| {
         JoinGroupResponseMember::default()
@@ -47,12 +47,12 @@ pub(crate) fn joined(group: &Classic, waiter: Waiter, member: &str, listing: Lis
 }
 
 /// Builds a `SyncGroup` error response.
-pub(crate) fn sync_refused(error: ResponseError) -> SyncGroupResponse {
+pub(crate) fn sync_error(error: ResponseError) -> SyncGroupResponse {
     SyncGroupResponse::default().with_error_code(error.code())
 }
 
 /// Builds a `SyncGroup` response with a member's assignment.
-pub(crate) fn synced(group: &Classic, assignment: Bytes) -> SyncGroupResponse {
+pub(crate) fn synced(group: &ClassicGroup, assignment: Bytes) -> SyncGroupResponse {
     SyncGroupResponse::default()
         .with_protocol_type(group.protocol_type.as_deref().map(text))
         .with_protocol_name(group.protocol.as_deref().map(text))

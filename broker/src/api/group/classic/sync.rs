@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 
-use super::group::{Classic, State, Step, Waiter};
-use super::response::{join_refused, sync_refused, synced};
+use super::group::{ClassicGroup, State, Step, Waiter};
+use super::response::{join_error, sync_error, synced};
 use crate::api::group::offsets::commit::Committer;
 
 /// A `SyncGroup` request.
@@ -20,11 +20,11 @@ pub(crate) struct Sync {
     pub(crate) assignments: Vec<(String, Bytes)>,
 }
 
-impl Classic {
+impl ClassicGroup {
     /// Handles a member's request for its assignment. The leader's request provides the assignments of all members.
     pub(crate) fn sync(&mut self, sync: Sync, step: &mut Step) {
         if let Err(error) = self.check_sync(&sync) {
-            return step.answer(sync.waiter, sync_refused(error));
+            return step.respond(sync.waiter, sync_error(error));
         }
         self.unsynced.remove(&sync.member_id);
         if self.unsynced.is_empty() {
@@ -35,7 +35,7 @@ impl Classic {
         if self.state == State::Stable {
             member.expires = Some(step.now + member.session_timeout);
             let assignment = member.assignment.clone();
-            return step.answer(sync.waiter, synced(self, assignment));
+            return step.respond(sync.waiter, synced(self, assignment));
         }
         member.syncing = Some(sync.waiter);
         if leads {
@@ -44,8 +44,9 @@ impl Classic {
     }
 
     fn check_sync(&self, sync: &Sync) -> Result<(), ResponseError> {
-        let differs =
-            |said: &Option<String>, known: &Option<String>| said.is_some() && known.is_some() && said != known;
+        let differs = |declared: &Option<String>, known: &Option<String>| {
+            declared.is_some() && known.is_some() && declared != known
+        };
         self.check_member(&sync.member_id, sync.instance.as_deref())?;
         if sync.generation != self.generation {
             Err(ResponseError::IllegalGeneration)
@@ -76,7 +77,7 @@ impl Classic {
             let Some(waiter) = member.syncing.take() else { continue };
             member.expires = Some(step.now + member.session_timeout);
             let assignment = member.assignment.clone();
-            step.answer(waiter, synced(self, assignment));
+            step.respond(waiter, synced(self, assignment));
         }
     }
 
@@ -113,10 +114,15 @@ impl Classic {
 
     /// Removes a member, identified by its member id or only by its instance id. After removing all members of a
     /// request, the caller must start the rebalance with [`ClassicGroup::after_removal`].
-    pub(crate) fn leave(&mut self, id: &str, instance: Option<&str>, step: &mut Step) -> Result<Left, ResponseError> {
+    pub(crate) fn leave(
+        &mut self,
+        id: &str,
+        instance: Option<&str>,
+        step: &mut Step,
+    ) -> Result<Departure, ResponseError> {
         if self.pending.contains_key(id) {
             self.remove(id);
-            return Ok(Left::Pending);
+            return Ok(Departure::Pending);
         }
         let id = if id.is_empty() {
             instance.and_then(|instance| self.statics.get(instance)).cloned().ok_or(ResponseError::UnknownMemberId)?
@@ -126,13 +132,13 @@ impl Classic {
         };
         if let Some(member) = self.remove(&id) {
             if let Some(waiter) = member.joining {
-                step.answer(waiter, join_refused(waiter, "", ResponseError::UnknownMemberId));
+                step.respond(waiter, join_error(waiter, "", ResponseError::UnknownMemberId));
             }
             if let Some(waiter) = member.syncing {
-                step.answer(waiter, sync_refused(ResponseError::UnknownMemberId));
+                step.respond(waiter, sync_error(ResponseError::UnknownMemberId));
             }
         }
-        Ok(Left::Member)
+        Ok(Departure::Member)
     }
 
     /// Processes the expired timers.
@@ -145,37 +151,37 @@ impl Classic {
         }
         let due = self.members.values().filter(|member| member.expires.is_some_and(|until| until <= step.now));
         for id in due.map(|member| member.id.clone()).collect::<Vec<_>>() {
-            self.session_is_over(&id, step);
+            self.on_session_timeout(&id, step);
         }
         if self.join_end.is_some_and(|end| end.at() <= step.now) {
-            self.join_time_is_over(step);
+            self.on_join_timeout(step);
         }
         if self.sync_end.is_some_and(|at| at <= step.now) {
-            self.sync_time_is_over(step);
+            self.on_sync_timeout(step);
         }
     }
 
     /// Handles an expired session. A member with a parked request cannot send heartbeats, so it is retained unless it
     /// is new.
-    fn session_is_over(&mut self, id: &str, step: &mut Step) {
+    fn on_session_timeout(&mut self, id: &str, step: &mut Step) {
         let Some(member) = self.members.get_mut(id) else { return };
         member.expires = None;
         let waits = member.joining.is_some() || member.syncing.is_some();
         if member.is_new || !waits {
-            self.expel(id, step);
+            self.remove_and_rebalance(id, step);
         }
     }
 }
 
 /// The kind of member that left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Left {
+pub(crate) enum Departure {
     Member,
     /// A pending member, which got an id but never joined with it.
     Pending,
 }
 
-impl Classic {
+impl ClassicGroup {
     /// Checks that a client may commit offsets now.
     ///
     /// # Errors

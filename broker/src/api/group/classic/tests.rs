@@ -6,11 +6,11 @@ use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{JoinGroupResponse, ResponseKind, SyncGroupResponse};
 
-use super::group::{Classic, State, Step, Waiter};
+use super::group::{ClassicGroup, State, Step, Waiter};
 use super::join::Join;
 use super::sync::Sync;
 use crate::api::group::offsets::commit::Committer;
-use crate::api::machine::Ticket;
+use crate::api::machine::RequestId;
 use crate::protocol::Timestamp;
 
 const SESSION: i64 = 10_000;
@@ -18,33 +18,33 @@ const REBALANCE: i64 = 60_000;
 
 /// A group with a manual clock, and the responses that it has produced.
 struct World {
-    group: Classic,
+    group: ClassicGroup,
     now: Timestamp,
     delay: i64,
     max_size: usize,
-    tickets: u64,
-    answers: Vec<(Ticket, ResponseKind)>,
+    request_ids: u64,
+    responses: Vec<(RequestId, ResponseKind)>,
     persisted: usize,
 }
 
 impl World {
     fn new() -> Self {
-        let (group, answers) = (Classic::new(1000), Vec::new());
-        Self { group, now: 1000, delay: 0, max_size: 100, tickets: 0, answers, persisted: 0 }
+        let (group, responses) = (ClassicGroup::new(1000), Vec::new());
+        Self { group, now: 1000, delay: 0, max_size: 100, request_ids: 0, responses, persisted: 0 }
     }
 
-    fn step<R>(&mut self, act: impl FnOnce(&mut Classic, &mut Step) -> R) -> R {
+    fn step<R>(&mut self, act: impl FnOnce(&mut ClassicGroup, &mut Step) -> R) -> R {
         let (now, initial_delay, max_size) = (self.now, self.delay, self.max_size);
-        let mut step = Step { now, initial_delay, max_size, answers: Vec::new(), persist: false };
+        let mut step = Step { now, initial_delay, max_size, responses: Vec::new(), persist: false };
         let out = act(&mut self.group, &mut step);
-        self.answers.extend(step.answers);
+        self.responses.extend(step.responses);
         self.persisted += usize::from(step.persist);
         out
     }
 
     fn waiter(&mut self, version: i16) -> Waiter {
-        self.tickets += 1;
-        Waiter { ticket: Ticket(self.tickets), version }
+        self.request_ids += 1;
+        Waiter { request_id: RequestId(self.request_ids), version }
     }
 
     fn joining(&mut self, id: &str) -> Join {
@@ -52,7 +52,7 @@ impl World {
         Join {
             waiter,
             member_id: id.to_owned(),
-            fresh_id: format!("fresh-{}", waiter.ticket.0),
+            fresh_id: format!("fresh-{}", waiter.request_id.0),
             instance: None,
             client_id: "client".to_owned(),
             client_host: "/127.0.0.1".to_owned(),
@@ -63,49 +63,49 @@ impl World {
         }
     }
 
-    fn join_with(&mut self, join: &Join) -> Ticket {
+    fn join_with(&mut self, join: &Join) -> RequestId {
         self.step(|group, step| group.join(join, step));
-        join.waiter.ticket
+        join.waiter.request_id
     }
 
-    fn join(&mut self, id: &str) -> Ticket {
+    fn join(&mut self, id: &str) -> RequestId {
         let join = self.joining(id);
         self.join_with(&join)
     }
 
-    fn join_static(&mut self, id: &str, instance: &str) -> Ticket {
+    fn join_static(&mut self, id: &str, instance: &str) -> RequestId {
         let join = Join { instance: Some(instance.to_owned()), ..self.joining(id) };
         self.join_with(&join)
     }
 
     /// Obtains a member id, and joins with it.
-    fn enter(&mut self) -> (String, Ticket) {
-        let ticket = self.join("");
-        let id = self.joined(ticket).member_id.to_string();
-        let ticket = self.join(&id);
-        (id, ticket)
+    fn enter(&mut self) -> (String, RequestId) {
+        let request_id = self.join("");
+        let id = self.joined(request_id).member_id.to_string();
+        let request_id = self.join(&id);
+        (id, request_id)
     }
 
-    fn answer(&mut self, ticket: Ticket) -> Option<ResponseKind> {
-        let index = self.answers.iter().position(|(known, _)| *known == ticket)?;
-        Some(self.answers.remove(index).1)
+    fn respond(&mut self, request_id: RequestId) -> Option<ResponseKind> {
+        let index = self.responses.iter().position(|(known, _)| *known == request_id)?;
+        Some(self.responses.remove(index).1)
     }
 
-    fn joined(&mut self, ticket: Ticket) -> JoinGroupResponse {
-        match self.answer(ticket) {
+    fn joined(&mut self, request_id: RequestId) -> JoinGroupResponse {
+        match self.respond(request_id) {
             Some(ResponseKind::JoinGroup(response)) => response,
             other => panic!("no answer to a join: {other:?}"),
         }
     }
 
-    fn synced(&mut self, ticket: Ticket) -> SyncGroupResponse {
-        match self.answer(ticket) {
+    fn synced(&mut self, request_id: RequestId) -> SyncGroupResponse {
+        match self.respond(request_id) {
             Some(ResponseKind::SyncGroup(response)) => response,
             other => panic!("no answer to a sync: {other:?}"),
         }
     }
 
-    fn sync(&mut self, id: &str, assignments: &[(&str, &'static [u8])]) -> Ticket {
+    fn sync(&mut self, id: &str, assignments: &[(&str, &'static [u8])]) -> RequestId {
         let waiter = self.waiter(5);
         let assignments = assignments.iter().map(|(id, bytes)| ((*id).to_owned(), Bytes::from_static(bytes))).collect();
         let generation = self.group.generation;
@@ -113,7 +113,7 @@ impl World {
         let sync =
             Sync { waiter, member_id: id.to_owned(), instance: None, generation, protocol_type, protocol, assignments };
         self.step(|group, step| group.sync(sync, step));
-        waiter.ticket
+        waiter.request_id
     }
 
     fn heartbeat(&mut self, id: &str) -> Result<(), ResponseError> {
@@ -126,7 +126,7 @@ impl World {
         let end = self.now + milliseconds;
         while let Some(at) = self.group.deadline().filter(|at| *at <= end) {
             self.now = self.now.max(at);
-            self.step(Classic::tick);
+            self.step(ClassicGroup::tick);
         }
         self.now = end;
     }
@@ -134,12 +134,12 @@ impl World {
     /// Creates a stable group of two members, and returns the ids of the leader and the follower.
     fn two() -> (Self, String, String) {
         let mut world = Self::new();
-        let (leader, ticket) = world.enter();
-        world.joined(ticket);
-        let (follower, ticket) = world.enter();
+        let (leader, request_id) = world.enter();
+        world.joined(request_id);
+        let (follower, request_id) = world.enter();
         let rejoined = world.join(&leader);
         assert_eq!(world.joined(rejoined).members.len(), 2);
-        assert!(world.joined(ticket).members.is_empty());
+        assert!(world.joined(request_id).members.is_empty());
         let waiting = world.sync(&follower, &[]);
         let first = world.sync(&leader, &[(&leader, b"l"), (&follower, b"f")]);
         assert_eq!(world.synced(first).assignment, "l");
@@ -160,14 +160,14 @@ fn code(error: ResponseError) -> i16 {
 #[test]
 fn a_newcomer_must_come_back_with_the_id_that_it_was_given() {
     let mut world = World::new();
-    let ticket = world.join("");
-    let refused = world.joined(ticket);
-    assert_eq!(refused.error_code, code(ResponseError::MemberIdRequired));
+    let request_id = world.join("");
+    let response = world.joined(request_id);
+    assert_eq!(response.error_code, code(ResponseError::MemberIdRequired));
     assert!(world.group.members.is_empty());
-    let ticket = world.join(&refused.member_id);
-    let joined = world.joined(ticket);
+    let request_id = world.join(&response.member_id);
+    let joined = world.joined(request_id);
     assert_eq!((joined.error_code, joined.generation_id), (0, 1));
-    assert_eq!(joined.leader, refused.member_id);
+    assert_eq!(joined.leader, response.member_id);
     assert_eq!(joined.protocol_name.as_deref(), Some("range"));
 }
 
@@ -176,8 +176,8 @@ fn an_old_client_joins_at_once() {
     let mut world = World::new();
     let mut join = world.joining("");
     join.waiter.version = 3;
-    let ticket = world.join_with(&join);
-    assert_eq!(world.joined(ticket).error_code, 0);
+    let request_id = world.join_with(&join);
+    assert_eq!(world.joined(request_id).error_code, 0);
 }
 
 #[test]
@@ -199,7 +199,7 @@ fn the_first_rebalance_waits_for_company_as_long_as_it_comes() {
     world.pass(2999);
     let (_, second) = world.enter();
     world.pass(2999);
-    assert!(world.answers.is_empty(), "a newcomer prolongs the wait by another delay");
+    assert!(world.responses.is_empty(), "a newcomer prolongs the wait by another delay");
     world.pass(2);
     assert_eq!(world.joined(first).members.len(), 2);
     assert_eq!(world.joined(second).generation_id, 1);
@@ -223,15 +223,15 @@ fn who_does_not_join_again_in_time_is_left_behind() {
     let (mut world, leader, follower) = World::two();
     let again = world.joining(&leader);
     let again = Join { protocols: vec![("range".to_owned(), Bytes::from_static(b"other"))], ..again };
-    let ticket = world.join_with(&again);
+    let request_id = world.join_with(&again);
     for _ in 0..(REBALANCE / 5000) - 1 {
         world.pass(5000);
         assert_eq!(world.heartbeat(&follower), Err(ResponseError::RebalanceInProgress));
     }
     world.pass(4999);
-    assert!(world.answers.is_empty());
+    assert!(world.responses.is_empty());
     world.pass(1);
-    assert_eq!(world.joined(ticket).members.len(), 1);
+    assert_eq!(world.joined(request_id).members.len(), 1);
     assert!(!world.group.members.contains_key(&follower));
 }
 
@@ -250,32 +250,32 @@ fn a_silent_member_is_expelled_exactly_when_its_session_ends() {
 fn a_member_that_waits_for_the_others_needs_no_heartbeat() {
     let (mut world, leader, follower) = World::two();
     let again = Join { protocols: vec![("range".to_owned(), Bytes::from_static(b"o"))], ..world.joining(&leader) };
-    let ticket = world.join_with(&again);
+    let request_id = world.join_with(&again);
     for _ in 0..4 {
         world.pass(9000);
         assert!(world.heartbeat(&follower).is_err());
     }
     assert!(world.group.members.contains_key(&leader));
     world.join(&follower);
-    assert_eq!(world.joined(ticket).error_code, 0);
+    assert_eq!(world.joined(request_id).error_code, 0);
 }
 
 #[test]
 fn a_newcomers_parked_join_keeps_its_place_for_five_minutes_only() {
     let mut world = World::new();
     world.delay = 1_000_000;
-    let (id, ticket) = world.enter();
+    let (id, request_id) = world.enter();
     world.pass(299_999);
     assert!(world.group.members.contains_key(&id));
     world.pass(1);
-    assert_eq!(world.joined(ticket).error_code, code(ResponseError::UnknownMemberId));
+    assert_eq!(world.joined(request_id).error_code, code(ResponseError::UnknownMemberId));
 }
 
 #[test]
 fn members_that_never_ask_for_their_assignment_are_expelled() {
     let mut world = World::new();
-    let (id, ticket) = world.enter();
-    world.joined(ticket);
+    let (id, request_id) = world.enter();
+    world.joined(request_id);
     for _ in 0..12 {
         assert_eq!(world.heartbeat(&id), Ok(()));
         world.pass(REBALANCE / 12);
@@ -287,8 +287,8 @@ fn members_that_never_ask_for_their_assignment_are_expelled() {
 #[test]
 fn a_leader_that_joins_again_makes_everyone_join_again_but_a_follower_does_not() {
     let (mut world, leader, follower) = World::two();
-    let ticket = world.join(&follower);
-    let same = world.joined(ticket);
+    let request_id = world.join(&follower);
+    let same = world.joined(request_id);
     assert_eq!((same.error_code, same.generation_id, same.members.len()), (0, 2, 0));
     assert_eq!(world.group.state, State::Stable);
     world.join(&leader);
@@ -301,10 +301,10 @@ fn a_wrong_generation_or_an_unknown_member_is_refused_everywhere() {
     let stale = world.step(|group, step| group.heartbeat(&leader, None, 1, step));
     assert_eq!(stale, Err(ResponseError::IllegalGeneration));
     assert_eq!(world.heartbeat("nobody"), Err(ResponseError::UnknownMemberId));
-    let ticket = world.sync("nobody", &[]);
-    assert_eq!(world.synced(ticket).error_code, code(ResponseError::UnknownMemberId));
-    let ticket = world.join("nobody");
-    assert_eq!(world.joined(ticket).error_code, code(ResponseError::UnknownMemberId));
+    let request_id = world.sync("nobody", &[]);
+    assert_eq!(world.synced(request_id).error_code, code(ResponseError::UnknownMemberId));
+    let request_id = world.join("nobody");
+    assert_eq!(world.joined(request_id).error_code, code(ResponseError::UnknownMemberId));
     let left = world.step(|group, step| group.leave("nobody", None, step));
     assert_eq!(left, Err(ResponseError::UnknownMemberId));
 }
@@ -323,18 +323,18 @@ fn a_sync_with_another_protocol_is_refused() {
         assignments: Vec::new(),
     };
     world.step(|group, step| group.sync(sync, step));
-    assert_eq!(world.synced(waiter.ticket).error_code, code(ResponseError::InconsistentGroupProtocol));
+    assert_eq!(world.synced(waiter.request_id).error_code, code(ResponseError::InconsistentGroupProtocol));
 }
 
 #[test]
 fn a_member_without_a_common_protocol_is_refused() {
     let (mut world, _, _) = World::two();
     let join = Join { protocols: vec![("sticky".to_owned(), Bytes::new())], ..world.joining("") };
-    let ticket = world.join_with(&join);
-    assert_eq!(world.joined(ticket).error_code, code(ResponseError::InconsistentGroupProtocol));
+    let request_id = world.join_with(&join);
+    assert_eq!(world.joined(request_id).error_code, code(ResponseError::InconsistentGroupProtocol));
     let join = Join { protocol_type: "connect".to_owned(), ..world.joining("") };
-    let ticket = world.join_with(&join);
-    assert_eq!(world.joined(ticket).error_code, code(ResponseError::InconsistentGroupProtocol));
+    let request_id = world.join_with(&join);
+    assert_eq!(world.joined(request_id).error_code, code(ResponseError::InconsistentGroupProtocol));
 }
 
 #[test]
@@ -355,25 +355,25 @@ fn the_protocol_that_most_like_best_is_chosen_among_those_that_all_know() {
 fn a_full_group_takes_nobody_else() {
     let (mut world, leader, follower) = World::two();
     world.max_size = 2;
-    let ticket = world.join("");
-    assert_eq!(world.joined(ticket).error_code, code(ResponseError::GroupMaxSizeReached));
+    let request_id = world.join("");
+    assert_eq!(world.joined(request_id).error_code, code(ResponseError::GroupMaxSizeReached));
     world.join(&leader);
-    let ticket = world.join(&follower);
-    assert_eq!(world.joined(ticket).error_code, 0);
+    let request_id = world.join(&follower);
+    assert_eq!(world.joined(request_id).error_code, 0);
 }
 
 #[test]
 fn who_leaves_makes_the_others_join_again_and_the_last_one_leaves_the_group_empty() {
     let (mut world, leader, follower) = World::two();
-    let leave = |group: &mut Classic, step: &mut Step, id: &str| {
+    let leave = |group: &mut ClassicGroup, step: &mut Step, id: &str| {
         let left = group.leave(id, None, step);
         group.after_removal(step);
         left.is_ok()
     };
     assert!(world.step(|group, step| leave(group, step, &leader)));
     assert_eq!(world.heartbeat(&follower), Err(ResponseError::RebalanceInProgress));
-    let ticket = world.join(&follower);
-    assert_eq!(world.joined(ticket).leader.as_str(), follower);
+    let request_id = world.join(&follower);
+    assert_eq!(world.joined(request_id).leader.as_str(), follower);
     let persisted = world.persisted;
     assert!(world.step(|group, step| leave(group, step, &follower)));
     assert_eq!(world.group.state, State::Empty);
@@ -384,25 +384,25 @@ fn who_leaves_makes_the_others_join_again_and_the_last_one_leaves_the_group_empt
 /// Creates a stable group with a single static member, and returns that member's id.
 fn settled(instance: &str) -> (World, String) {
     let mut world = World::new();
-    let ticket = world.join_static("", instance);
-    let id = world.joined(ticket).member_id.to_string();
-    let ticket = world.sync(&id, &[(&id, b"mine")]);
-    assert_eq!(world.synced(ticket).assignment, "mine");
+    let request_id = world.join_static("", instance);
+    let id = world.joined(request_id).member_id.to_string();
+    let request_id = world.sync(&id, &[(&id, b"mine")]);
+    assert_eq!(world.synced(request_id).assignment, "mine");
     (world, id)
 }
 
 #[test]
 fn a_static_member_that_comes_back_takes_its_place_without_a_rebalance() {
     let (mut world, old) = settled("one");
-    let ticket = world.join_static("", "one");
-    let back = world.joined(ticket);
+    let request_id = world.join_static("", "one");
+    let back = world.joined(request_id);
     assert_eq!((back.error_code, back.generation_id), (0, 1));
     assert!(back.skip_assignment, "it led and still does, but there is nothing to assign");
     assert_eq!(back.members.len(), 1);
     assert_ne!(back.member_id.as_str(), old);
     assert_eq!(world.group.state, State::Stable);
-    let ticket = world.sync(&back.member_id, &[]);
-    assert_eq!(world.synced(ticket).assignment, "mine");
+    let request_id = world.sync(&back.member_id, &[]);
+    assert_eq!(world.synced(request_id).assignment, "mine");
     let fenced = world.step(|group, step| group.heartbeat(&old, Some("one"), 1, step));
     assert_eq!(fenced, Err(ResponseError::FencedInstanceId));
 }
@@ -412,8 +412,8 @@ fn an_old_client_that_comes_back_as_leader_is_told_that_its_former_self_leads() 
     let (mut world, old) = settled("one");
     let mut join = Join { instance: Some("one".to_owned()), ..world.joining("") };
     join.waiter.version = 8;
-    let ticket = world.join_with(&join);
-    let back = world.joined(ticket);
+    let request_id = world.join_with(&join);
+    let back = world.joined(request_id);
     assert_eq!(back.leader.as_str(), old);
     assert!(!back.skip_assignment && back.members.is_empty());
 }
@@ -423,8 +423,8 @@ fn a_static_member_that_comes_back_with_other_protocols_makes_all_join_again() {
     let (mut world, _) = settled("one");
     let protocols = vec![("sticky".to_owned(), Bytes::new()), ("range".to_owned(), Bytes::new())];
     let join = Join { instance: Some("one".to_owned()), protocols, ..world.joining("") };
-    let ticket = world.join_with(&join);
-    assert_eq!(world.joined(ticket).generation_id, 2);
+    let request_id = world.join_with(&join);
+    assert_eq!(world.joined(request_id).generation_id, 2);
 }
 
 #[test]
@@ -439,12 +439,12 @@ fn a_static_member_leaves_by_its_instance_id_alone() {
 #[test]
 fn a_static_member_that_did_not_join_again_keeps_its_place_until_its_session_ends() {
     let (mut world, old) = settled("one");
-    let (other, ticket) = world.enter();
+    let (other, request_id) = world.enter();
     world.pass(SESSION - 1);
     assert!(world.group.members.contains_key(&old));
     world.pass(1);
     assert!(!world.group.members.contains_key(&old));
-    assert_eq!(world.joined(ticket).leader.as_str(), other);
+    assert_eq!(world.joined(request_id).leader.as_str(), other);
 }
 
 #[test]

@@ -6,13 +6,13 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::ConsumerGroupHeartbeatRequest;
 use regex_lite::Regex;
 
-use super::group::{Consumer, LEAVE_FOR_NOW, Member};
+use super::group::{ConsumerGroup, Member, STATIC_LEAVE};
 use super::heartbeat::Heartbeat;
 use crate::api::group::consumer::fresh_member_id;
 use crate::api::group::offsets::commit::Committer;
 use crate::api::group::{Kind, access};
 use crate::api::machine::{Context, Machine};
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::acl::{Operation, ResourceType};
 use crate::storage::metadata::{Metadata, TopicPartition};
 
@@ -21,11 +21,11 @@ pub(super) fn heartbeat(
     machine: &Machine,
     cx: &Context,
     request: ConsumerGroupHeartbeatRequest,
-) -> Result<Heartbeat, Refusal> {
-    access::allowed(machine, cx, &request.group_id, Operation::Read).map_err(super::plain)?;
+) -> Result<Heartbeat, ApiError> {
+    access::allowed(machine, cx, &request.group_id, Operation::Read).map_err(super::without_message)?;
     for topic in request.subscribed_topic_names.iter().flatten() {
-        if !cx.may(machine, Operation::Describe, ResourceType::Topic, topic) {
-            return Err(super::plain(ResponseError::TopicAuthorizationFailed));
+        if !cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, topic) {
+            return Err(super::without_message(ResponseError::TopicAuthorizationFailed));
         }
     }
     shape(cx, &request)?;
@@ -60,8 +60,8 @@ pub(super) fn heartbeat(
     })
 }
 
-fn shape(cx: &Context, request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
-    let wrong = |message: &str| Err(Refusal::new(ResponseError::InvalidRequest, message));
+fn shape(cx: &Context, request: &ConsumerGroupHeartbeatRequest) -> Result<(), ApiError> {
+    let wrong = |message: &str| Err(ApiError::new(ResponseError::InvalidRequest, message));
     let is_empty = |text: &Option<kafka_protocol::protocol::StrBytes>| text.as_ref().is_some_and(|id| id.is_empty());
     let joins = request.member_epoch == 0;
     if request.group_id.trim().is_empty() {
@@ -78,16 +78,16 @@ fn shape(cx: &Context, request: &ConsumerGroupHeartbeatRequest) -> Result<(), Re
         wrong("TopicPartitions must be empty when (re-)joining.")
     } else if joins && request.subscribed_topic_names.is_none() && request.subscribed_topic_regex.is_none() {
         wrong("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
-    } else if request.member_epoch == LEAVE_FOR_NOW && request.instance_id.is_none() {
+    } else if request.member_epoch == STATIC_LEAVE && request.instance_id.is_none() {
         wrong("InstanceId can't be null.")
-    } else if request.member_epoch < LEAVE_FOR_NOW {
+    } else if request.member_epoch < STATIC_LEAVE {
         wrong("MemberEpoch is invalid.")
     } else {
         Ok(())
     }
 }
 
-fn assignor(machine: &Machine, request: &ConsumerGroupHeartbeatRequest) -> Result<(), Refusal> {
+fn assignor(machine: &Machine, request: &ConsumerGroupHeartbeatRequest) -> Result<(), ApiError> {
     let Some(wanted) = &request.server_assignor else { return Ok(()) };
     let allowed: Vec<&str> =
         machine.config().broker_str("group.consumer.assignors").split(',').map(str::trim).collect();
@@ -96,7 +96,7 @@ fn assignor(machine: &Machine, request: &ConsumerGroupHeartbeatRequest) -> Resul
     }
     let message =
         format!("ServerAssignor {} is not supported. Supported assignors: {}.", wanted.as_str(), allowed.join(", "));
-    Err(Refusal::new(ResponseError::UnsupportedAssignor, message))
+    Err(ApiError::new(ResponseError::UnsupportedAssignor, message))
 }
 
 /// Resolves the member's regex to the topics that its principal may describe. As with RE2J's `matches`, the regex must
@@ -105,7 +105,7 @@ fn assignor(machine: &Machine, request: &ConsumerGroupHeartbeatRequest) -> Resul
 /// # Errors
 ///
 /// Fails if the regex is invalid.
-pub(super) fn subscription(machine: &Machine, cx: &Context, beat: Heartbeat) -> Result<Heartbeat, Refusal> {
+pub(super) fn subscription(machine: &Machine, cx: &Context, beat: Heartbeat) -> Result<Heartbeat, ApiError> {
     let known = match machine.groups.kind(&beat.group) {
         Some(Kind::Consumer(group)) => group.members.get(&beat.member).and_then(|member| member.regex.as_deref()),
         _ => None,
@@ -113,22 +113,20 @@ pub(super) fn subscription(machine: &Machine, cx: &Context, beat: Heartbeat) -> 
     let Some(text) = beat.regex.as_deref().or(known).filter(|text| !text.is_empty()) else { return Ok(beat) };
     let regex = compile(text).map_err(|error| {
         let error = error.to_string();
-        let why = in_kafkas_words(&error);
+        let why = re2j_message(&error);
         let message = format!("SubscribedTopicRegex `{text}` is not a valid regular expression: {why}.");
-        Refusal::new(ResponseError::InvalidRegularExpression, message)
+        ApiError::new(ResponseError::InvalidRegularExpression, message)
     })?;
-    let seen = machine
-        .metadata
-        .topics()
-        .map(|topic| &topic.name)
-        .filter(|name| regex.is_match(name) && cx.may(machine, Operation::Describe, ResourceType::Topic, name));
+    let seen = machine.metadata.topics().map(|topic| &topic.name).filter(|name| {
+        regex.is_match(name) && cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, name)
+    });
     let matched = seen.cloned().collect();
     Ok(Heartbeat { matched, ..beat })
 }
 
 /// Translates common regex errors to the messages of RE2J, which Kafka uses.
-fn in_kafkas_words(error: &str) -> &str {
-    let words = [
+fn re2j_message(error: &str) -> &str {
+    let message = [
         ("character class has no", "missing closing ]"),
         ("class begins with", "missing closing ]"),
         ("unclosed character class", "missing closing ]"),
@@ -140,7 +138,7 @@ fn in_kafkas_words(error: &str) -> &str {
         ("escape", "invalid escape sequence"),
         ("look-around", "invalid or unsupported Perl syntax"),
     ];
-    words.iter().find(|(ours, _)| error.contains(ours)).map_or(error, |(_, theirs)| theirs)
+    message.iter().find(|(ours, _)| error.contains(ours)).map_or(error, |(_, theirs)| theirs)
 }
 
 fn compile(text: &str) -> Result<Regex, regex_lite::Error> {
@@ -149,9 +147,9 @@ fn compile(text: &str) -> Result<Regex, regex_lite::Error> {
     Regex::new(&format!("^(?:{text})$"))
 }
 
-impl Consumer {
+impl ConsumerGroup {
     /// Resolves the members' regular expressions against the current topics.
-    pub(super) fn match_again(&mut self, metadata: &Metadata) {
+    pub(super) fn resolve_regexes(&mut self, metadata: &Metadata) {
         for member in self.members.values_mut() {
             let Some(Ok(regex)) = member.regex.as_deref().map(compile) else { continue };
             let names = metadata.topics().map(|topic| &topic.name);
@@ -166,8 +164,8 @@ impl Consumer {
     /// `UNKNOWN_MEMBER_ID`, or `STALE_MEMBER_EPOCH` if the epoch is not the member's current epoch.
     pub(crate) fn check_commit(&self, committer: Committer<'_>) -> Result<(), ResponseError> {
         let Committer { member, instance, generation, transactional, version } = committer;
-        let nobody = generation < 0 && member.is_empty() && instance.is_none();
-        if (generation < 0 && self.members.is_empty()) || (transactional && nobody) {
+        let anonymous = generation < 0 && member.is_empty() && instance.is_none();
+        if (generation < 0 && self.members.is_empty()) || (transactional && anonymous) {
             return Ok(());
         }
         let known = self.members.get(member).ok_or(ResponseError::UnknownMemberId)?;
@@ -176,7 +174,7 @@ impl Consumer {
         }
         match check_epoch(known, generation) {
             Err(_) if transactional => Err(ResponseError::IllegalGeneration),
-            judged => judged,
+            checked => checked,
         }
     }
 

@@ -11,39 +11,43 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 
-use super::group::{ClassicMember, Consumer, Facts, Member, MemberState, Timers};
-use super::heartbeat::{Beat, Heartbeat};
+use super::group::{ClassicMember, ConsumerGroup, Member, MemberState, StepContext, Timers};
+use super::heartbeat::{Heartbeat, HeartbeatResult};
 use crate::api::group::assign::Partitions;
 use crate::api::group::classic::join::Join;
 use crate::api::group::classic::sync::Sync;
 use crate::api::group::subscription::{Assignment, Details, Subscription};
 use crate::storage::metadata::{Metadata, TopicPartition};
 
-impl Consumer {
+impl ConsumerGroup {
     /// Handles a classic member that joins, or rejoins to get a new epoch.
     ///
     /// # Errors
     ///
     /// Kafka's errors, including `MEMBER_ID_REQUIRED` for a new member, which must rejoin with the returned id, and
     /// `UNKNOWN_SERVER_ERROR` for a truncated subscription.
-    pub(crate) fn join_classic(&mut self, join: &Join, facts: &Facts<'_>) -> Result<Beat, ResponseError> {
-        let newcomer = join.member_id.is_empty();
-        let member = if newcomer { &join.fresh_id } else { &join.member_id };
-        self.check_room(member, facts.max_size).map_err(|refusal| refusal.error)?;
+    pub(crate) fn join_classic(
+        &mut self,
+        join: &Join,
+        context: &StepContext<'_>,
+    ) -> Result<HeartbeatResult, ResponseError> {
+        let is_new_member = join.member_id.is_empty();
+        let member = if is_new_member { &join.fresh_id } else { &join.member_id };
+        self.check_room(member, context.max_size).map_err(|error| error.error)?;
         let (_, metadata) = self.common_protocol(join).ok_or(ResponseError::InconsistentGroupProtocol)?;
-        if newcomer && join.instance.is_none() && join.waiter.version >= 4 {
+        if is_new_member && join.instance.is_none() && join.waiter.version >= 4 {
             return Err(ResponseError::MemberIdRequired);
         }
         let epoch = match &join.instance {
-            Some(instance) if !newcomer => self.known(member, Some(instance))?.epoch,
+            Some(instance) if !is_new_member => self.find_member(member, Some(instance))?.epoch,
             _ => 0,
         };
         let subscription = Subscription::read(metadata).ok_or(ResponseError::UnknownServerError)?;
         let details = subscription.details.ok_or(ResponseError::UnknownServerError)?;
-        let beat = heartbeat(join, member, epoch, (subscription.topics, details), facts.metadata);
-        let beat = self.beat(&beat, facts).map_err(|refusal| refusal.error)?;
+        let beat = heartbeat(join, member, epoch, (subscription.topics, details), context.metadata);
+        let beat = self.beat(&beat, context).map_err(|error| error.error)?;
         if let Some(timers) = self.timers.get_mut(&beat.member) {
-            timers.syncing = Some(facts.now + join.rebalance_timeout);
+            timers.syncing = Some(context.now + join.rebalance_timeout);
         }
         Ok(beat)
     }
@@ -61,7 +65,7 @@ impl Consumer {
     /// # Errors
     ///
     /// `UNKNOWN_MEMBER_ID`, or `FENCED_INSTANCE_ID` if another member now has the instance id.
-    fn known(&self, id: &str, instance: Option<&str>) -> Result<&Member, ResponseError> {
+    fn find_member(&self, id: &str, instance: Option<&str>) -> Result<&Member, ResponseError> {
         let Some(instance) = instance else { return self.members.get(id).ok_or(ResponseError::UnknownMemberId) };
         let member = self.static_member(instance).ok_or(ResponseError::UnknownMemberId)?;
         if member.id == id { Ok(member) } else { Err(ResponseError::FencedInstanceId) }
@@ -74,7 +78,7 @@ impl Consumer {
         instance: Option<&str>,
         generation: i32,
     ) -> Result<(&Member, &ClassicMember), ResponseError> {
-        let member = self.known(id, instance)?;
+        let member = self.find_member(id, instance)?;
         let classic = member.classic.as_ref().ok_or(ResponseError::UnknownMemberId)?;
         if member.epoch == generation { Ok((member, classic)) } else { Err(ResponseError::IllegalGeneration) }
     }
@@ -84,19 +88,20 @@ impl Consumer {
     /// # Errors
     ///
     /// `REBALANCE_IN_PROGRESS` if there is a newer target assignment, for which the member must rejoin.
-    pub(crate) fn sync_classic(&mut self, sync: &Sync, facts: &Facts<'_>) -> Result<Bytes, ResponseError> {
+    pub(crate) fn sync_classic(&mut self, sync: &Sync, context: &StepContext<'_>) -> Result<Bytes, ResponseError> {
         let (member, classic) = self.of_generation(&sync.member_id, sync.instance.as_deref(), sync.generation)?;
         let (name, subscription) = classic.protocols.first().ok_or(ResponseError::UnknownServerError)?;
-        let is_other = |said: &Option<String>, known: &str| said.as_deref().is_some_and(|said| said != known);
+        let is_other =
+            |declared: &Option<String>, known: &str| declared.as_deref().is_some_and(|declared| declared != known);
         if is_other(&sync.protocol_type, "consumer") || is_other(&sync.protocol, name) {
             return Err(ResponseError::InconsistentGroupProtocol);
         }
         if self.assignment_epoch > member.epoch && member.state != MemberState::Unrevoked {
-            self.call_back(&sync.member_id, facts);
+            self.start_rejoin_timeout(&sync.member_id, context);
             return Err(ResponseError::RebalanceInProgress);
         }
-        let assignment = written(&member.assigned, subscription, facts.metadata);
-        let session = facts.now + classic.session_timeout;
+        let assignment = encode_assignment(&member.assigned, subscription, context.metadata);
+        let session = context.now + classic.session_timeout;
         self.timers.insert(sync.member_id.clone(), Timers { session, ..Timers::default() });
         Ok(assignment)
     }
@@ -111,26 +116,26 @@ impl Consumer {
         id: &str,
         instance: Option<&str>,
         generation: i32,
-        facts: &Facts<'_>,
+        context: &StepContext<'_>,
     ) -> Result<(), ResponseError> {
         let (_, classic) = self.of_generation(id, instance, generation)?;
-        let session = facts.now + classic.session_timeout;
+        let session = context.now + classic.session_timeout;
         // The group may have no other members whose heartbeats would detect new partitions.
-        self.refresh(false, facts);
-        self.maybe_assign(facts);
+        self.refresh(false, context);
+        self.maybe_assign(context);
         self.timers.entry(id.to_owned()).or_default().session = session;
-        if self.members.get(id).is_some_and(|member| self.has_news_for(member)) {
-            self.call_back(id, facts);
+        if self.members.get(id).is_some_and(|member| self.must_rejoin(member)) {
+            self.start_rejoin_timeout(id, context);
             return Err(ResponseError::RebalanceInProgress);
         }
         Ok(())
     }
 
-    fn has_news_for(&self, member: &Member) -> bool {
+    fn must_rejoin(&self, member: &Member) -> bool {
         let waits = || {
             let missing =
                 self.target.get(&member.id).into_iter().flatten().filter(|key| !member.assigned.contains(key));
-            missing.into_iter().any(|key| self.is_held(key, &member.id))
+            missing.into_iter().any(|key| self.is_owned_by_other(key, &member.id))
         };
         member.epoch < self.assignment_epoch
             || match member.state {
@@ -141,9 +146,9 @@ impl Consumer {
     }
 
     /// Starts the timeout within which the member must rejoin.
-    fn call_back(&mut self, id: &str, facts: &Facts<'_>) {
+    fn start_rejoin_timeout(&mut self, id: &str, context: &StepContext<'_>) {
         let Some(member) = self.members.get(id) else { return };
-        let until = facts.now + member.rebalance_timeout;
+        let until = context.now + member.rebalance_timeout;
         self.timers.entry(id.to_owned()).or_default().joining.get_or_insert(until);
     }
 
@@ -155,7 +160,7 @@ impl Consumer {
     pub(crate) fn leaving(&self, id: &str, instance: Option<&str>) -> Result<String, ResponseError> {
         let known = match instance {
             Some(instance) if id.is_empty() => self.static_member(instance).ok_or(ResponseError::UnknownMemberId)?,
-            _ => self.known(id, instance)?,
+            _ => self.find_member(id, instance)?,
         };
         Ok(known.id.clone())
     }
@@ -197,7 +202,7 @@ pub(crate) fn by_id(partitions: &[(String, i32)], metadata: &Metadata) -> Partit
 }
 
 /// Encodes an assignment for a classic member, in the version of its subscription.
-pub(crate) fn written(partitions: &Partitions, subscription: &[u8], metadata: &Metadata) -> Bytes {
+pub(crate) fn encode_assignment(partitions: &Partitions, subscription: &[u8], metadata: &Metadata) -> Bytes {
     let named = |key: &TopicPartition| Some((metadata.topic_by_id(key.topic)?.name.clone(), key.partition));
     let partitions = partitions.iter().filter_map(named).collect();
     Assignment { partitions, user_data: Vec::new() }.write(subscription)

@@ -8,7 +8,7 @@ use kafka_protocol::messages::{ConsumerGroupDescribeRequest, ConsumerGroupDescri
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic;
-use super::group::{Consumer, Member};
+use super::group::{ConsumerGroup, Member};
 use crate::api::group::admin::{OPERATIONS_OMITTED, invalid_first};
 use crate::api::group::assign::{Assignor, Partitions};
 use crate::api::group::classic::response::text;
@@ -48,9 +48,9 @@ pub(crate) fn describe(machine: &mut Machine, cx: &Context, request: &ConsumerGr
     ConsumerGroupDescribeResponse::default().with_groups(groups.collect()).into()
 }
 
-fn described(machine: &Machine, cx: &Context, group: DescribedGroup, known: &Consumer) -> DescribedGroup {
-    let mut topics = known.members.values().flat_map(Member::wants);
-    if !topics.all(|topic| cx.may(machine, Operation::Describe, ResourceType::Topic, topic)) {
+fn described(machine: &Machine, cx: &Context, group: DescribedGroup, known: &ConsumerGroup) -> DescribedGroup {
+    let mut topics = known.members.values().flat_map(Member::subscribed_topics);
+    if !topics.all(|topic| cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, topic)) {
         let message = "The group has described topic(s) that the client is not authorized to describe.";
         return group
             .with_error_code(ResponseError::TopicAuthorizationFailed.code())
@@ -71,11 +71,11 @@ fn described(machine: &Machine, cx: &Context, group: DescribedGroup, known: &Con
         .with_members(members)
 }
 
-fn described_member(machine: &Machine, group: &Consumer, member: &Member) -> DescribedMember {
+fn described_member(machine: &Machine, group: &ConsumerGroup, member: &Member) -> DescribedMember {
     let none = Partitions::new();
     let target = group.target.get(&member.id).unwrap_or(&none);
     // A member owns the partitions that it must revoke until it confirms the revocation.
-    let held = member.assigned.union(&member.revoking).copied().collect();
+    let owned = member.assigned.union(&member.revoking).copied().collect();
     DescribedMember::default()
         .with_member_id(text(&member.id))
         .with_instance_id(member.instance.as_deref().map(text))
@@ -85,7 +85,7 @@ fn described_member(machine: &Machine, group: &Consumer, member: &Member) -> Des
         .with_client_host(text(&member.client_host))
         .with_subscribed_topic_names(member.topics.iter().map(|name| TopicName(text(name))).collect())
         .with_subscribed_topic_regex(Some(text(member.regex.as_deref().unwrap_or_default())))
-        .with_assignment(assignment(machine, &held))
+        .with_assignment(assignment(machine, &owned))
         .with_target_assignment(assignment(machine, target))
         .with_member_type(i8::from(member.classic.is_none()))
 }

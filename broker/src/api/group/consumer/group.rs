@@ -7,13 +7,13 @@ use kafka_protocol::error::ResponseError;
 
 use crate::api::group::assign::{Assignor, Partitions};
 use crate::protocol::Timestamp;
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::{Metadata, TopicPartition};
 
 /// The member epoch with which a member leaves the group.
 pub(crate) const LEAVE: i32 = -1;
 /// The member epoch with which a static member leaves temporarily.
-pub(crate) const LEAVE_FOR_NOW: i32 = -2;
+pub(crate) const STATIC_LEAVE: i32 = -2;
 
 /// The state of a consumer group, named as in `ConsumerGroupDescribe`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,7 +79,7 @@ pub(crate) struct Member {
 
 impl Member {
     /// Iterates over the subscribed topic names, including those of topics that do not exist.
-    pub(crate) fn wants(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn subscribed_topics(&self) -> impl Iterator<Item = &String> {
         self.topics.union(&self.matched)
     }
 
@@ -111,7 +111,7 @@ impl Timers {
 
 /// A group of the consumer protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Consumer {
+pub(crate) struct ConsumerGroup {
     pub(crate) epoch: i32,
     pub(crate) assignment_epoch: i32,
     pub(crate) assigned_at: Timestamp,
@@ -124,7 +124,7 @@ pub(crate) struct Consumer {
     pub(crate) assign_at: Option<Timestamp>,
 }
 
-impl Default for Consumer {
+impl Default for ConsumerGroup {
     /// A new group starts at epoch 1, without subscriptions or assignments.
     fn default() -> Self {
         Self {
@@ -142,7 +142,7 @@ impl Default for Consumer {
 
 /// The inputs of one step of the state machine.
 #[derive(Clone, Debug)]
-pub(crate) struct Facts<'a> {
+pub(crate) struct StepContext<'a> {
     pub(crate) now: Timestamp,
     pub(crate) metadata: &'a Metadata,
     pub(crate) session_timeout: i64,
@@ -152,7 +152,7 @@ pub(crate) struct Facts<'a> {
     pub(crate) assignors: &'a [Assignor],
 }
 
-impl Consumer {
+impl ConsumerGroup {
     pub(crate) fn state(&self) -> State {
         let settled = |member: &Member| member.state == MemberState::Stable && member.epoch == self.assignment_epoch;
         if self.members.is_empty() {
@@ -176,7 +176,7 @@ impl Consumer {
     }
 
     /// Whether a member other than `except` owns the partition, even if that member is revoking it.
-    pub(crate) fn is_held(&self, key: &TopicPartition, except: &str) -> bool {
+    pub(crate) fn is_owned_by_other(&self, key: &TopicPartition, except: &str) -> bool {
         let holds = |member: &Member| member.assigned.contains(key) || member.revoking.contains(key);
         self.members.values().any(|member| member.id != except && holds(member))
     }
@@ -187,8 +187,8 @@ impl Consumer {
             self.members.values().filter(|member| member.assignor.as_deref() == Some(assignor.name())).count()
         };
         let default = allowed.first().copied().unwrap_or(Assignor::Uniform);
-        let most = allowed.iter().map(votes).max().unwrap_or(0);
-        if most == 0 { default } else { allowed.iter().copied().find(|one| votes(one) == most).unwrap_or(default) }
+        let max = allowed.iter().map(votes).max().unwrap_or(0);
+        if max == 0 { default } else { allowed.iter().copied().find(|one| votes(one) == max).unwrap_or(default) }
     }
 
     /// Returns the group's earliest deadline.
@@ -197,9 +197,9 @@ impl Consumer {
     }
 
     /// Looks up a member, or fails with `UNKNOWN_MEMBER_ID`.
-    pub(crate) fn member(&self, id: &str, group: &str) -> Result<&Member, Refusal> {
+    pub(crate) fn member(&self, id: &str, group: &str) -> Result<&Member, ApiError> {
         let unknown =
-            || Refusal::new(ResponseError::UnknownMemberId, format!("Member {id} is not a member of group {group}."));
+            || ApiError::new(ResponseError::UnknownMemberId, format!("Member {id} is not a member of group {group}."));
         self.members.get(id).ok_or_else(unknown)
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use kafka_protocol::error::ResponseError;
 
-use super::group::{ClassicMember, Consumer, Facts, LEAVE_FOR_NOW, Member, MemberState, Timers};
+use super::group::{ClassicMember, ConsumerGroup, Member, MemberState, STATIC_LEAVE, StepContext, Timers};
 use crate::api::group::assign::Partitions;
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 
 /// A heartbeat that has passed the checks that do not depend on the group.
 #[derive(Clone, Debug, Default)]
@@ -41,43 +41,43 @@ impl Heartbeat {
 
 /// The result of a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Beat {
+pub(crate) struct HeartbeatResult {
     pub(crate) member: String,
     pub(crate) epoch: i32,
     /// `None` if the member already knows its assignment.
     pub(crate) assignment: Option<Partitions>,
 }
 
-impl Consumer {
+impl ConsumerGroup {
     /// Processes the heartbeat of a member that joins or stays, and reconciles its assignment.
     ///
     /// # Errors
     ///
     /// Fails if the member is unknown or fenced, or the group is full.
-    pub(crate) fn beat(&mut self, beat: &Heartbeat, facts: &Facts<'_>) -> Result<Beat, Refusal> {
+    pub(crate) fn beat(&mut self, beat: &Heartbeat, context: &StepContext<'_>) -> Result<HeartbeatResult, ApiError> {
         if beat.epoch == 0 {
-            self.check_room(&beat.member, facts.max_size)?;
+            self.check_room(&beat.member, context.max_size)?;
         }
         let known = self.subscribe(beat)?;
         let before = known.assigned.clone();
         let bump = self.update(&known, beat);
-        self.refresh(bump, facts);
-        self.maybe_assign(facts);
+        self.refresh(bump, context);
+        self.maybe_assign(context);
         self.reconcile(&beat.member, beat.owned.as_ref());
-        self.restart_timers(&beat.member, facts);
+        self.restart_timers(&beat.member, context);
         let member = self.member(&beat.member, &beat.group)?;
         let changed = beat.is_full() || member.assigned != before;
         let assignment = changed.then(|| member.assigned.clone());
-        Ok(Beat { member: member.id.clone(), epoch: member.epoch, assignment })
+        Ok(HeartbeatResult { member: member.id.clone(), epoch: member.epoch, assignment })
     }
 
     /// Checks that the group has room for this member, or fails with `GROUP_MAX_SIZE_REACHED`.
-    pub(super) fn check_room(&self, member: &str, max_size: usize) -> Result<(), Refusal> {
+    pub(super) fn check_room(&self, member: &str, max_size: usize) -> Result<(), ApiError> {
         if self.members.contains_key(member) || self.members.len() < max_size { Ok(()) } else { Err(full(max_size)) }
     }
 
     /// Validates the member's id and epoch, and returns the existing member or a new one.
-    fn subscribe(&mut self, beat: &Heartbeat) -> Result<Member, Refusal> {
+    fn subscribe(&mut self, beat: &Heartbeat) -> Result<Member, ApiError> {
         let Some(instance) = &beat.instance else {
             if let (0, None) = (beat.epoch, self.members.get(&beat.member)) {
                 return Ok(Member { id: beat.member.clone(), ..Member::default() });
@@ -97,7 +97,7 @@ impl Consumer {
                 // Classic static members never send a leave request, so a change of protocol may take over the instance
                 // id without one.
                 let moves = known.classic.is_some() || beat.classic.is_some();
-                if known.epoch != LEAVE_FOR_NOW && !moves {
+                if known.epoch != STATIC_LEAVE && !moves {
                     return Err(unreleased(beat, instance, &known.id));
                 }
                 Ok(self.replace(&known, beat))
@@ -144,19 +144,19 @@ impl Consumer {
     }
 
     /// Restarts a member's session timeout, and starts its revocation timeout if it must revoke partitions.
-    fn restart_timers(&mut self, id: &str, facts: &Facts<'_>) {
+    fn restart_timers(&mut self, id: &str, context: &StepContext<'_>) {
         let Some(member) = self.members.get(id) else { return };
         let before = self.timers.get(id).and_then(|timers| timers.revocation);
-        let fresh = facts.now + member.rebalance_timeout;
+        let fresh = context.now + member.rebalance_timeout;
         let revokes = member.state == MemberState::Unrevoked && member.classic.is_none();
         let revocation = revokes.then(|| before.unwrap_or(fresh));
-        let session = member.classic.as_ref().map_or(facts.session_timeout, |classic| classic.session_timeout);
-        let timers = Timers { session: facts.now + session, revocation, ..Timers::default() };
+        let session = member.classic.as_ref().map_or(context.session_timeout, |classic| classic.session_timeout);
+        let timers = Timers { session: context.now + session, revocation, ..Timers::default() };
         self.timers.insert(id.to_owned(), timers);
     }
 
     /// Handles a member that leaves the group. A static member can leave temporarily.
-    pub(crate) fn leave(&mut self, beat: &Heartbeat, facts: &Facts<'_>) -> Result<Beat, Refusal> {
+    pub(crate) fn leave(&mut self, beat: &Heartbeat, context: &StepContext<'_>) -> Result<HeartbeatResult, ApiError> {
         let id = match &beat.instance {
             None => self.member(&beat.member, &beat.group)?.id.clone(),
             Some(instance) => {
@@ -165,9 +165,9 @@ impl Consumer {
                 member.id.clone()
             }
         };
-        if beat.epoch == LEAVE_FOR_NOW {
+        if beat.epoch == STATIC_LEAVE {
             if let Some(member) = self.members.get_mut(&id) {
-                member.epoch = LEAVE_FOR_NOW;
+                member.epoch = STATIC_LEAVE;
                 member.state = MemberState::Stable;
                 member.revoking.clear();
             }
@@ -175,52 +175,52 @@ impl Consumer {
                 timers.revocation = None;
             }
         } else {
-            self.fence(&[id], facts);
+            self.fence(&[id], context);
         }
-        Ok(Beat { member: beat.member.clone(), epoch: beat.epoch, assignment: None })
+        Ok(HeartbeatResult { member: beat.member.clone(), epoch: beat.epoch, assignment: None })
     }
 
     /// Removes members, which releases their partitions immediately.
-    pub(crate) fn fence(&mut self, ids: &[String], facts: &Facts<'_>) {
+    pub(crate) fn fence(&mut self, ids: &[String], context: &StepContext<'_>) {
         for id in ids {
             self.members.remove(id);
             self.timers.remove(id);
             self.target.remove(id);
         }
         if !ids.is_empty() {
-            self.refresh(true, facts);
+            self.refresh(true, context);
         }
     }
 
     /// Resumes a group that was loaded from the log: resolves its subscriptions, and restarts its members' timers.
-    pub(crate) fn resume(&mut self, facts: &Facts<'_>) {
-        self.match_again(facts.metadata);
-        self.topics = self.subscribed(facts.metadata);
+    pub(crate) fn resume(&mut self, context: &StepContext<'_>) {
+        self.resolve_regexes(context.metadata);
+        self.topics = self.subscribed(context.metadata);
         for id in self.members.keys().cloned().collect::<Vec<_>>() {
-            self.restart_timers(&id, facts);
+            self.restart_timers(&id, context);
         }
     }
 
     /// Processes the expired timers.
-    pub(crate) fn tick(&mut self, facts: &Facts<'_>) {
+    pub(crate) fn tick(&mut self, context: &StepContext<'_>) {
         let due: Vec<String> =
-            self.timers.iter().filter(|(_, timers)| timers.first() <= facts.now).map(|(id, _)| id.clone()).collect();
-        self.fence(&due, facts);
-        if self.assign_at.is_some_and(|at| at <= facts.now) {
-            self.maybe_assign(facts);
+            self.timers.iter().filter(|(_, timers)| timers.first() <= context.now).map(|(id, _)| id.clone()).collect();
+        self.fence(&due, context);
+        if self.assign_at.is_some_and(|at| at <= context.now) {
+            self.maybe_assign(context);
         }
     }
 }
 
 /// Returns the error for a group that has reached its maximum size.
-pub(crate) fn full(max_size: usize) -> Refusal {
+pub(crate) fn full(max_size: usize) -> ApiError {
     let message = format!("The consumer group has reached its maximum capacity of {max_size} members.");
-    Refusal::new(ResponseError::GroupMaxSizeReached, message)
+    ApiError::new(ResponseError::GroupMaxSizeReached, message)
 }
 
-fn check_epoch(member: &Member, beat: &Heartbeat) -> Result<(), Refusal> {
+fn check_epoch(member: &Member, beat: &Heartbeat) -> Result<(), ApiError> {
     let fenced = |how: &str| {
-        Refusal::new(
+        ApiError::new(
             ResponseError::FencedMemberEpoch,
             format!(
                 "The consumer group member has a {how} member epoch ({}) than the one known by the group coordinator \
@@ -237,27 +237,27 @@ fn check_epoch(member: &Member, beat: &Heartbeat) -> Result<(), Refusal> {
     }
     // The previous epoch is valid if the response with the new epoch was lost. The member must then own only partitions
     // that are assigned to it.
-    let holds_its_own = beat.owned.as_ref().is_some_and(|owned| owned.is_subset(&member.assigned));
-    if beat.epoch == member.previous_epoch && holds_its_own { Ok(()) } else { Err(fenced("smaller")) }
+    let owns_only_assigned = beat.owned.as_ref().is_some_and(|owned| owned.is_subset(&member.assigned));
+    if beat.epoch == member.previous_epoch && owns_only_assigned { Ok(()) } else { Err(fenced("smaller")) }
 }
 
-fn check_instance(known: &Member, member: &str, instance: &str) -> Result<(), Refusal> {
+fn check_instance(known: &Member, member: &str, instance: &str) -> Result<(), ApiError> {
     if known.id == member {
         return Ok(());
     }
     let message = format!("Static member {member} with instance id {instance} was fenced by member {}.", known.id);
-    Err(Refusal::new(ResponseError::FencedInstanceId, message))
+    Err(ApiError::new(ResponseError::FencedInstanceId, message))
 }
 
-fn unknown_instance(instance: &str) -> Refusal {
-    Refusal::new(ResponseError::UnknownMemberId, format!("Instance id {instance} is unknown."))
+fn unknown_instance(instance: &str) -> ApiError {
+    ApiError::new(ResponseError::UnknownMemberId, format!("Instance id {instance} is unknown."))
 }
 
-fn unreleased(beat: &Heartbeat, instance: &str, owner: &str) -> Refusal {
+fn unreleased(beat: &Heartbeat, instance: &str, owner: &str) -> ApiError {
     let message = format!(
         "Static member {} with instance id {instance} cannot join the group because the instance id is owned by \
          {owner} member.",
         beat.member
     );
-    Refusal::new(ResponseError::UnreleasedInstanceId, message)
+    ApiError::new(ResponseError::UnreleasedInstanceId, message)
 }

@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 
 use uuid::Uuid;
 
-use super::group::{Consumer, Facts, Member, MemberState};
+use super::group::{ConsumerGroup, Member, MemberState, StepContext};
 use crate::api::group::assign::{Input, Partitions};
 use crate::storage::metadata::Metadata;
 
-impl Consumer {
+impl ConsumerGroup {
     /// Bumps the group epoch if `bump` is set or the subscribed topics have changed.
-    pub(crate) fn refresh(&mut self, bump: bool, facts: &Facts<'_>) {
-        let topics = self.subscribed(facts.metadata);
+    pub(crate) fn refresh(&mut self, bump: bool, context: &StepContext<'_>) {
+        let topics = self.subscribed(context.metadata);
         if bump || topics != self.topics {
             self.topics = topics;
             self.epoch += 1;
@@ -22,23 +22,25 @@ impl Consumer {
 
     /// Returns the partition count of every subscribed topic that exists.
     pub(crate) fn subscribed(&self, metadata: &Metadata) -> BTreeMap<Uuid, i32> {
-        let topics = self.members.values().flat_map(Member::wants).filter_map(|name| metadata.topic(name));
+        let topics = self.members.values().flat_map(Member::subscribed_topics).filter_map(|name| metadata.topic(name));
         topics.map(|topic| (topic.id, i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX))).collect()
     }
 
     /// Computes the target assignment for the current epoch, or postpones that until the assignment interval has
     /// passed.
-    pub(crate) fn maybe_assign(&mut self, facts: &Facts<'_>) {
+    pub(crate) fn maybe_assign(&mut self, context: &StepContext<'_>) {
         self.assign_at = None;
         if self.epoch <= self.assignment_epoch || self.members.is_empty() {
             return;
         }
-        let earliest = self.assigned_at + facts.assignment_interval;
-        if self.assigned_at > 0 && facts.now < earliest {
+        let earliest = self.assigned_at + context.assignment_interval;
+        if self.assigned_at > 0 && context.now < earliest {
             self.assign_at = Some(earliest);
             return;
         }
-        let wanted = |member: &Member| member.wants().filter_map(|name| Some(facts.metadata.topic(name)?.id)).collect();
+        let wanted = |member: &Member| {
+            member.subscribed_topics().filter_map(|name| Some(context.metadata.topic(name)?.id)).collect()
+        };
         let members = self.members.values();
         let instances = members.clone().filter_map(|member| Some((member.id.clone(), member.instance.clone()?)));
         let input = Input {
@@ -47,9 +49,9 @@ impl Consumer {
             topics: self.topics.clone(),
             last: std::mem::take(&mut self.target),
         };
-        self.target = self.assignor(facts.assignors).assign(&input);
+        self.target = self.assignor(context.assignors).assign(&input);
         self.assignment_epoch = self.epoch;
-        self.assigned_at = facts.now;
+        self.assigned_at = context.now;
     }
 
     /// Moves a member one step towards its target assignment. `owned` are the partitions that its heartbeat reports.
@@ -67,15 +69,15 @@ impl Consumer {
     fn step(&self, member: &Member, still_holds: impl Fn(&Partitions) -> bool) -> Member {
         let none = Partitions::new();
         let target = self.target.get(&member.id).unwrap_or(&none);
-        let kept: Partitions = member.assigned.intersection(target).copied().collect();
-        let revoking: Partitions = member.assigned.difference(&kept).copied().collect();
+        let retained: Partitions = member.assigned.intersection(target).copied().collect();
+        let revoking: Partitions = member.assigned.difference(&retained).copied().collect();
         if !revoking.is_empty() && still_holds(&revoking) {
-            return moved(member, member.epoch, MemberState::Unrevoked, kept, revoking);
+            return moved(member, member.epoch, MemberState::Unrevoked, retained, revoking);
         }
-        let missing = target.difference(&kept).copied();
-        let (held, free): (Partitions, Partitions) = missing.partition(|key| self.is_held(key, &member.id));
-        let state = if held.is_empty() { MemberState::Stable } else { MemberState::Unreleased };
-        let assigned = kept.union(&free).copied().collect();
+        let missing = target.difference(&retained).copied();
+        let (owned, free): (Partitions, Partitions) = missing.partition(|key| self.is_owned_by_other(key, &member.id));
+        let state = if owned.is_empty() { MemberState::Stable } else { MemberState::Unreleased };
+        let assigned = retained.union(&free).copied().collect();
         moved(member, self.assignment_epoch, state, assigned, none)
     }
 }

@@ -7,16 +7,16 @@ use std::collections::BTreeSet;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
-use super::group::{Consumer, Facts, LEAVE, LEAVE_FOR_NOW, MemberState, State};
-use super::heartbeat::{Beat, Heartbeat};
+use super::group::{ConsumerGroup, LEAVE, MemberState, STATIC_LEAVE, State, StepContext};
+use super::heartbeat::{Heartbeat, HeartbeatResult};
 use crate::api::group::assign::{Assignor, Partitions};
 use crate::api::group::classic::group::Waiter;
 use crate::api::group::classic::join::Join;
 use crate::api::group::offsets::commit::Committer;
 use crate::api::group::records::consumer as record;
-use crate::api::machine::Ticket;
+use crate::api::machine::RequestId;
 use crate::protocol::Timestamp;
-use crate::protocol::api_error::Refusal;
+use crate::protocol::api_error::ApiError;
 use crate::storage::metadata::change::Change;
 use crate::storage::metadata::{Metadata, TopicPartition};
 
@@ -25,26 +25,26 @@ const REBALANCE: i64 = 60_000;
 
 /// A group with a manual clock and cluster metadata.
 struct World {
-    group: Consumer,
+    group: ConsumerGroup,
     metadata: Metadata,
     now: Timestamp,
     interval: i64,
     max_size: usize,
     assignors: Vec<Assignor>,
     /// A copy of the group that is rebuilt from its records.
-    replayed: Consumer,
+    replayed: ConsumerGroup,
 }
 
 impl World {
     fn new(partitions: usize) -> Self {
         let mut world = Self {
-            group: Consumer::default(),
+            group: ConsumerGroup::default(),
             metadata: Metadata::default(),
             now: 1000,
             interval: 0,
             max_size: 100,
             assignors: vec![Assignor::Uniform, Assignor::Range],
-            replayed: Consumer::default(),
+            replayed: ConsumerGroup::default(),
         };
         world.create("t", 1, partitions);
         world
@@ -55,8 +55,8 @@ impl World {
         self.metadata.apply(&Change::TopicCreated { id: Uuid::from_u128(id), name: name.to_owned(), partitions });
     }
 
-    fn step<R>(&mut self, act: impl FnOnce(&mut Consumer, &Facts<'_>) -> R) -> R {
-        let facts = Facts {
+    fn step<R>(&mut self, act: impl FnOnce(&mut ConsumerGroup, &StepContext<'_>) -> R) -> R {
+        let context = StepContext {
             now: self.now,
             metadata: &self.metadata,
             session_timeout: SESSION,
@@ -65,7 +65,7 @@ impl World {
             assignors: &self.assignors,
         };
         let before = self.group.clone();
-        let out = act(&mut self.group, &facts);
+        let out = act(&mut self.group, &context);
         for entry in record::changes("g", &before, &self.group) {
             let (_, change) = record::read(&entry.key, entry.value.as_deref()).expect("what is written can be read");
             record::apply(&mut self.replayed, change);
@@ -84,11 +84,11 @@ impl World {
         }
     }
 
-    fn beat(&mut self, beat: &Heartbeat) -> Result<Beat, Refusal> {
-        self.step(|group, facts| group.beat(beat, facts))
+    fn beat(&mut self, beat: &Heartbeat) -> Result<HeartbeatResult, ApiError> {
+        self.step(|group, context| group.beat(beat, context))
     }
 
-    fn join(&mut self, member: &str) -> Beat {
+    fn join(&mut self, member: &str) -> HeartbeatResult {
         self.beat(&Self::joining(member)).expect("it may join")
     }
 
@@ -97,19 +97,19 @@ impl World {
         Heartbeat { group: "g".to_owned(), member: member.to_owned(), epoch, owned, ..Heartbeat::default() }
     }
 
-    fn keep(&mut self, member: &str, epoch: i32) -> Beat {
+    fn keep(&mut self, member: &str, epoch: i32) -> HeartbeatResult {
         self.beat(&Self::alive(member, epoch, None)).expect("it is a member")
     }
 
-    fn leave(&mut self, beat: &Heartbeat) -> Result<Beat, Refusal> {
-        self.step(|group, facts| group.leave(beat, facts))
+    fn leave(&mut self, beat: &Heartbeat) -> Result<HeartbeatResult, ApiError> {
+        self.step(|group, context| group.leave(beat, context))
     }
 
     fn pass(&mut self, milliseconds: i64) {
         let end = self.now + milliseconds;
         while let Some(at) = self.group.deadline().filter(|at| *at <= end) {
             self.now = self.now.max(at);
-            self.step(Consumer::tick);
+            self.step(ConsumerGroup::tick);
         }
         self.now = end;
     }
@@ -119,8 +119,8 @@ fn partitions(indexes: &[i32]) -> Partitions {
     indexes.iter().map(|partition| TopicPartition { topic: Uuid::from_u128(1), partition: *partition }).collect()
 }
 
-fn error<T>(answer: Result<T, Refusal>) -> Option<ResponseError> {
-    answer.err().map(|refusal| refusal.error)
+fn error<T>(response: Result<T, ApiError>) -> Option<ResponseError> {
+    response.err().map(|error| error.error)
 }
 
 #[test]
@@ -139,8 +139,8 @@ fn a_partition_is_given_up_before_it_is_given_away() {
     let beat = world.join("b");
     assert_eq!((beat.epoch, beat.assignment), (3, Some(Partitions::new())));
     assert_eq!(world.group.state(), State::Reconciling);
-    let told = world.keep("a", 2);
-    assert_eq!((told.epoch, told.assignment), (2, Some(partitions(&[0]))));
+    let response = world.keep("a", 2);
+    assert_eq!((response.epoch, response.assignment), (2, Some(partitions(&[0]))));
     assert_eq!(world.keep("b", 3).assignment, None, "`a` has not said that it gave anything up");
     assert_eq!(world.keep("a", 2).epoch, 2);
     let done = world.beat(&World::alive("a", 2, Some(partitions(&[0])))).expect("it is a member");
@@ -201,9 +201,9 @@ fn an_epoch_that_is_not_the_members_is_fenced() {
 #[test]
 fn an_unknown_member_is_told_so() {
     let mut world = World::new(2);
-    let refusal = world.beat(&World::alive("x", 4, None)).expect_err("nobody knows it");
-    assert_eq!(refusal.error, ResponseError::UnknownMemberId);
-    assert_eq!(refusal.message, "Member x is not a member of group g.");
+    let api_error = world.beat(&World::alive("x", 4, None)).expect_err("nobody knows it");
+    assert_eq!(api_error.error, ResponseError::UnknownMemberId);
+    assert_eq!(api_error.message, "Member x is not a member of group g.");
     assert_eq!(error(world.leave(&World::alive("x", LEAVE, None))), Some(ResponseError::UnknownMemberId));
 }
 
@@ -255,9 +255,9 @@ fn a_full_group_takes_nobody_else() {
     let mut world = World::new(1);
     world.max_size = 1;
     world.join("a");
-    let refusal = world.beat(&World::joining("b")).expect_err("it is full");
-    assert_eq!(refusal.error, ResponseError::GroupMaxSizeReached);
-    assert_eq!(refusal.message, "The consumer group has reached its maximum capacity of 1 members.");
+    let error = world.beat(&World::joining("b")).expect_err("it is full");
+    assert_eq!(error.error, ResponseError::GroupMaxSizeReached);
+    assert_eq!(error.message, "The consumer group has reached its maximum capacity of 1 members.");
 }
 
 #[test]
@@ -284,8 +284,8 @@ fn a_static_member_finds_its_partitions_again() {
     world.beat(&of_instance(World::joining("a"))).expect("it may join");
     let taken = world.beat(&of_instance(World::joining("b"))).expect_err("the instance is there");
     assert_eq!(taken.error, ResponseError::UnreleasedInstanceId);
-    let left = world.leave(&of_instance(World::alive("a", LEAVE_FOR_NOW, None))).expect("it is a member");
-    assert_eq!((left.epoch, world.group.epoch), (LEAVE_FOR_NOW, 2));
+    let left = world.leave(&of_instance(World::alive("a", STATIC_LEAVE, None))).expect("it is a member");
+    assert_eq!((left.epoch, world.group.epoch), (STATIC_LEAVE, 2));
     world.join("c");
     let back = world.beat(&of_instance(World::joining("b"))).expect("its place is free");
     assert_eq!(back.assignment.as_ref().map(Partitions::len), Some(1));
@@ -299,7 +299,7 @@ fn a_static_member_finds_its_partitions_again() {
 fn a_static_member_that_stays_away_is_fenced_when_its_session_ends() {
     let mut world = World::new(2);
     world.beat(&of_instance(World::joining("a"))).expect("it may join");
-    world.leave(&of_instance(World::alive("a", LEAVE_FOR_NOW, None))).expect("it is a member");
+    world.leave(&of_instance(World::alive("a", STATIC_LEAVE, None))).expect("it is a member");
     world.pass(SESSION);
     assert!(world.group.members.is_empty());
 }
@@ -325,7 +325,7 @@ fn only_the_members_own_epoch_commits_and_fetches() {
 /// Builds a `JoinGroup` v3 request, which does not require a member id.
 fn classic(member: &str) -> Join {
     Join {
-        waiter: Waiter { ticket: Ticket(1), version: 3 },
+        waiter: Waiter { request_id: RequestId(1), version: 3 },
         member_id: member.to_owned(),
         fresh_id: "fresh".to_owned(),
         instance: None,
@@ -342,14 +342,14 @@ fn classic(member: &str) -> Join {
 fn a_classic_member_keeps_its_own_session_and_commits_in_its_generation() {
     let mut world = World::new(2);
     world.join("a");
-    let joined = world.step(|group, facts| group.join_classic(&classic(""), facts)).expect("it may join");
+    let joined = world.step(|group, context| group.join_classic(&classic(""), context)).expect("it may join");
     assert_eq!((joined.member.as_str(), joined.epoch), ("fresh", 3));
     let committer =
         |generation, version| Committer { member: "fresh", instance: None, generation, transactional: false, version };
     assert_eq!(world.group.check_commit(committer(3, 2)), Ok(()));
     assert_eq!(world.group.check_commit(committer(2, 9)), Err(ResponseError::IllegalGeneration));
     let alive = |world: &mut World, generation| {
-        world.step(|group, facts| group.heartbeat_classic("fresh", None, generation, facts))
+        world.step(|group, context| group.heartbeat_classic("fresh", None, generation, context))
     };
     assert_eq!(alive(&mut world, 3), Ok(()));
     assert_eq!(alive(&mut world, 2), Err(ResponseError::IllegalGeneration));
@@ -362,10 +362,10 @@ fn a_classic_member_keeps_its_own_session_and_commits_in_its_generation() {
 #[test]
 fn a_classic_member_that_does_not_join_again_in_time_is_fenced() {
     let mut world = World::new(2);
-    world.step(|group, facts| group.join_classic(&classic("old"), facts)).expect("it may join");
+    world.step(|group, context| group.join_classic(&classic("old"), context)).expect("it may join");
     world.join("a");
     for _ in 0..12 {
-        let alive = world.step(|group, facts| group.heartbeat_classic("old", None, 2, facts));
+        let alive = world.step(|group, context| group.heartbeat_classic("old", None, 2, context));
         assert_eq!(alive, Err(ResponseError::RebalanceInProgress));
         world.keep("a", 3);
         world.pass(REBALANCE / 12);
@@ -384,9 +384,9 @@ fn what_is_written_is_the_group() {
     world.keep("a", 2);
     assert_eq!(world.group.members["a"].state, MemberState::Unrevoked);
     let same = |world: &World| {
-        let kept =
-            |group: &Consumer| (group.epoch, group.assignment_epoch, group.members.clone(), group.target.clone());
-        kept(&world.group) == kept(&world.replayed)
+        let retained =
+            |group: &ConsumerGroup| (group.epoch, group.assignment_epoch, group.members.clone(), group.target.clone());
+        retained(&world.group) == retained(&world.replayed)
     };
     assert!(same(&world));
     world.leave(&World::alive("a", LEAVE, None)).expect("it is a member");
@@ -395,7 +395,7 @@ fn what_is_written_is_the_group() {
     let now = world.now;
     world.replayed.timers.clear();
     world.group = world.replayed.clone();
-    world.step(Consumer::resume);
+    world.step(ConsumerGroup::resume);
     assert_eq!(world.group.deadline(), Some(now + SESSION));
     assert_eq!(world.group.members["b"].matched, BTreeSet::from(["t".to_owned()]));
 }

@@ -6,7 +6,7 @@ use kafka_protocol::messages::offset_commit_response::{OffsetCommitResponseParti
 use kafka_protocol::messages::{OffsetCommitRequest, OffsetCommitResponse};
 use uuid::Uuid;
 
-use super::{Committed, Place, name_topic};
+use super::{Committed, NamedPartition, name_topic};
 use crate::api::group::records::{Entry, offset as record};
 use crate::api::group::{Kind, access, classic, store};
 use crate::api::machine::{Context, Machine, Outcome};
@@ -37,19 +37,19 @@ pub(crate) fn offset_commit(machine: &mut Machine, cx: &Context, request: &Offse
     };
     let expires = Some(cx.now.saturating_add(request.retention_time_ms)).filter(|_| request.retention_time_ms >= 0);
     let mut accepted = Vec::new();
-    let judged = access::allowed(machine, cx, &group, Operation::Read);
+    let checked = access::allowed(machine, cx, &group, Operation::Read);
     let mut topics: Vec<OffsetCommitResponseTopic> = request
         .topics
         .iter()
         .map(|topic| {
             let mut name = topic.name.clone();
-            let judged = judged.and_then(|()| name_topic(machine, cx.version, topic.topic_id, &mut name));
-            let judge = |partition: &OffsetCommitRequestPartition| {
-                judged.and_then(|()| check(machine, cx, &name, partition, expires)).map(|(place, committed)| {
-                    accepted.push((place, committed));
+            let checked = checked.and_then(|()| name_topic(machine, cx.version, topic.topic_id, &mut name));
+            let validate = |partition: &OffsetCommitRequestPartition| {
+                checked.and_then(|()| check(machine, cx, &name, partition, expires)).map(|(key, committed)| {
+                    accepted.push((key, committed));
                 })
             };
-            judge_topic(topic, judge)
+            topic_response(topic, validate)
         })
         .collect();
     if !accepted.is_empty()
@@ -62,14 +62,14 @@ pub(crate) fn offset_commit(machine: &mut Machine, cx: &Context, request: &Offse
         }
     }
     for topic in &mut topics {
-        topic.partitions.sort_by_key(|partition| !is_refused_early(partition.error_code));
+        topic.partitions.sort_by_key(|partition| !is_prevalidation_error(partition.error_code));
     }
-    topics.sort_by_key(|topic| !topic.partitions.iter().any(|partition| is_refused_early(partition.error_code)));
+    topics.sort_by_key(|topic| !topic.partitions.iter().any(|partition| is_prevalidation_error(partition.error_code)));
     OffsetCommitResponse::default().with_topics(topics).into()
 }
 
 /// Whether Kafka detects this error before the request reaches the group. Its responses list such partitions first.
-pub(super) fn is_refused_early(code: i16) -> bool {
+pub(super) fn is_prevalidation_error(code: i16) -> bool {
     let early = [
         ResponseError::TopicAuthorizationFailed,
         ResponseError::UnknownTopicOrPartition,
@@ -78,14 +78,14 @@ pub(super) fn is_refused_early(code: i16) -> bool {
     early.iter().any(|error| error.code() == code)
 }
 
-fn judge_topic(
+fn topic_response(
     topic: &OffsetCommitRequestTopic,
-    mut judge: impl FnMut(&OffsetCommitRequestPartition) -> Result<(), ResponseError>,
+    mut validate: impl FnMut(&OffsetCommitRequestPartition) -> Result<(), ResponseError>,
 ) -> OffsetCommitResponseTopic {
     let partitions = topic.partitions.iter().map(|partition| {
         OffsetCommitResponsePartition::default()
             .with_partition_index(partition.partition_index)
-            .with_error_code(judge(partition).err().map_or(0, |error| error.code()))
+            .with_error_code(validate(partition).err().map_or(0, |error| error.code()))
     });
     OffsetCommitResponseTopic::default()
         .with_name(topic.name.clone())
@@ -100,7 +100,7 @@ fn check(
     topic: &str,
     partition: &OffsetCommitRequestPartition,
     expires: Option<Timestamp>,
-) -> Result<(Place, Committed), ResponseError> {
+) -> Result<(NamedPartition, Committed), ResponseError> {
     let id = readable(machine, cx, topic, partition.partition_index)?;
     let metadata = partition.committed_metadata.as_deref().unwrap_or_default();
     check_metadata(machine, metadata)?;
@@ -118,7 +118,7 @@ fn check(
 
 /// Checks that the principal may read the topic and that the partition exists, and returns the topic's id.
 pub(super) fn readable(machine: &Machine, cx: &Context, topic: &str, partition: i32) -> Result<Uuid, ResponseError> {
-    if !cx.may(machine, Operation::Read, ResourceType::Topic, topic) {
+    if !cx.is_authorized(machine, Operation::Read, ResourceType::Topic, topic) {
         return Err(ResponseError::TopicAuthorizationFailed);
     }
     let id = machine.metadata.topic(topic).map(|topic| topic.id).ok_or(ResponseError::UnknownTopicOrPartition)?;
@@ -150,7 +150,7 @@ pub(super) fn admit(
         None => Err(ResponseError::IllegalGeneration),
         Some(Kind::Classic(known)) => {
             known.check_commit(committer)?;
-            let touch = |known: &mut classic::group::Classic, step: &mut classic::group::Step| {
+            let touch = |known: &mut classic::group::ClassicGroup, step: &mut classic::group::Step| {
                 known.touch(committer.member, step);
             };
             classic::step(machine, key, group, None, touch);
@@ -165,20 +165,20 @@ fn write(
     cx: &Context,
     group: &str,
     committer: Committer<'_>,
-    accepted: Vec<(Place, Committed)>,
+    accepted: Vec<(NamedPartition, Committed)>,
 ) -> Result<(), ResponseError> {
     let key = access::coordinated(machine, cx, group)?;
     admit(machine, key, group, committer)?;
     let first = store::append(machine, key, &entries(group, &accepted))?;
-    for ((place, committed), record_offset) in accepted.into_iter().zip(first..) {
-        machine.groups.commit(group, place, Committed { record_offset, ..committed });
+    for ((partition, committed), record_offset) in accepted.into_iter().zip(first..) {
+        machine.groups.commit(group, partition, Committed { record_offset, ..committed });
     }
     Ok(())
 }
 
 /// Returns the records of these commits, in order.
-pub(super) fn entries(group: &str, accepted: &[(Place, Committed)]) -> Vec<Entry> {
-    let entry = |((topic, partition), committed): &(Place, Committed)| Entry {
+pub(super) fn entries(group: &str, accepted: &[(NamedPartition, Committed)]) -> Vec<Entry> {
+    let entry = |((topic, partition), committed): &(NamedPartition, Committed)| Entry {
         key: record::key(group, topic, *partition),
         value: Some(record::value(committed)),
     };

@@ -4,7 +4,7 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
 use kafka_protocol::messages::{OffsetDeleteRequest, OffsetDeleteResponse};
 
-use super::{Place, commit};
+use super::{NamedPartition, commit};
 use crate::api::controller::coordinator::{CoordinatorKind, known_partition};
 use crate::api::group::records::{Entry, offset as record};
 use crate::api::group::{Kind, access, store};
@@ -22,29 +22,29 @@ pub(crate) fn offset_delete(machine: &mut Machine, cx: &Context, request: &Offse
         Ok(key) => key,
         Err(error) => return OffsetDeleteResponse::default().with_error_code(error.code()).into(),
     };
-    let (mut doomed, mut topics) = (Vec::new(), Vec::new());
+    let (mut to_delete, mut topics) = (Vec::new(), Vec::new());
     for topic in &request.topics {
         let mut partitions = Vec::new();
         for partition in &topic.partitions {
             let index = partition.partition_index;
-            let verdict = commit::readable(machine, cx, &topic.name, index).and_then(|_| {
+            let result = commit::readable(machine, cx, &topic.name, index).and_then(|_| {
                 let read = machine.groups.kind(&group).is_some_and(|kind| kind.is_subscribed(&topic.name));
                 if read { Err(ResponseError::GroupSubscribedToTopic) } else { Ok(()) }
             });
-            if verdict.is_ok() {
-                doomed.push((topic.name.to_string(), index));
+            if result.is_ok() {
+                to_delete.push((topic.name.to_string(), index));
             }
-            let error = verdict.err().map_or(0, |error| error.code());
+            let error = result.err().map_or(0, |error| error.code());
             partitions
                 .push(OffsetDeleteResponsePartition::default().with_partition_index(index).with_error_code(error));
         }
         topics.push(OffsetDeleteResponseTopic::default().with_name(topic.name.clone()).with_partitions(partitions));
     }
     for topic in &mut topics {
-        topic.partitions.sort_by_key(|partition| !commit::is_refused_early(partition.error_code));
+        topic.partitions.sort_by_key(|partition| !commit::is_prevalidation_error(partition.error_code));
     }
-    topics.sort_by_key(|topic| !topic.partitions.iter().any(|one| commit::is_refused_early(one.error_code)));
-    match forget(machine, key, &group, doomed) {
+    topics.sort_by_key(|topic| !topic.partitions.iter().any(|one| commit::is_prevalidation_error(one.error_code)));
+    match delete_offsets(machine, key, &group, to_delete) {
         Ok(()) => OffsetDeleteResponse::default().with_topics(topics).into(),
         Err(error) => OffsetDeleteResponse::default().with_error_code(error.code()).into(),
     }
@@ -60,20 +60,24 @@ fn check(machine: &Machine, group: &str) -> Result<(), ResponseError> {
 }
 
 /// Writes tombstones for offsets, and removes them from memory.
-pub(crate) fn forget(
+pub(crate) fn delete_offsets(
     machine: &mut Machine,
     key: TopicPartition,
     group: &str,
-    places: Vec<Place>,
+    partitions: Vec<NamedPartition>,
 ) -> Result<(), ResponseError> {
     let known = machine.groups.offsets(group);
-    let places: Vec<Place> = places.into_iter().filter(|place| known.is_some_and(|o| o.contains_key(place))).collect();
-    let tombstone = |(topic, partition): &Place| Entry { key: record::key(group, topic, *partition), value: None };
-    let entries: Vec<Entry> = places.iter().map(tombstone).collect();
+    let partitions: Vec<NamedPartition> = partitions
+        .into_iter()
+        .filter(|named_partition| known.is_some_and(|o| o.contains_key(named_partition)))
+        .collect();
+    let tombstone =
+        |(topic, partition): &NamedPartition| Entry { key: record::key(group, topic, *partition), value: None };
+    let entries: Vec<Entry> = partitions.iter().map(tombstone).collect();
     store::append(machine, key, &entries)?;
     if let Some(known) = machine.groups.all.get_mut(group) {
-        for place in &places {
-            known.offsets.remove(place);
+        for named_partition in &partitions {
+            known.offsets.remove(named_partition);
         }
     }
     Ok(())
@@ -82,7 +86,7 @@ pub(crate) fn forget(
 /// Deletes all committed and pending offsets of a deleted topic.
 pub(crate) fn topic_deleted(machine: &mut Machine, name: &str) {
     for group in machine.groups.all.keys().cloned().collect::<Vec<_>>() {
-        let places: Vec<Place> = machine
+        let partitions: Vec<NamedPartition> = machine
             .groups
             .offsets(&group)
             .into_iter()
@@ -91,7 +95,7 @@ pub(crate) fn topic_deleted(machine: &mut Machine, name: &str) {
             .cloned()
             .collect();
         let Some(key) = known_partition(machine, CoordinatorKind::Group, &group) else { continue };
-        if let Err(error) = forget(machine, key, &group, places) {
+        if let Err(error) = delete_offsets(machine, key, &group, partitions) {
             tracing::warn!(group, topic = name, %error, "cannot delete the committed offsets of a deleted topic");
         }
     }

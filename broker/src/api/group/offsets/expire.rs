@@ -1,9 +1,9 @@
 //! Expires old offsets and empty groups (KIP-211).
 
-use super::delete::forget;
-use super::{Committed, Offsets, Place};
+use super::delete::delete_offsets;
+use super::{Committed, NamedPartition, Offsets};
 use crate::api::controller::coordinator::{CoordinatorKind, known_partition};
-use crate::api::group::classic::group::{Classic, State};
+use crate::api::group::classic::group::{ClassicGroup, State};
 use crate::api::group::{Group, Kind, admin};
 use crate::api::machine::Machine;
 use crate::protocol::Timestamp;
@@ -16,8 +16,9 @@ pub(crate) fn expire(machine: &mut Machine) {
         let Some(key) = known_partition(machine, CoordinatorKind::Group, &id) else { continue };
         let Some(group) = machine.groups.all.get(&id) else { continue };
         let old = expired(group, now, retention);
-        let nothing_is_left = old.len() == group.offsets.len() && group.kind.is_empty() && !machine.groups.awaits(&id);
-        let done = if nothing_is_left { admin::remove(machine, key, &id) } else { forget(machine, key, &id, old) };
+        let is_unused =
+            old.len() == group.offsets.len() && group.kind.is_empty() && !machine.groups.has_pending_offsets(&id);
+        let done = if is_unused { admin::remove(machine, key, &id) } else { delete_offsets(machine, key, &id, old) };
         if let Err(error) = done {
             tracing::warn!(group = id, %error, "cannot delete expired offsets");
         }
@@ -25,14 +26,14 @@ pub(crate) fn expire(machine: &mut Machine) {
 }
 
 /// Returns the partitions whose offsets have expired.
-pub(crate) fn expired(group: &Group, now: Timestamp, retention: i64) -> Vec<Place> {
+pub(crate) fn expired(group: &Group, now: Timestamp, retention: i64) -> Vec<NamedPartition> {
     let too_old = |committed: &Committed, base: Timestamp| match committed.expires {
         Some(at) => now >= at,
         None => now - base >= retention,
     };
     let unread = |offsets: &Offsets, base: &dyn Fn(&Committed) -> Timestamp| {
-        let old = |(place, committed): (&Place, &Committed)| {
-            (!group.kind.is_subscribed(&place.0) && too_old(committed, base(committed))).then(|| place.clone())
+        let old = |(partition, committed): (&NamedPartition, &Committed)| {
+            (!group.kind.is_subscribed(&partition.0) && too_old(committed, base(committed))).then(|| partition.clone())
         };
         offsets.iter().filter_map(old).collect()
     };
@@ -54,7 +55,7 @@ enum Base {
     Since(Timestamp),
 }
 
-fn base(group: &Classic) -> Base {
+fn base(group: &ClassicGroup) -> Base {
     match (group.protocol_type.as_deref(), group.state) {
         (None, _) | (Some("consumer"), State::Stable) => Base::Commit,
         (Some(_), State::Empty) => Base::Since(group.since),

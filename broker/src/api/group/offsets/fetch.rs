@@ -17,25 +17,30 @@ use crate::storage::metadata::acl::{Operation, ResourceType};
 /// Handles `OffsetFetch`.
 pub(crate) fn offset_fetch(machine: &mut Machine, cx: &Context, request: OffsetFetchRequest) -> Outcome {
     if cx.version >= 8 {
-        let groups = request.groups.iter().map(|group| answer(machine, cx, group, request.require_stable)).collect();
+        let groups =
+            request.groups.iter().map(|group| fetch_group(machine, cx, group, request.require_stable)).collect();
         return OffsetFetchResponse::default().with_groups(groups).into();
     }
     let topics = request.topics.map(|topics| {
         let renamed = |topic: kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic| {
-            let asked = OffsetFetchRequestTopics::default().with_name(topic.name);
-            asked.with_partition_indexes(topic.partition_indexes)
+            let requested = OffsetFetchRequestTopics::default().with_name(topic.name);
+            requested.with_partition_indexes(topic.partition_indexes)
         };
         topics.into_iter().map(renamed).collect()
     });
     let group = OffsetFetchRequestGroup::default().with_group_id(request.group_id).with_topics(topics);
-    single(cx.version, &group, answer(machine, cx, &group, request.require_stable)).into()
+    single(cx.version, &group, fetch_group(machine, cx, &group, request.require_stable)).into()
 }
 
 /// Converts a group's result to the response of the versions before 8.
-fn single(version: i16, asked: &OffsetFetchRequestGroup, answer: OffsetFetchResponseGroup) -> OffsetFetchResponse {
-    let error = answer.error_code;
-    let answer = if error != 0 && version < 2 { refused_everywhere(asked, error) } else { answer };
-    let topics = answer.topics.into_iter().map(|topic| {
+fn single(
+    version: i16,
+    requested: &OffsetFetchRequestGroup,
+    response: OffsetFetchResponseGroup,
+) -> OffsetFetchResponse {
+    let error = response.error_code;
+    let response = if error != 0 && version < 2 { error_per_partition(requested, error) } else { response };
+    let topics = response.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.into_iter().map(|partition| {
             OffsetFetchResponsePartition::default()
                 .with_partition_index(partition.partition_index)
@@ -50,36 +55,38 @@ fn single(version: i16, asked: &OffsetFetchRequestGroup, answer: OffsetFetchResp
 }
 
 /// Version 1 has no top-level error code, so the group's error is repeated for each partition.
-fn refused_everywhere(asked: &OffsetFetchRequestGroup, error: i16) -> OffsetFetchResponseGroup {
-    let topics = asked.topics.iter().flatten().map(|topic| {
-        let partitions = topic.partition_indexes.iter().map(|partition| nothing(*partition, error)).collect();
+fn error_per_partition(requested: &OffsetFetchRequestGroup, error: i16) -> OffsetFetchResponseGroup {
+    let topics = requested.topics.iter().flatten().map(|topic| {
+        let partitions = topic.partition_indexes.iter().map(|partition| no_offset(*partition, error)).collect();
         OffsetFetchResponseTopics::default().with_name(topic.name.clone()).with_partitions(partitions)
     });
     OffsetFetchResponseGroup::default().with_topics(topics.collect())
 }
 
-fn answer(
+fn fetch_group(
     machine: &Machine,
     cx: &Context,
-    asked: &OffsetFetchRequestGroup,
+    requested: &OffsetFetchRequestGroup,
     require_stable: bool,
 ) -> OffsetFetchResponseGroup {
-    let response = OffsetFetchResponseGroup::default().with_group_id(asked.group_id.clone());
-    if let Err(error) = check(machine, cx, asked) {
+    let response = OffsetFetchResponseGroup::default().with_group_id(requested.group_id.clone());
+    if let Err(error) = check(machine, cx, requested) {
         return response.with_error_code(error.code());
     }
-    let topics = match &asked.topics {
-        Some(topics) => topics.iter().map(|topic| named(machine, cx, &asked.group_id, topic, require_stable)).collect(),
-        None => all(machine, cx, &asked.group_id, require_stable),
+    let topics = match &requested.topics {
+        Some(topics) => {
+            topics.iter().map(|topic| named(machine, cx, &requested.group_id, topic, require_stable)).collect()
+        }
+        None => all(machine, cx, &requested.group_id, require_stable),
     };
     response.with_topics(topics)
 }
 
-fn check(machine: &Machine, cx: &Context, asked: &OffsetFetchRequestGroup) -> Result<(), ResponseError> {
-    access::allowed(machine, cx, &asked.group_id, Operation::Describe)?;
-    access::coordinated(machine, cx, &asked.group_id)?;
-    match machine.groups.kind(&asked.group_id) {
-        Some(Kind::Consumer(group)) => group.check_fetch(asked.member_id.as_deref(), asked.member_epoch),
+fn check(machine: &Machine, cx: &Context, requested: &OffsetFetchRequestGroup) -> Result<(), ResponseError> {
+    access::allowed(machine, cx, &requested.group_id, Operation::Describe)?;
+    access::coordinated(machine, cx, &requested.group_id)?;
+    match machine.groups.kind(&requested.group_id) {
+        Some(Kind::Consumer(group)) => group.check_fetch(requested.member_id.as_deref(), requested.member_epoch),
         _ => Ok(()),
     }
 }
@@ -93,12 +100,12 @@ fn named(
 ) -> OffsetFetchResponseTopics {
     let mut name = topic.name.clone();
     let readable = name_topic(machine, cx.version, topic.topic_id, &mut name).and_then(|()| {
-        let may = cx.may(machine, Operation::Describe, ResourceType::Topic, &name);
-        may.then_some(()).ok_or(ResponseError::TopicAuthorizationFailed)
+        let allowed = cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, &name);
+        allowed.then_some(()).ok_or(ResponseError::TopicAuthorizationFailed)
     });
     let partitions = topic.partition_indexes.iter().map(|partition| match readable {
         Ok(()) => committed(machine, group, &name, *partition, require_stable),
-        Err(error) => nothing(*partition, error.code()),
+        Err(error) => no_offset(*partition, error.code()),
     });
     OffsetFetchResponseTopics::default()
         .with_name(topic.name.clone())
@@ -112,7 +119,9 @@ fn all(machine: &Machine, cx: &Context, group: &str, require_stable: bool) -> Ve
     for (topic, partition) in machine.groups.offsets(group).into_iter().flat_map(|offsets| offsets.keys()) {
         let id = machine.metadata.topic(topic).map(|topic| topic.id);
         // A response that identifies topics by id cannot include a deleted topic.
-        if id.is_none() && cx.version >= 10 || !cx.may(machine, Operation::Describe, ResourceType::Topic, topic) {
+        if id.is_none() && cx.version >= 10
+            || !cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, topic)
+        {
             continue;
         }
         if topics.last().is_none_or(|last| last.name.as_str() != topic) {
@@ -134,21 +143,21 @@ fn committed(
     partition: i32,
     require_stable: bool,
 ) -> OffsetFetchResponsePartitions {
-    let place = (topic.to_owned(), partition);
-    if require_stable && machine.groups.is_pending(group, &place) {
-        return nothing(partition, ResponseError::UnstableOffsetCommit.code());
+    let key = (topic.to_owned(), partition);
+    if require_stable && machine.groups.is_pending(group, &key) {
+        return no_offset(partition, ResponseError::UnstableOffsetCommit.code());
     }
-    match machine.groups.offsets(group).and_then(|offsets| offsets.get(&place)) {
+    match machine.groups.offsets(group).and_then(|offsets| offsets.get(&key)) {
         Some(committed) => OffsetFetchResponsePartitions::default()
             .with_partition_index(partition)
             .with_committed_offset(committed.offset)
             .with_committed_leader_epoch(committed.leader_epoch)
             .with_metadata(Some(StrBytes::from_string(committed.metadata.clone()))),
-        None => nothing(partition, 0),
+        None => no_offset(partition, 0),
     }
 }
 
-fn nothing(partition: i32, error: i16) -> OffsetFetchResponsePartitions {
+fn no_offset(partition: i32, error: i16) -> OffsetFetchResponsePartitions {
     OffsetFetchResponsePartitions::default()
         .with_partition_index(partition)
         .with_committed_offset(-1)

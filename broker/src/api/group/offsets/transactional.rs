@@ -9,8 +9,8 @@ use kafka_protocol::messages::txn_offset_commit_response::{
 };
 use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
-use super::commit::{Committer, admit, check_metadata, entries, is_refused_early, readable};
-use super::{Committed, Place};
+use super::commit::{Committer, admit, check_metadata, entries, is_prevalidation_error, readable};
+use super::{Committed, NamedPartition};
 use crate::api::group::{access, store};
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::api::transaction::admission::{self, Support, Writer};
@@ -18,14 +18,14 @@ use crate::storage::metadata::acl::{Operation, ResourceType};
 
 /// Handles `TxnOffsetCommit`, with a result for each partition.
 pub(crate) fn txn_offset_commit(machine: &mut Machine, cx: &Context, request: &TxnOffsetCommitRequest) -> Outcome {
-    let judged = allowed(machine, cx, request);
+    let checked = allowed(machine, cx, request);
     let (mut accepted, mut topics) = (Vec::new(), Vec::new());
     for topic in &request.topics {
         let mut partitions = Vec::new();
         for partition in &topic.partitions {
-            let verdict = judged.and_then(|()| check(machine, cx, topic, partition));
-            let error = verdict.as_ref().err().map_or(0, ResponseError::code);
-            accepted.extend(verdict.ok());
+            let result = checked.and_then(|()| check(machine, cx, topic, partition));
+            let error = result.as_ref().err().map_or(0, ResponseError::code);
+            accepted.extend(result.ok());
             let index = partition.partition_index;
             partitions
                 .push(TxnOffsetCommitResponsePartition::default().with_partition_index(index).with_error_code(error));
@@ -41,14 +41,14 @@ pub(crate) fn txn_offset_commit(machine: &mut Machine, cx: &Context, request: &T
         }
     }
     for topic in &mut topics {
-        topic.partitions.sort_by_key(|partition| !is_refused_early(partition.error_code));
+        topic.partitions.sort_by_key(|partition| !is_prevalidation_error(partition.error_code));
     }
-    topics.sort_by_key(|topic| !topic.partitions.iter().any(|partition| is_refused_early(partition.error_code)));
+    topics.sort_by_key(|topic| !topic.partitions.iter().any(|partition| is_prevalidation_error(partition.error_code)));
     TxnOffsetCommitResponse::default().with_topics(topics).into()
 }
 
 fn allowed(machine: &Machine, cx: &Context, request: &TxnOffsetCommitRequest) -> Result<(), ResponseError> {
-    if !cx.may(machine, Operation::Write, ResourceType::TransactionalId, &request.transactional_id) {
+    if !cx.is_authorized(machine, Operation::Write, ResourceType::TransactionalId, &request.transactional_id) {
         return Err(ResponseError::TransactionalIdAuthorizationFailed);
     }
     access::allowed(machine, cx, &request.group_id, Operation::Read)
@@ -59,7 +59,7 @@ fn check(
     cx: &Context,
     topic: &TxnOffsetCommitRequestTopic,
     partition: &TxnOffsetCommitRequestPartition,
-) -> Result<(Place, Committed), ResponseError> {
+) -> Result<(NamedPartition, Committed), ResponseError> {
     let id = readable(machine, cx, &topic.name, partition.partition_index)?;
     let metadata = partition.committed_metadata.as_deref().unwrap_or_default();
     check_metadata(machine, metadata)?;
@@ -78,7 +78,7 @@ fn write(
     machine: &mut Machine,
     cx: &Context,
     request: &TxnOffsetCommitRequest,
-    accepted: Vec<(Place, Committed)>,
+    accepted: Vec<(NamedPartition, Committed)>,
 ) -> Result<(), ResponseError> {
     if request.group_id.is_empty() {
         return Err(ResponseError::InvalidGroupId);
@@ -102,8 +102,8 @@ fn write(
     let producer = (request.producer_id.0, request.producer_epoch);
     let first = store::append_transactional(machine, key, &entries(&request.group_id, &accepted), producer)?;
     let pending = machine.groups.pending.entry((key.partition, producer.0)).or_default();
-    for ((place, committed), record_offset) in accepted.into_iter().zip(first..) {
-        pending.insert((request.group_id.to_string(), place), Committed { record_offset, ..committed });
+    for ((partition, committed), record_offset) in accepted.into_iter().zip(first..) {
+        pending.insert((request.group_id.to_string(), partition), Committed { record_offset, ..committed });
     }
     Ok(())
 }

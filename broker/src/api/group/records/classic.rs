@@ -4,7 +4,7 @@
 use bytes::Bytes;
 
 use super::bytes::{Reader, Writer};
-use crate::api::group::classic::group::{Classic, Member, State};
+use crate::api::group::classic::group::{ClassicGroup, Member, State};
 use crate::protocol::Timestamp;
 
 /// The record type of a classic group.
@@ -15,12 +15,12 @@ pub(crate) fn key(group: &str) -> Vec<u8> {
 }
 
 pub(crate) fn read_key(key: &[u8]) -> Option<String> {
-    let mut reader = Reader(key);
-    reader.i16().filter(|kind| *kind == KIND)?;
-    reader.string()
+    let mut subscriber = Reader(key);
+    subscriber.i16().filter(|kind| *kind == KIND)?;
+    subscriber.string()
 }
 
-pub(crate) fn value(group: &Classic) -> Vec<u8> {
+pub(crate) fn value(group: &ClassicGroup) -> Vec<u8> {
     let milliseconds = |value: i64| i32::try_from(value).unwrap_or(i32::MAX);
     let mut out = Writer::versioned(3)
         .string(group.protocol_type.as_deref().unwrap_or_default())
@@ -44,19 +44,19 @@ pub(crate) fn value(group: &Classic) -> Vec<u8> {
 }
 
 /// Decodes a group. The sessions of its members start at `now`.
-pub(crate) fn read_value(value: &[u8], now: Timestamp) -> Option<Classic> {
-    let mut reader = Reader(value);
-    let version = reader.i16().filter(|version| *version <= 3)?;
-    let mut group = Classic::new(now);
-    let protocol_type = reader.string()?;
+pub(crate) fn read_value(value: &[u8], now: Timestamp) -> Option<ClassicGroup> {
+    let mut subscriber = Reader(value);
+    let version = subscriber.i16().filter(|version| *version <= 3)?;
+    let mut group = ClassicGroup::new(now);
+    let protocol_type = subscriber.string()?;
     group.protocol_type = Some(protocol_type.clone()).filter(|name| !name.is_empty());
-    group.generation = reader.i32()?;
-    group.protocol = reader.nullable()?;
-    group.leader = reader.nullable()?;
-    group.since = if version >= 2 { reader.i64()? } else { now };
+    group.generation = subscriber.i32()?;
+    group.protocol = subscriber.nullable()?;
+    group.leader = subscriber.nullable()?;
+    group.since = if version >= 2 { subscriber.i64()? } else { now };
     let leader = group.leader.clone();
-    for _ in 0..reader.i32()? {
-        let member = read_member(&mut reader, version, group.protocol.as_deref(), now)?;
+    for _ in 0..subscriber.i32()? {
+        let member = read_member(&mut subscriber, version, group.protocol.as_deref(), now)?;
         group.add(member, &protocol_type);
     }
     group.leader = leader;
@@ -66,14 +66,14 @@ pub(crate) fn read_value(value: &[u8], now: Timestamp) -> Option<Classic> {
     Some(group)
 }
 
-fn read_member(reader: &mut Reader<'_>, version: i16, protocol: Option<&str>, now: Timestamp) -> Option<Member> {
-    let id = reader.string()?;
-    let instance = if version >= 3 { reader.nullable()? } else { None };
-    let (client_id, client_host) = (reader.string()?, reader.string()?);
-    let rebalance = if version >= 1 { Some(i64::from(reader.i32()?)) } else { None };
-    let session_timeout = i64::from(reader.i32()?);
-    let subscription = Bytes::from(reader.blob()?);
-    let assignment = Bytes::from(reader.blob()?);
+fn read_member(subscriber: &mut Reader<'_>, version: i16, protocol: Option<&str>, now: Timestamp) -> Option<Member> {
+    let id = subscriber.string()?;
+    let instance = if version >= 3 { subscriber.nullable()? } else { None };
+    let (client_id, client_host) = (subscriber.string()?, subscriber.string()?);
+    let rebalance = if version >= 1 { Some(i64::from(subscriber.i32()?)) } else { None };
+    let session_timeout = i64::from(subscriber.i32()?);
+    let subscription = Bytes::from(subscriber.blob()?);
+    let assignment = Bytes::from(subscriber.blob()?);
     Some(Member {
         id,
         instance,

@@ -9,7 +9,7 @@ use super::Entry;
 use super::bytes::{Reader, Writer};
 use crate::api::group::assign::Partitions;
 use crate::api::group::consumer::by_topic;
-use crate::api::group::consumer::group::{ClassicMember, Consumer, Member, MemberState};
+use crate::api::group::consumer::group::{ClassicMember, ConsumerGroup, Member, MemberState};
 use crate::storage::metadata::TopicPartition;
 
 const GROUP: i16 = 3;
@@ -22,7 +22,7 @@ const CURRENT: i16 = 8;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
     /// The group was deleted.
-    Gone,
+    Deleted,
     Epoch(i32),
     Target {
         epoch: i32,
@@ -30,19 +30,19 @@ pub(crate) enum Change {
     },
     /// The metadata and the subscription of a member.
     Member(Box<Member>),
-    MemberGone(String),
+    MemberRemoved(String),
     TargetOf(String, Option<Partitions>),
     /// The current assignment of a member. Only its epochs, state and partitions are set.
     Current(Box<Member>),
-    CurrentGone(String),
+    CurrentRemoved(String),
 }
 
 /// Returns the records that turn `before` into `after`, in the order in which Kafka writes them.
-pub(crate) fn changes(id: &str, before: &Consumer, after: &Consumer) -> Vec<Entry> {
+pub(crate) fn changes(id: &str, before: &ConsumerGroup, after: &ConsumerGroup) -> Vec<Entry> {
     let mut out = Vec::new();
     for (member, known) in &after.members {
-        if before.members.get(member).is_none_or(|old| about(old) != about(known)) {
-            out.push(Entry { key: key(MEMBER, id, Some(member)), value: Some(about(known)) });
+        if before.members.get(member).is_none_or(|old| encode_metadata(old) != encode_metadata(known)) {
+            out.push(Entry { key: key(MEMBER, id, Some(member)), value: Some(encode_metadata(known)) });
         }
     }
     for member in before.members.keys().filter(|member| !after.members.contains_key(*member)) {
@@ -72,14 +72,15 @@ pub(crate) fn changes(id: &str, before: &Consumer, after: &Consumer) -> Vec<Entr
 }
 
 /// Returns all records of a group that has not been stored yet.
-pub(crate) fn whole(id: &str, group: &Consumer) -> Vec<Entry> {
-    changes(id, &Consumer { epoch: 0, assignment_epoch: 0, ..Consumer::default() }, group)
+pub(crate) fn whole(id: &str, group: &ConsumerGroup) -> Vec<Entry> {
+    changes(id, &ConsumerGroup { epoch: 0, assignment_epoch: 0, ..ConsumerGroup::default() }, group)
 }
 
 /// Returns the tombstones that delete a group.
-pub(crate) fn tombstones(id: &str, group: &Consumer) -> Vec<Entry> {
-    let gone = Consumer { epoch: group.epoch, assignment_epoch: group.assignment_epoch, ..Consumer::default() };
-    let mut out = changes(id, group, &gone);
+pub(crate) fn tombstones(id: &str, group: &ConsumerGroup) -> Vec<Entry> {
+    let removed =
+        ConsumerGroup { epoch: group.epoch, assignment_epoch: group.assignment_epoch, ..ConsumerGroup::default() };
+    let mut out = changes(id, group, &removed);
     out.extend([TARGET, GROUP].map(|kind| Entry { key: key(kind, id, None), value: None }));
     out
 }
@@ -90,7 +91,7 @@ fn key(kind: i16, id: &str, member: Option<&str>) -> Vec<u8> {
 }
 
 /// Encodes a `ConsumerGroupMemberMetadataValue`.
-fn about(member: &Member) -> Vec<u8> {
+fn encode_metadata(member: &Member) -> Vec<u8> {
     let mut out = Writer::versioned(0)
         .compact(member.instance.as_deref())
         .compact(member.rack.as_deref())
@@ -118,29 +119,29 @@ fn classic(member: Option<&ClassicMember>) -> Vec<u8> {
 }
 
 fn read_classic(bytes: &[u8]) -> Option<ClassicMember> {
-    let mut reader = Reader(bytes);
-    reader.varint().filter(|there| *there > 0)?;
-    let mut member = ClassicMember { session_timeout: i64::from(reader.i32()?), protocols: Vec::new() };
-    for _ in 1..reader.varint()? {
-        member.protocols.push((reader.compact()??, reader.compact_blob()?.into()));
-        reader.tags()?;
+    let mut subscriber = Reader(bytes);
+    subscriber.varint().filter(|there| *there > 0)?;
+    let mut member = ClassicMember { session_timeout: i64::from(subscriber.i32()?), protocols: Vec::new() };
+    for _ in 1..subscriber.varint()? {
+        member.protocols.push((subscriber.compact()??, subscriber.compact_blob()?.into()));
+        subscriber.tags()?;
     }
     Some(member)
 }
 
-fn read_about(id: String, value: &[u8]) -> Option<Member> {
-    let mut reader = Reader(value);
-    reader.i16().filter(|version| *version == 0)?;
-    let mut member = Member { id, instance: reader.compact()?, rack: reader.compact()?, ..Member::default() };
-    member.client_id = reader.compact()??;
-    member.client_host = reader.compact()??;
-    for _ in 1..reader.varint()? {
-        member.topics.insert(reader.compact()??);
+fn read_metadata(id: String, value: &[u8]) -> Option<Member> {
+    let mut subscriber = Reader(value);
+    subscriber.i16().filter(|version| *version == 0)?;
+    let mut member = Member { id, instance: subscriber.compact()?, rack: subscriber.compact()?, ..Member::default() };
+    member.client_id = subscriber.compact()??;
+    member.client_host = subscriber.compact()??;
+    for _ in 1..subscriber.varint()? {
+        member.topics.insert(subscriber.compact()??);
     }
-    member.regex = reader.compact()?;
-    member.rebalance_timeout = i64::from(reader.i32()?);
-    member.assignor = reader.compact()?;
-    let tags = reader.tags()?;
+    member.regex = subscriber.compact()?;
+    member.rebalance_timeout = i64::from(subscriber.i32()?);
+    member.assignor = subscriber.compact()?;
+    let tags = subscriber.tags()?;
     member.classic = tags.iter().find(|(tag, _)| *tag == 0).and_then(|(_, bytes)| read_classic(bytes));
     Some(member)
 }
@@ -162,15 +163,15 @@ fn current(member: &Member) -> Vec<u8> {
 }
 
 fn read_current(id: String, value: &[u8]) -> Option<Member> {
-    let mut reader = Reader(value);
-    reader.i16().filter(|version| *version == 0)?;
-    let (epoch, previous_epoch) = (reader.i32()?, reader.i32()?);
-    let state = match reader.i8()? {
+    let mut subscriber = Reader(value);
+    subscriber.i16().filter(|version| *version == 0)?;
+    let (epoch, previous_epoch) = (subscriber.i32()?, subscriber.i32()?);
+    let state = match subscriber.i8()? {
         1 => MemberState::Unrevoked,
         2 => MemberState::Unreleased,
         _ => MemberState::Stable,
     };
-    let (assigned, revoking) = (read_partitions(&mut reader)?, read_partitions(&mut reader)?);
+    let (assigned, revoking) = (read_partitions(&mut subscriber)?, read_partitions(&mut subscriber)?);
     Some(Member { id, epoch, previous_epoch, state, assigned, revoking, ..Member::default() })
 }
 
@@ -187,60 +188,60 @@ fn partitions(out: Writer, partitions: &Partitions) -> Writer {
     out
 }
 
-fn read_partitions(reader: &mut Reader<'_>) -> Option<Partitions> {
+fn read_partitions(subscriber: &mut Reader<'_>) -> Option<Partitions> {
     let mut out = Partitions::new();
-    for _ in 1..reader.varint()? {
-        let topic: Uuid = reader.uuid()?;
-        for _ in 1..reader.varint()? {
-            out.insert(TopicPartition { topic, partition: reader.i32()? });
+    for _ in 1..subscriber.varint()? {
+        let topic: Uuid = subscriber.uuid()?;
+        for _ in 1..subscriber.varint()? {
+            out.insert(TopicPartition { topic, partition: subscriber.i32()? });
         }
-        reader.tags()?;
+        subscriber.tags()?;
     }
     Some(out)
 }
 
 /// Decodes a record into its group id and its content.
 pub(crate) fn read(key: &[u8], value: Option<&[u8]>) -> Option<(String, Change)> {
-    let mut reader = Reader(key);
-    let (kind, id) = (reader.i16()?, reader.string()?);
+    let mut subscriber = Reader(key);
+    let (kind, id) = (subscriber.i16()?, subscriber.string()?);
     let change = match (kind, value) {
-        (GROUP, None) => Change::Gone,
+        (GROUP, None) => Change::Deleted,
         (GROUP, Some(value)) => Change::Epoch(Reader(value.get(2..)?).i32()?),
         (TARGET, Some(value)) => read_target(value)?,
-        (MEMBER, None) => Change::MemberGone(reader.string()?),
-        (MEMBER, Some(value)) => Change::Member(Box::new(read_about(reader.string()?, value)?)),
-        (TARGET_MEMBER, None) => Change::TargetOf(reader.string()?, None),
+        (MEMBER, None) => Change::MemberRemoved(subscriber.string()?),
+        (MEMBER, Some(value)) => Change::Member(Box::new(read_metadata(subscriber.string()?, value)?)),
+        (TARGET_MEMBER, None) => Change::TargetOf(subscriber.string()?, None),
         (TARGET_MEMBER, Some(value)) => {
-            Change::TargetOf(reader.string()?, Some(read_partitions(&mut Reader(value.get(2..)?))?))
+            Change::TargetOf(subscriber.string()?, Some(read_partitions(&mut Reader(value.get(2..)?))?))
         }
-        (CURRENT, None) => Change::CurrentGone(reader.string()?),
-        (CURRENT, Some(value)) => Change::Current(Box::new(read_current(reader.string()?, value)?)),
+        (CURRENT, None) => Change::CurrentRemoved(subscriber.string()?),
+        (CURRENT, Some(value)) => Change::Current(Box::new(read_current(subscriber.string()?, value)?)),
         _ => return None,
     };
     Some((id, change))
 }
 
 fn read_target(value: &[u8]) -> Option<Change> {
-    let mut reader = Reader(value.get(2..)?);
-    let epoch = reader.i32()?;
-    let at = reader.tags()?.into_iter().find(|(tag, _)| *tag == 0).and_then(|(_, bytes)| Reader(bytes).i64());
+    let mut subscriber = Reader(value.get(2..)?);
+    let epoch = subscriber.i32()?;
+    let at = subscriber.tags()?.into_iter().find(|(tag, _)| *tag == 0).and_then(|(_, bytes)| Reader(bytes).i64());
     Some(Change::Target { epoch, at: at.unwrap_or(0) })
 }
 
 /// Applies a decoded record to a group.
-pub(crate) fn apply(group: &mut Consumer, change: Change) {
+pub(crate) fn apply(group: &mut ConsumerGroup, change: Change) {
     match change {
-        Change::Gone => *group = Consumer::default(),
+        Change::Deleted => *group = ConsumerGroup::default(),
         Change::Epoch(epoch) => group.epoch = epoch,
         Change::Target { epoch, at } => (group.assignment_epoch, group.assigned_at) = (epoch, at),
-        Change::Member(about) => {
-            let known = group.members.remove(&about.id).unwrap_or_default();
+        Change::Member(metadata) => {
+            let known = group.members.remove(&metadata.id).unwrap_or_default();
             let (epoch, previous_epoch, state) = (known.epoch, known.previous_epoch, known.state);
             let (assigned, revoking, matched) = (known.assigned, known.revoking, known.matched);
-            let id = about.id.clone();
-            group.members.insert(id, Member { matched, epoch, previous_epoch, state, assigned, revoking, ..*about });
+            let id = metadata.id.clone();
+            group.members.insert(id, Member { matched, epoch, previous_epoch, state, assigned, revoking, ..*metadata });
         }
-        Change::MemberGone(id) => {
+        Change::MemberRemoved(id) => {
             group.members.remove(&id);
         }
         Change::TargetOf(id, Some(target)) => {
@@ -255,7 +256,7 @@ pub(crate) fn apply(group: &mut Consumer, change: Change) {
             let member = Member { id: id.clone(), epoch, previous_epoch, state, assigned, revoking, ..known };
             group.members.insert(id, member);
         }
-        Change::CurrentGone(id) => {
+        Change::CurrentRemoved(id) => {
             if let Some(member) = group.members.get_mut(&id) {
                 member.assigned.clear();
                 member.revoking.clear();

@@ -15,9 +15,9 @@ pub(crate) fn key(group: &str, topic: &str, partition: i32) -> Vec<u8> {
 }
 
 pub(crate) fn read_key(key: &[u8]) -> Option<(String, String, i32)> {
-    let mut reader = Reader(key);
-    reader.i16().filter(|kind| matches!(kind, 0 | 1))?;
-    Some((reader.string()?, reader.string()?, reader.i32()?))
+    let mut subscriber = Reader(key);
+    subscriber.i16().filter(|kind| matches!(kind, 0 | 1))?;
+    Some((subscriber.string()?, subscriber.string()?, subscriber.i32()?))
 }
 
 pub(crate) fn value(committed: &Committed) -> Vec<u8> {
@@ -27,16 +27,16 @@ pub(crate) fn value(committed: &Committed) -> Vec<u8> {
 }
 
 pub(crate) fn read_value(value: &[u8]) -> Option<Committed> {
-    let mut reader = Reader(value);
-    let version = reader.i16()?;
-    let offset = reader.i64()?;
-    let leader_epoch = if version >= 3 { reader.i32()? } else { -1 };
-    let metadata = if version >= 4 { reader.compact()?? } else { reader.string()? };
-    let timestamp = reader.i64()?;
-    let expires = if version == 1 { Some(reader.i64()?).filter(|at| *at >= 0) } else { None };
+    let mut subscriber = Reader(value);
+    let version = subscriber.i16()?;
+    let offset = subscriber.i64()?;
+    let leader_epoch = if version >= 3 { subscriber.i32()? } else { -1 };
+    let metadata = if version >= 4 { subscriber.compact()?? } else { subscriber.string()? };
+    let timestamp = subscriber.i64()?;
+    let expires = if version == 1 { Some(subscriber.i64()?).filter(|at| *at >= 0) } else { None };
     let mut topic = Uuid::nil();
     if version >= 4 {
-        for (tag, bytes) in reader.tags()? {
+        for (tag, bytes) in subscriber.tags()? {
             if tag == 0 {
                 topic = Reader(bytes).uuid()?;
             }

@@ -4,19 +4,19 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, ResponseKind, TopicName};
 use proptest::prelude::*;
 
-use super::simulated_consumers::{Party, Speech};
+use super::simulated_consumers::{ClientProtocol, Simulation};
 use super::{World, group, text};
 use crate::api::group::Kind;
 
-const CLASSIC: [Speech; 2] = [Speech::Eager, Speech::Cooperative];
+const CLASSIC: [ClientProtocol; 2] = [ClientProtocol::Eager, ClientProtocol::Cooperative];
 
-impl Party {
+impl Simulation {
     fn kind(&self) -> &'static str {
         self.world.machine.groups.kind("g").map_or("none", Kind::name)
     }
 
     /// Performs a rolling restart in which each client switches to the protocol `to`.
-    fn roll(&mut self, to: Speech, instances: &[Option<&str>]) {
+    fn roll(&mut self, to: ClientProtocol, instances: &[Option<&str>]) {
         for instance in instances {
             self.leave(0);
             self.enter(to, *instance);
@@ -29,92 +29,100 @@ impl Party {
 fn a_live_group_moves_to_the_new_protocol_and_back_one_member_after_the_other() {
     for classic in CLASSIC {
         for instances in [[None; 3], [Some("a"), Some("b"), Some("c")]] {
-            let mut party = Party::new(&[]);
-            assert_eq!(party.world.commit("g", 0, 5), 0);
+            let mut simulation = Simulation::new(&[]);
+            assert_eq!(simulation.world.commit("g", 0, 5), 0);
             for instance in instances {
-                party.enter(classic, instance);
+                simulation.enter(classic, instance);
             }
-            party.settle();
-            assert_eq!(party.kind(), "classic");
-            party.roll(Speech::Consumer, &instances);
-            assert_eq!(party.kind(), "consumer");
-            party.roll(classic, &instances);
-            assert_eq!(party.kind(), "classic");
-            assert_eq!(party.world.fetch("g", 0, false), (5, 0), "offsets stay");
+            simulation.settle();
+            assert_eq!(simulation.kind(), "classic");
+            simulation.roll(ClientProtocol::Consumer, &instances);
+            assert_eq!(simulation.kind(), "consumer");
+            simulation.roll(classic, &instances);
+            assert_eq!(simulation.kind(), "classic");
+            assert_eq!(simulation.world.fetch("g", 0, false), (5, 0), "offsets stay");
         }
     }
 }
 
 #[test]
 fn members_of_both_protocols_share_the_partitions() {
-    for (first, second) in [(Speech::Eager, Speech::Consumer), (Speech::Consumer, Speech::Eager)] {
-        let mut party = Party::new(&[]);
-        party.enter(first, None);
-        party.settle();
-        party.enter(second, None);
-        party.settle();
-        assert_eq!(party.clients.iter().map(|client| client.owned.len()).collect::<Vec<_>>(), [3, 3]);
-        assert_eq!(party.kind(), "consumer");
+    for (first, second) in
+        [(ClientProtocol::Eager, ClientProtocol::Consumer), (ClientProtocol::Consumer, ClientProtocol::Eager)]
+    {
+        let mut simulation = Simulation::new(&[]);
+        simulation.enter(first, None);
+        simulation.settle();
+        simulation.enter(second, None);
+        simulation.settle();
+        assert_eq!(simulation.clients.iter().map(|client| client.owned.len()).collect::<Vec<_>>(), [3, 3]);
+        assert_eq!(simulation.kind(), "consumer");
     }
 }
 
 #[test]
 fn a_member_that_is_killed_during_the_move_leaves_its_partitions_to_the_others() {
     for victim in 0..3 {
-        let mut party = Party::new(&[]);
-        party.enter_all(&[Speech::Eager, Speech::Eager, Speech::Consumer]);
-        party.pass(500);
-        party.clients.remove(victim);
-        party.settle();
-        party.clients.remove(0);
-        party.settle();
+        let mut simulation = Simulation::new(&[]);
+        simulation.enter_all(&[ClientProtocol::Eager, ClientProtocol::Eager, ClientProtocol::Consumer]);
+        simulation.pass(500);
+        simulation.clients.remove(victim);
+        simulation.settle();
+        simulation.clients.remove(0);
+        simulation.settle();
     }
 }
 
 #[test]
 fn a_group_that_moves_there_and_back_and_there_again_gives_nobody_what_another_still_reads() {
     for restarts in [false, true] {
-        let mut party = Party::new(&[]);
-        party.enter(Speech::Eager, None);
-        party.settle();
-        party.enter_all(&[Speech::Consumer, Speech::Consumer]);
-        party.act(1);
-        party.leave(1);
-        assert_eq!(party.kind(), "classic", "the first has not heard of anything yet");
+        let mut simulation = Simulation::new(&[]);
+        simulation.enter(ClientProtocol::Eager, None);
+        simulation.settle();
+        simulation.enter_all(&[ClientProtocol::Consumer, ClientProtocol::Consumer]);
+        simulation.act(1);
+        simulation.leave(1);
+        assert_eq!(simulation.kind(), "classic", "the first has not heard of anything yet");
         if restarts {
-            party.restart();
+            simulation.restart();
         }
-        party.act(1);
-        assert_eq!(party.shared(), Vec::<i32>::new());
-        party.settle();
+        simulation.act(1);
+        assert_eq!(simulation.shared(), Vec::<i32>::new());
+        simulation.settle();
     }
 }
 
 #[test]
 fn a_cluster_that_is_killed_during_the_move_goes_on_where_it_was() {
-    for speeches in [[Speech::Eager, Speech::Consumer], [Speech::Consumer, Speech::Cooperative]] {
+    for protocols in
+        [[ClientProtocol::Eager, ClientProtocol::Consumer], [ClientProtocol::Consumer, ClientProtocol::Cooperative]]
+    {
         for moments in 0..8 {
-            let mut party = Party::new(&[]);
-            party.enter(speeches[0], None);
-            party.settle();
-            party.enter(speeches[1], None);
-            (0..moments).for_each(|_| party.pass(300));
-            party.restart();
-            party.settle();
-            party.leave(0);
-            party.restart();
-            party.settle();
+            let mut simulation = Simulation::new(&[]);
+            simulation.enter(protocols[0], None);
+            simulation.settle();
+            simulation.enter(protocols[1], None);
+            (0..moments).for_each(|_| simulation.pass(300));
+            simulation.restart();
+            simulation.settle();
+            simulation.leave(0);
+            simulation.restart();
+            simulation.settle();
         }
     }
 }
 
 /// Lets `second` try to join the group of `first`. Returns the group's type afterwards, and the error code.
-fn tried(policy: &str, first: Speech, second: Speech) -> (&'static str, i16) {
-    let mut party = Party::new(&[("group.consumer.migration.policy", policy)]);
-    party.enter(first, None);
-    party.settle();
-    let error = if second == Speech::Consumer { party.world.beat("g", 0).0 } else { party.world.try_join("g") };
-    (party.kind(), error)
+fn tried(policy: &str, first: ClientProtocol, second: ClientProtocol) -> (&'static str, i16) {
+    let mut simulation = Simulation::new(&[("group.consumer.migration.policy", policy)]);
+    simulation.enter(first, None);
+    simulation.settle();
+    let error = if second == ClientProtocol::Consumer {
+        simulation.world.beat("g", 0).0
+    } else {
+        simulation.world.try_join("g")
+    };
+    (simulation.kind(), error)
 }
 
 #[test]
@@ -127,23 +135,23 @@ fn the_policy_says_which_way_a_live_group_may_go() {
         ("downgrade", ("classic", missing), ("consumer", 0)),
         ("disabled", ("classic", missing), ("consumer", inconsistent)),
     ] {
-        assert_eq!(tried(policy, Speech::Eager, Speech::Consumer), up, "{policy}");
-        assert_eq!(tried(policy, Speech::Consumer, Speech::Eager), down, "{policy}");
+        assert_eq!(tried(policy, ClientProtocol::Eager, ClientProtocol::Consumer), up, "{policy}");
+        assert_eq!(tried(policy, ClientProtocol::Consumer, ClientProtocol::Eager), down, "{policy}");
     }
 }
 
 #[test]
 fn a_group_stays_of_the_new_protocol_where_it_may_not_go_back() {
-    let mut party = Party::new(&[("group.consumer.migration.policy", "upgrade")]);
-    party.enter_all(&[Speech::Consumer, Speech::Eager, Speech::Eager]);
-    party.settle();
-    party.leave(0);
-    party.settle();
-    assert_eq!(party.kind(), "consumer");
+    let mut simulation = Simulation::new(&[("group.consumer.migration.policy", "upgrade")]);
+    simulation.enter_all(&[ClientProtocol::Consumer, ClientProtocol::Eager, ClientProtocol::Eager]);
+    simulation.settle();
+    simulation.leave(0);
+    simulation.settle();
+    assert_eq!(simulation.kind(), "consumer");
 }
 
 /// Returns the upgrade error of a classic group whose only member has this encoded subscription.
-fn refused(subscription: &'static [u8]) -> String {
+fn upgrade_error(subscription: &'static [u8]) -> String {
     let mut world = World::new();
     let member = world.join_with("g", subscription);
     world.sync("g", &member);
@@ -153,7 +161,7 @@ fn refused(subscription: &'static [u8]) -> String {
         .with_rebalance_timeout_ms(1000)
         .with_subscribed_topic_names(Some(vec![TopicName(text("t"))]))
         .with_topic_partitions(Some(vec![]));
-    let ResponseKind::ConsumerGroupHeartbeat(response) = world.ask("g", 1, request.into()) else { panic!("another") };
+    let ResponseKind::ConsumerGroupHeartbeat(response) = world.call("g", 1, request.into()) else { panic!("another") };
     assert_eq!(response.error_code, ResponseError::GroupIdNotFound.code());
     assert_eq!(world.heartbeat("g", &member, 1), 0, "the group is as it was");
     response.error_message.unwrap_or_default().to_string()
@@ -162,9 +170,9 @@ fn refused(subscription: &'static [u8]) -> String {
 #[test]
 fn a_group_whose_members_cannot_be_understood_stays_as_it_is_and_says_why() {
     let why = "Cannot upgrade classic group g to consumer group because the embedded consumer protocol is malformed.";
-    assert_eq!(refused(b"x"), why);
+    assert_eq!(upgrade_error(b"x"), why);
     // As in Kafka, the upgrade also fails if only the fields after version 0 are missing.
-    assert_eq!(refused(b"\0\x01\0\0\0\x01\0\x01t\xff\xff\xff\xff"), why);
+    assert_eq!(upgrade_error(b"\0\x01\0\0\0\x01\0\x01t\xff\xff\xff\xff"), why);
 }
 
 /// A random event in the simulation.
@@ -195,23 +203,23 @@ proptest! {
 
     #[test]
     fn no_partition_has_two_readers_whatever_members_speak(events in events(), classic in 0..2_usize) {
-        let mut party = Party::new(&[]);
+        let mut simulation = Simulation::new(&[]);
         for event in &events {
-            let count = party.clients.len();
+            let count = simulation.clients.len();
             let index = |raw: u8| usize::from(raw) % count.max(1);
             match *event {
-                Event::Enter(new) if count < 5 => party.enter(if new { Speech::Consumer } else { CLASSIC[classic] }, None),
-                Event::Pass(time) => party.pass(i64::from(time)),
-                Event::Restart => party.restart(),
-                Event::Act(raw) if count > 0 => party.act(index(raw)),
-                Event::Leave(raw) if count > 0 => party.leave(index(raw)),
-                Event::Kill(raw) if count > 0 => _ = party.clients.remove(index(raw)),
+                Event::Enter(new) if count < 5 => simulation.enter(if new { ClientProtocol::Consumer } else { CLASSIC[classic] }, None),
+                Event::Pass(time) => simulation.pass(i64::from(time)),
+                Event::Restart => simulation.restart(),
+                Event::Act(raw) if count > 0 => simulation.act(index(raw)),
+                Event::Leave(raw) if count > 0 => simulation.leave(index(raw)),
+                Event::Kill(raw) if count > 0 => _ = simulation.clients.remove(index(raw)),
                 _ => {}
             }
-            prop_assert_eq!(party.shared(), Vec::<i32>::new(), "after {:?}: {:?}", event, party.clients);
+            prop_assert_eq!(simulation.shared(), Vec::<i32>::new(), "after {:?}: {:?}", event, simulation.clients);
         }
-        if !party.clients.is_empty() {
-            party.settle();
+        if !simulation.clients.is_empty() {
+            simulation.settle();
         }
     }
 }

@@ -17,7 +17,7 @@ use uuid::Uuid;
 use super::{World, group, text};
 use crate::api::group::records::bytes::Writer;
 use crate::api::group::subscription::{Assignment, Subscription};
-use crate::api::machine::{Effect, Outcome, Ticket};
+use crate::api::machine::{Effect, Outcome, RequestId};
 use crate::storage::metadata::change::Change;
 
 /// The topic that all consumers subscribe to.
@@ -27,13 +27,13 @@ pub(super) const PARTITIONS: i32 = 6;
 /// The protocol of a client. An eager client revokes all partitions before it rejoins; a cooperative client revokes
 /// them only when they are reassigned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Speech {
+pub(super) enum ClientProtocol {
     Eager,
     Cooperative,
     Consumer,
 }
 
-impl Speech {
+impl ClientProtocol {
     fn protocol(self) -> &'static str {
         if self == Self::Cooperative { "cooperative-sticky" } else { "range" }
     }
@@ -49,24 +49,24 @@ enum Stage {
 
 #[derive(Clone, Debug)]
 pub(super) struct Client {
-    pub(super) speech: Speech,
+    pub(super) client_protocol: ClientProtocol,
     pub(super) instance: Option<String>,
     id: String,
     epoch: i32,
     /// The partitions that the client currently reads.
     pub(super) owned: BTreeSet<i32>,
     stage: Stage,
-    waits: Option<Ticket>,
+    waits: Option<RequestId>,
 }
 
 /// A cluster and the consumers of its group `g`.
-pub(super) struct Party {
+pub(super) struct Simulation {
     pub(super) world: World,
     pub(super) clients: Vec<Client>,
     entered: usize,
 }
 
-impl Party {
+impl Simulation {
     pub(super) fn new(configs: &[(&str, &str)]) -> Self {
         let mut world = World::with(configs);
         let partitions = vec![vec![1]; usize::try_from(PARTITIONS).expect("they are few")];
@@ -75,17 +75,21 @@ impl Party {
         Self { world, clients: Vec::new(), entered: 0 }
     }
 
-    pub(super) fn enter(&mut self, speech: Speech, instance: Option<&str>) {
+    pub(super) fn enter(&mut self, client_protocol: ClientProtocol, instance: Option<&str>) {
         self.entered += 1;
-        let id = if speech == Speech::Consumer { format!("member-{}", self.entered) } else { String::new() };
+        let id = if client_protocol == ClientProtocol::Consumer {
+            format!("member-{}", self.entered)
+        } else {
+            String::new()
+        };
         let instance = instance.map(ToOwned::to_owned);
         let (owned, stage) = (BTreeSet::new(), Stage::Joining);
-        self.clients.push(Client { speech, instance, id, epoch: 0, owned, stage, waits: None });
+        self.clients.push(Client { client_protocol, instance, id, epoch: 0, owned, stage, waits: None });
     }
 
-    pub(super) fn enter_all(&mut self, speeches: &[Speech]) {
-        for speech in speeches {
-            self.enter(*speech, None);
+    pub(super) fn enter_all(&mut self, protocols: &[ClientProtocol]) {
+        for client_protocol in protocols {
+            self.enter(*client_protocol, None);
         }
     }
 
@@ -93,8 +97,8 @@ impl Party {
     /// temporarily.
     pub(super) fn leave(&mut self, index: usize) {
         let client = self.clients.remove(index);
-        let request: RequestKind = match (client.speech, &client.instance) {
-            (Speech::Consumer, instance) => {
+        let request: RequestKind = match (client.client_protocol, &client.instance) {
+            (ClientProtocol::Consumer, instance) => {
                 alive(&client, if instance.is_some() { -2 } else { -1 }).with_topic_partitions(None).into()
             }
             (_, Some(_)) => return,
@@ -103,8 +107,8 @@ impl Party {
                 LeaveGroupRequest::default().with_group_id(group("g")).with_members(vec![member]).into()
             }
         };
-        self.world.ask("g", if client.speech == Speech::Consumer { 1 } else { 5 }, request);
-        self.hear();
+        self.world.call("g", if client.client_protocol == ClientProtocol::Consumer { 1 } else { 5 }, request);
+        self.receive();
     }
 
     /// Lets a client send its next request.
@@ -116,20 +120,20 @@ impl Party {
         let (version, request) = client.next();
         let broker = self.world.coordinator("g");
         match self.world.outcome(broker, version, request) {
-            Outcome::Reply(response) => self.clients[index].hear(*response),
-            Outcome::Parked => self.clients[index].waits = Some(Ticket(self.world.tickets)),
+            Outcome::Reply(response) => self.clients[index].receive(*response),
+            Outcome::Parked => self.clients[index].waits = Some(RequestId(self.world.request_ids)),
             other => panic!("no reply but {other:?}"),
         }
-        self.hear();
+        self.receive();
     }
 
     /// Delivers the responses to parked requests.
-    fn hear(&mut self) {
+    fn receive(&mut self) {
         for effect in self.world.machine.take_effects() {
-            let Effect::Reply(ticket, response) = effect else { continue };
-            if let Some(client) = self.clients.iter_mut().find(|client| client.waits == Some(ticket)) {
+            let Effect::Reply(request_id, response) = effect else { continue };
+            if let Some(client) = self.clients.iter_mut().find(|client| client.waits == Some(request_id)) {
                 client.waits = None;
-                client.hear(*response);
+                client.receive(*response);
             }
         }
     }
@@ -137,7 +141,7 @@ impl Party {
     /// Advances the clock, and lets every client act once.
     pub(super) fn pass(&mut self, milliseconds: i64) {
         self.world.pass(milliseconds);
-        self.hear();
+        self.receive();
         for index in 0..self.clients.len() {
             self.act(index);
         }
@@ -163,9 +167,9 @@ impl Party {
     /// Whether all partitions are assigned, all clients are stable members, and their loads differ by at most one.
     fn is_settled(&self) -> bool {
         let sizes: Vec<usize> = self.clients.iter().map(|client| client.owned.len()).collect();
-        let (most, least) = (sizes.iter().max().copied().unwrap_or(0), sizes.iter().min().copied().unwrap_or(0));
+        let (max, min) = (sizes.iter().max().copied().unwrap_or(0), sizes.iter().min().copied().unwrap_or(0));
         sizes.iter().sum::<usize>() == usize::try_from(PARTITIONS).unwrap_or(0)
-            && most - least <= 1
+            && max - min <= 1
             && self.clients.iter().all(|client| client.stage == Stage::Member)
     }
 
@@ -200,7 +204,7 @@ fn alive(client: &Client, epoch: i32) -> ConsumerGroupHeartbeatRequest {
 
 impl Client {
     fn next(&mut self) -> (i16, RequestKind) {
-        if self.speech == Speech::Consumer {
+        if self.client_protocol == ClientProtocol::Consumer {
             let joins = self.epoch == 0;
             let request = alive(self, self.epoch);
             let request = if joins {
@@ -216,11 +220,11 @@ impl Client {
         let (id, instance) = (text(&self.id), self.instance.as_deref().map(text));
         match &self.stage {
             Stage::Joining => {
-                if self.speech == Speech::Eager {
+                if self.client_protocol == ClientProtocol::Eager {
                     self.owned.clear();
                 }
                 let protocol = JoinGroupRequestProtocol::default()
-                    .with_name(text(self.speech.protocol()))
+                    .with_name(text(self.client_protocol.protocol()))
                     .with_metadata(self.subscription());
                 let request = JoinGroupRequest::default()
                     .with_group_id(group("g"))
@@ -242,7 +246,7 @@ impl Client {
                     .with_group_instance_id(instance)
                     .with_generation_id(self.epoch)
                     .with_protocol_type(Some(text("consumer")))
-                    .with_protocol_name(Some(text(self.speech.protocol())))
+                    .with_protocol_name(Some(text(self.client_protocol.protocol())))
                     .with_assignments(assignments.iter().map(assignment).collect());
                 (5, request.into())
             }
@@ -264,43 +268,44 @@ impl Client {
         self.owned.iter().fold(out, |out, partition| out.i32(*partition)).0.into()
     }
 
-    fn hear(&mut self, response: ResponseKind) {
+    fn receive(&mut self, response: ResponseKind) {
         match response {
-            ResponseKind::ConsumerGroupHeartbeat(response) => self.was_told(response),
-            ResponseKind::JoinGroup(response) => self.has_joined(&response),
+            ResponseKind::ConsumerGroupHeartbeat(response) => self.on_heartbeat(response),
+            ResponseKind::JoinGroup(response) => self.on_join(&response),
             ResponseKind::SyncGroup(response) if response.error_code == 0 => {
                 let assigned = Assignment::read(&response.assignment).unwrap_or_default();
                 let owned = assigned.partitions.into_iter().map(|(_, partition)| partition).collect();
-                let gives_up = self.speech == Speech::Cooperative && !self.owned.is_subset(&owned);
+                let gives_up = self.client_protocol == ClientProtocol::Cooperative && !self.owned.is_subset(&owned);
                 (self.owned, self.stage) = (owned, if gives_up { Stage::Joining } else { Stage::Member });
             }
-            ResponseKind::SyncGroup(response) => self.has_to_join(response.error_code),
-            ResponseKind::Heartbeat(response) if response.error_code != 0 => self.has_to_join(response.error_code),
+            ResponseKind::SyncGroup(response) => self.on_error(response.error_code),
+            ResponseKind::Heartbeat(response) if response.error_code != 0 => self.on_error(response.error_code),
             _ => {}
         }
     }
 
-    fn has_joined(&mut self, response: &JoinGroupResponse) {
+    fn on_join(&mut self, response: &JoinGroupResponse) {
         match response.error_code {
             0 => {
                 self.id = response.member_id.to_string();
                 self.epoch = response.generation_id;
                 let leads = response.leader == response.member_id && !response.skip_assignment;
                 let members = if leads { response.members.as_slice() } else { &[] };
-                let said = members.iter().map(|member| {
-                    let said = Subscription::read(&member.metadata).and_then(|read| read.details).expect("it is whole");
-                    (member.member_id.to_string(), said.owned.into_iter().map(|(_, partition)| partition).collect())
+                let declared = members.iter().map(|member| {
+                    let declared =
+                        Subscription::read(&member.metadata).and_then(|read| read.details).expect("it is whole");
+                    (member.member_id.to_string(), declared.owned.into_iter().map(|(_, partition)| partition).collect())
                 });
-                self.stage = Stage::Syncing(shared_out(&said.collect()));
+                self.stage = Stage::Syncing(round_robin(&declared.collect()));
             }
             code if code == ResponseError::MemberIdRequired.code() => self.id = response.member_id.to_string(),
-            code => self.has_to_join(code),
+            code => self.on_error(code),
         }
     }
 
     /// Prepares to rejoin. After `REBALANCE_IN_PROGRESS` the client retains its partitions until then; any other error
     /// means that it has lost them.
-    fn has_to_join(&mut self, code: i16) {
+    fn on_error(&mut self, code: i16) {
         self.stage = Stage::Joining;
         if code != ResponseError::RebalanceInProgress.code() {
             self.owned.clear();
@@ -310,7 +315,7 @@ impl Client {
         }
     }
 
-    fn was_told(&mut self, response: ConsumerGroupHeartbeatResponse) {
+    fn on_heartbeat(&mut self, response: ConsumerGroupHeartbeatResponse) {
         if response.error_code != 0 {
             (self.epoch, self.stage) = (0, Stage::Joining);
             return self.owned.clear();
@@ -323,7 +328,7 @@ impl Client {
 }
 
 /// Computes the leader's assignment: round-robin, but without the partitions that another member still owns.
-fn shared_out(members: &BTreeMap<String, BTreeSet<i32>>) -> Vec<(String, Bytes)> {
+fn round_robin(members: &BTreeMap<String, BTreeSet<i32>>) -> Vec<(String, Bytes)> {
     let ids: Vec<&String> = members.keys().collect();
     let share = |(index, id): (usize, &&String)| {
         let is_its = |partition: &i32| usize::try_from(*partition).is_ok_and(|turn| turn % ids.len() == index);

@@ -13,7 +13,7 @@ use kafka_protocol::messages::{
 };
 
 use super::{begin, connection_delay, end, end_parked, mutate};
-use crate::api::machine::{ConnectionId, Context, Machine, Outcome, Ticket};
+use crate::api::machine::{ConnectionId, Context, Machine, Outcome, RequestId};
 use crate::api::quota::throttle_time;
 use crate::api::security::Principal;
 use crate::storage::config::Settings;
@@ -35,7 +35,7 @@ fn machine(entity: &[(&str, &str)], key: &str, value: f64) -> Machine {
 fn cx(client_id: &str, version: i16) -> Context {
     Context {
         now: 0,
-        ticket: Ticket(1),
+        request_id: RequestId(1),
         connection: ConnectionId(1),
         broker: 1,
         listener: "PLAINTEXT".to_owned(),
@@ -53,10 +53,10 @@ fn produce(bytes: usize) -> RequestKind {
 }
 
 /// Runs a request and its response through the quotas, and returns the throttle time in milliseconds.
-fn ask(machine: &mut Machine, cx: &Context, mut body: RequestKind, reply: impl Into<ResponseKind>) -> u128 {
+fn throttle_of(machine: &mut Machine, cx: &Context, mut body: RequestKind, reply: impl Into<ResponseKind>) -> u128 {
     let mut outcome = Outcome::Reply(Box::new(reply.into()));
     let pending = begin(machine, cx, &mut body, 0).unwrap();
-    end(machine, cx.ticket, pending, &mut outcome);
+    end(machine, cx.request_id, pending, &mut outcome);
     match outcome {
         Outcome::Reply(response) => throttle_time(&response).unwrap_or_default().as_millis(),
         other => panic!("{other:?}"),
@@ -73,18 +73,18 @@ fn without_a_quota_nothing_is_counted() {
 #[test]
 fn who_produces_too_much_is_told_to_wait_and_others_are_not() {
     let mut machine = machine(&[("client-id", "c")], "producer_byte_rate", 1000.0);
-    assert_eq!(ask(&mut machine, &cx("c", 9), produce(10_000), ProduceResponse::default()), 0);
-    assert_eq!(ask(&mut machine, &cx("d", 9), produce(90_000), ProduceResponse::default()), 0);
-    assert_eq!(ask(&mut machine, &cx("c", 9), produce(500), ProduceResponse::default()), 500);
+    assert_eq!(throttle_of(&mut machine, &cx("c", 9), produce(10_000), ProduceResponse::default()), 0);
+    assert_eq!(throttle_of(&mut machine, &cx("d", 9), produce(90_000), ProduceResponse::default()), 0);
+    assert_eq!(throttle_of(&mut machine, &cx("c", 9), produce(500), ProduceResponse::default()), 500);
     machine.tick(11_500);
-    assert_eq!(ask(&mut machine, &cx("c", 9), produce(500), ProduceResponse::default()), 0);
+    assert_eq!(throttle_of(&mut machine, &cx("c", 9), produce(500), ProduceResponse::default()), 0);
 }
 
 #[test]
 fn a_produce_without_a_reply_mutes_its_connection() {
     let mut machine = machine(&[("user", "ANONYMOUS")], "producer_byte_rate", 1000.0);
     let pending = begin(&mut machine, &cx("c", 9), &mut produce(12_000), 0).unwrap();
-    assert_eq!(end(&mut machine, Ticket(1), pending, &mut Outcome::Silent), 2000);
+    assert_eq!(end(&mut machine, RequestId(1), pending, &mut Outcome::NoResponse), 2000);
 }
 
 fn fetched(bytes: usize) -> FetchResponse {
@@ -99,12 +99,12 @@ fn a_fetch_over_its_quota_gets_nothing_and_counts_for_nothing() {
     let mut body: RequestKind = FetchRequest::default().with_max_bytes(1 << 20).into();
     let pending = begin(&mut machine, &cx("c", 12), &mut body, 0).unwrap();
     assert!(matches!(&body, RequestKind::Fetch(fetch) if fetch.max_bytes == 10_000));
-    assert_eq!(end(&mut machine, Ticket(1), pending.clone(), &mut Outcome::Parked), 0);
+    assert_eq!(end(&mut machine, RequestId(1), pending.clone(), &mut Outcome::Parked), 0);
     let mut response = fetched(15_000).into();
-    end_parked(&mut machine, Ticket(1), &mut response);
+    end_parked(&mut machine, RequestId(1), &mut response);
     let ResponseKind::Fetch(response) = response else { panic!("another kind") };
     assert_eq!((response.throttle_time_ms, response.session_id, response.responses.len()), (5000, 7, 0));
-    assert_eq!(ask(&mut machine, &cx("c", 12), body, fetched(10_000)), 0);
+    assert_eq!(throttle_of(&mut machine, &cx("c", 12), body, fetched(10_000)), 0);
 }
 
 #[test]
@@ -112,9 +112,9 @@ fn who_takes_too_much_time_waits_at_most_a_window() {
     let mut machine = machine(&[("user", "ANONYMOUS")], "request_percentage", 1.0);
     let heartbeat = || RequestKind::from(HeartbeatRequest::default());
     begin(&mut machine, &cx("c", 4), &mut heartbeat(), 80_000_000);
-    assert_eq!(ask(&mut machine, &cx("c", 4), heartbeat(), HeartbeatResponse::default()), 0);
+    assert_eq!(throttle_of(&mut machine, &cx("c", 4), heartbeat(), HeartbeatResponse::default()), 0);
     begin(&mut machine, &cx("c", 4), &mut heartbeat(), 50_000_000);
-    assert_eq!(ask(&mut machine, &cx("c", 4), heartbeat(), HeartbeatResponse::default()), 1000);
+    assert_eq!(throttle_of(&mut machine, &cx("c", 4), heartbeat(), HeartbeatResponse::default()), 1000);
 }
 
 #[test]

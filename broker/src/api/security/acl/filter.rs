@@ -51,15 +51,15 @@ impl Filter {
     }
 
     /// Whether the filter matches an ACL.
-    pub(super) fn means(&self, acl: &AclBinding) -> bool {
-        self.means_resource(acl)
+    pub(super) fn matches(&self, acl: &AclBinding) -> bool {
+        self.matches_resource(acl)
             && self.principal.as_ref().is_none_or(|principal| *principal == acl.principal)
             && self.host.as_ref().is_none_or(|host| *host == acl.host)
             && [ANY, acl.operation as i8].contains(&self.operation)
             && [ANY, acl.permission].contains(&self.permission)
     }
 
-    fn means_resource(&self, acl: &AclBinding) -> bool {
+    fn matches_resource(&self, acl: &AclBinding) -> bool {
         if ![ANY, acl.resource_type as i8].contains(&self.resource_type) {
             return false;
         }

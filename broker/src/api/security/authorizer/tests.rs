@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use proptest::prelude::*;
 
-use super::{Authorizer, Who};
+use super::{Authorizer, Client};
 use crate::api::security::Principal;
 use crate::storage::metadata::acl::{ALLOW, AclBinding, Acls, DENY, LITERAL, Operation, PREFIXED, ResourceType};
 
@@ -37,32 +37,32 @@ fn acls(bindings: &[AclBinding]) -> Acls {
     acls
 }
 
-fn may(authorizer: &Authorizer, acls: &Acls, user: &str, operation: Operation, topic: &str) -> bool {
-    let who = Who { principal: &Principal::user(user), peer: HERE };
-    authorizer.decide(acls, who, operation, ResourceType::Topic, topic)
+fn allowed(authorizer: &Authorizer, acls: &Acls, user: &str, operation: Operation, topic: &str) -> bool {
+    let client = Client { principal: &Principal::user(user), peer: HERE };
+    authorizer.decide(acls, client, operation, ResourceType::Topic, topic)
 }
 
 #[test]
 fn without_an_authorizer_everybody_may_everything() {
     let denied = acls(&[acl(LITERAL, "t", "User:*", Operation::All, DENY)]);
-    assert!(may(&Authorizer::new(&BTreeMap::new()), &denied, "alice", Operation::Read, "t"));
+    assert!(allowed(&Authorizer::new(&BTreeMap::new()), &denied, "alice", Operation::Read, "t"));
 }
 
 #[test]
 fn a_super_user_may_what_is_denied() {
     let authorizer = authorizer(&[("super.users", "User:admin; User:root")]);
     let denied = acls(&[acl(LITERAL, "t", "User:*", Operation::All, DENY)]);
-    assert!(may(&authorizer, &denied, "root", Operation::Read, "t"));
-    assert!(!may(&authorizer, &denied, "alice", Operation::Read, "t"));
+    assert!(allowed(&authorizer, &denied, "root", Operation::Read, "t"));
+    assert!(!allowed(&authorizer, &denied, "alice", Operation::Read, "t"));
 }
 
 #[test]
 fn without_an_acl_about_the_resource_the_setting_decides() {
     let lenient = authorizer(&[("allow.everyone.if.no.acl.found", "true")]);
     let known = acls(&[acl(LITERAL, "t", "User:bob", Operation::Read, ALLOW)]);
-    assert!(may(&lenient, &known, "alice", Operation::Read, "other"));
-    assert!(!may(&lenient, &known, "alice", Operation::Read, "t"));
-    assert!(!may(&authorizer(&[]), &known, "alice", Operation::Read, "other"));
+    assert!(allowed(&lenient, &known, "alice", Operation::Read, "other"));
+    assert!(!allowed(&lenient, &known, "alice", Operation::Read, "t"));
+    assert!(!allowed(&authorizer(&[]), &known, "alice", Operation::Read, "other"));
 }
 
 #[test]
@@ -71,40 +71,40 @@ fn what_denies_outweighs_what_allows() {
         acl(LITERAL, "orders", "User:alice", Operation::Read, ALLOW),
         acl(PREFIXED, "ord", "User:*", Operation::Read, DENY),
     ]);
-    assert!(!may(&authorizer(&[]), &both, "alice", Operation::Read, "orders"));
+    assert!(!allowed(&authorizer(&[]), &both, "alice", Operation::Read, "orders"));
 }
 
 #[test]
 fn to_read_is_to_describe_but_not_to_read_is_not_not_to_describe() {
     let (strict, lenient) = (authorizer(&[]), authorizer(&[("allow.everyone.if.no.acl.found", "true")]));
     let read = acls(&[acl(LITERAL, "t", "User:alice", Operation::Read, ALLOW)]);
-    assert!(may(&strict, &read, "alice", Operation::Describe, "t"));
-    assert!(!may(&strict, &read, "alice", Operation::DescribeConfigs, "t"));
+    assert!(allowed(&strict, &read, "alice", Operation::Describe, "t"));
+    assert!(!allowed(&strict, &read, "alice", Operation::DescribeConfigs, "t"));
     let mixed = acls(&[
         acl(LITERAL, "t", "User:alice", Operation::Read, DENY),
         acl(LITERAL, "*", "User:alice", Operation::AlterConfigs, ALLOW),
         acl(LITERAL, "*", "User:alice", Operation::Write, ALLOW),
     ]);
-    assert!(may(&lenient, &mixed, "alice", Operation::Describe, "t"));
-    assert!(may(&lenient, &mixed, "alice", Operation::DescribeConfigs, "t"));
-    assert!(!may(&lenient, &mixed, "alice", Operation::Read, "t"));
+    assert!(allowed(&lenient, &mixed, "alice", Operation::Describe, "t"));
+    assert!(allowed(&lenient, &mixed, "alice", Operation::DescribeConfigs, "t"));
+    assert!(!allowed(&lenient, &mixed, "alice", Operation::Read, "t"));
 }
 
 #[test]
 fn an_acl_of_another_host_says_nothing() {
     let mut there = acl(LITERAL, "t", "User:alice", Operation::Read, ALLOW);
     there.host = "10.0.0.1".to_owned();
-    assert!(!may(&authorizer(&[]), &acls(&[there.clone()]), "alice", Operation::Read, "t"));
+    assert!(!allowed(&authorizer(&[]), &acls(&[there.clone()]), "alice", Operation::Read, "t"));
     there.host = "127.0.0.1".to_owned();
-    assert!(may(&authorizer(&[]), &acls(&[there]), "alice", Operation::Read, "t"));
+    assert!(allowed(&authorizer(&[]), &acls(&[there]), "alice", Operation::Read, "t"));
 }
 
 #[test]
 fn any_topic_is_found_unless_all_that_allows_is_outweighed() {
     let strict = authorizer(&[]);
     let any = |bindings: &[AclBinding]| {
-        let who = Who { principal: &Principal::user("alice"), peer: HERE };
-        strict.decide_any(&acls(bindings), who, Operation::Write, ResourceType::Topic)
+        let client = Client { principal: &Principal::user("alice"), peer: HERE };
+        strict.decide_any(&acls(bindings), client, Operation::Write, ResourceType::Topic)
     };
     let write = |pattern, name, permission| acl(pattern, name, "User:alice", Operation::Write, permission);
     assert!(!any(&[]));
@@ -149,7 +149,7 @@ fn any_acl() -> impl Strategy<Value = AclBinding> {
     let users = prop::sample::select(vec!["User:*", "User:alice", "User:bob", "Group:alice"]);
     let patterns = prop::sample::select(vec![LITERAL, PREFIXED]);
     let permissions = prop::sample::select(vec![ALLOW, DENY]);
-    (patterns, names, users, prop::sample::select(Operation::EACH.to_vec()), permissions)
+    (patterns, names, users, prop::sample::select(Operation::ALL.to_vec()), permissions)
         .prop_map(|(pattern, name, user, operation, permission)| acl(pattern, name, user, operation, permission))
 }
 
@@ -157,23 +157,23 @@ proptest! {
     #[test]
     fn the_index_decides_as_a_look_at_every_acl_does(
         bindings in prop::collection::vec(any_acl(), 0..12),
-        gone in prop::collection::vec(any::<prop::sample::Index>(), 0..4),
-        operation in prop::sample::select(Operation::EACH.to_vec()),
+        removed in prop::collection::vec(any::<prop::sample::Index>(), 0..4),
+        operation in prop::sample::select(Operation::ALL.to_vec()),
         name in prop::sample::select(vec!["a", "ab", "abc", "abcd", "b", "c", "äbc", "*"]),
         if_none: bool,
     ) {
         let mut index = acls(&bindings);
         let mut left = bindings.clone();
-        for at in gone {
+        for at in removed {
             if !bindings.is_empty() {
-                let gone = at.get(&bindings);
-                index.remove(gone);
-                left.retain(|known| known != gone);
+                let removed = at.get(&bindings);
+                index.remove(removed);
+                left.retain(|known| known != removed);
             }
         }
         let authorizer = authorizer(&[("allow.everyone.if.no.acl.found", if if_none { "true" } else { "false" })]);
         prop_assert_eq!(
-            may(&authorizer, &index, "alice", operation, name),
+            allowed(&authorizer, &index, "alice", operation, name),
             naive(&left, "alice", operation, name, if_none),
         );
     }

@@ -6,7 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Map, Value};
 
-use super::{Refused, Step};
+use super::{AuthFailure, Step};
 use crate::protocol::Timestamp;
 
 /// Validates tokens according to the `unsecuredValidator…` options of the listener's JAAS config.
@@ -32,27 +32,27 @@ impl Validator {
     }
 
     /// Validates a token, and returns its principal name and its expiry time.
-    fn judge(&self, token: &str, now: Timestamp) -> Result<(String, Timestamp), Fault> {
-        let claims = claims(token).ok_or(Fault::Token)?;
-        let Some(Value::String(name)) = claims.get(&self.principal_claim) else { return Err(Fault::Token) };
-        let ends = millis(claims.get("exp"))?.ok_or(Fault::Token)?;
+    fn validate(&self, token: &str, now: Timestamp) -> Result<(String, Timestamp), TokenError> {
+        let claims = claims(token).ok_or(TokenError::Token)?;
+        let Some(Value::String(name)) = claims.get(&self.principal_claim) else { return Err(TokenError::Token) };
+        let ends = millis(claims.get("exp"))?.ok_or(TokenError::Token)?;
         let issued = millis(claims.get("iat"))?;
         if issued.is_some_and(|issued| issued > now + self.clock_skew || issued >= ends) {
-            return Err(Fault::Token);
+            return Err(TokenError::Token);
         }
         if now - self.clock_skew >= ends {
-            return Err(Fault::Token);
+            return Err(TokenError::Token);
         }
         let scope = scope(claims.get(&self.scope_claim));
         if !self.required_scope.is_subset(&scope) {
             let required: Vec<&str> = self.required_scope.iter().map(String::as_str).collect();
-            return Err(Fault::Scope(required.join(" ")));
+            return Err(TokenError::Scope(required.join(" ")));
         }
         Ok((name.clone(), ends))
     }
 }
 
-enum Fault {
+enum TokenError {
     Token,
     Scope(String),
 }
@@ -65,26 +65,31 @@ pub(super) struct OauthServer {
 }
 
 impl OauthServer {
-    pub(super) fn evaluate(&mut self, validator: &Validator, now: Timestamp, message: &[u8]) -> Result<Step, Refused> {
+    pub(super) fn evaluate(
+        &mut self,
+        validator: &Validator,
+        now: Timestamp,
+        message: &[u8],
+    ) -> Result<Step, AuthFailure> {
         if message == b"\x01"
             && let Some(error) = self.error.take()
         {
-            return Err(Refused::Told(error));
+            return Err(AuthFailure::Reported(error));
         }
-        let (authorization_id, token) = initial_response(message).ok_or(Refused::Untold)?;
-        let (name, ends) = match validator.judge(&token, now) {
+        let (authorization_id, token) = initial_response(message).ok_or(AuthFailure::InvalidCredentials)?;
+        let (name, ends) = match validator.validate(&token, now) {
             Ok(known) => known,
-            Err(fault) => {
-                let error = match fault {
-                    Fault::Token => r#"{"status":"invalid_token"}"#.to_owned(),
-                    Fault::Scope(scope) => format!(r#"{{"status":"insufficient_scope", "scope":"{scope}"}}"#),
+            Err(token_error) => {
+                let error = match token_error {
+                    TokenError::Token => r#"{"status":"invalid_token"}"#.to_owned(),
+                    TokenError::Scope(scope) => format!(r#"{{"status":"insufficient_scope", "scope":"{scope}"}}"#),
                 };
                 self.error = Some(error.clone());
                 return Ok(Step::Challenge(error.into_bytes()));
             }
         };
         if !authorization_id.is_empty() && authorization_id != name {
-            return Err(Refused::Told(format!(
+            return Err(AuthFailure::Reported(format!(
                 "Authentication failed: Client requested an authorization id ({authorization_id}) that is different \
                  from the token's principal name ({name})"
             )));
@@ -122,9 +127,9 @@ fn claims(token: &str) -> Option<Map<String, Value>> {
 }
 
 /// Converts an optional claim from seconds to milliseconds.
-fn millis(claim: Option<&Value>) -> Result<Option<Timestamp>, Fault> {
+fn millis(claim: Option<&Value>) -> Result<Option<Timestamp>, TokenError> {
     let Some(claim) = claim else { return Ok(None) };
-    let seconds = claim.as_f64().ok_or(Fault::Token)?;
+    let seconds = claim.as_f64().ok_or(TokenError::Token)?;
     #[expect(clippy::cast_possible_truncation, reason = "a time beyond any calendar saturates")]
     let millis = (seconds * 1000.0).round() as i64;
     Ok(Some(millis))

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use super::{Refused, Step};
+use super::{AuthFailure, Step};
 use crate::storage::config::secret::Secret;
 
 /// Verifies a token of the form `[authorization id] NUL username NUL password`.
-pub(super) fn evaluate(users: &BTreeMap<String, Secret>, token: &[u8]) -> Result<Step, Refused> {
-    let refused = |why: &str| Err(Refused::Told(format!("Authentication failed: {why}")));
+pub(super) fn evaluate(users: &BTreeMap<String, Secret>, token: &[u8]) -> Result<Step, AuthFailure> {
+    let refused = |why: &str| Err(AuthFailure::Reported(format!("Authentication failed: {why}")));
     let text = String::from_utf8_lossy(token);
     let parts: Vec<&str> = text.split('\0').collect();
     let [authorization_id, name, password] = parts[..] else {
         // Kafka's message reports at most four tokens.
         let got = parts.len().min(4);
-        return Err(Refused::Told(format!("Invalid SASL/PLAIN response: expected 3 tokens, got {got}")));
+        return Err(AuthFailure::Reported(format!("Invalid SASL/PLAIN response: expected 3 tokens, got {got}")));
     };
     if name.is_empty() {
         return refused("username not specified");

@@ -17,7 +17,7 @@ pub(crate) struct SaslSettings {
     pub(super) users: BTreeMap<String, Secret>,
     pub(super) validator: Validator,
     /// The maximum session lifetime (`connections.max.reauth.ms`) of each enabled mechanism that has one.
-    longest_session: Vec<(Mechanism, Timestamp)>,
+    max_lifetime: Vec<(Mechanism, Timestamp)>,
 }
 
 impl SaslSettings {
@@ -34,7 +34,7 @@ impl SaslSettings {
         let is_enabled = |mechanism: &Mechanism| {
             enabled.is_none_or(|text| text.split(',').any(|name| name.trim() == mechanism.name()))
         };
-        let mechanisms: Vec<Mechanism> = Mechanism::EACH.into_iter().filter(is_enabled).collect();
+        let mechanisms: Vec<Mechanism> = Mechanism::ALL.into_iter().filter(is_enabled).collect();
         let options =
             |mechanism| find(Some(mechanism), "sasl.jaas.config").map(|text| jaas::options(text)).unwrap_or_default();
         let mut users = users.clone();
@@ -43,16 +43,16 @@ impl SaslSettings {
                 users.insert(user.to_owned(), Secret(password));
             }
         }
-        let longest = |mechanism: &Mechanism| {
+        let max_lifetime_of = |mechanism: &Mechanism| {
             let text = find(Some(*mechanism), "connections.max.reauth.ms")?;
             Some((*mechanism, text.trim().parse().ok().filter(|limit| *limit > 0)?))
         };
-        let longest_session = mechanisms.iter().filter_map(longest).collect();
-        Self { mechanisms, users, validator: Validator::new(&options(Mechanism::OauthBearer)), longest_session }
+        let max_lifetime = mechanisms.iter().filter_map(max_lifetime_of).collect();
+        Self { mechanisms, users, validator: Validator::new(&options(Mechanism::OauthBearer)), max_lifetime }
     }
 
     /// Returns the maximum session lifetime in milliseconds, if there is one.
-    pub(super) fn longest_session(&self, mechanism: Mechanism) -> Option<Timestamp> {
-        self.longest_session.iter().find(|(known, _)| *known == mechanism).map(|(_, limit)| *limit)
+    pub(super) fn max_lifetime(&self, mechanism: Mechanism) -> Option<Timestamp> {
+        self.max_lifetime.iter().find(|(known, _)| *known == mechanism).map(|(_, limit)| *limit)
     }
 }

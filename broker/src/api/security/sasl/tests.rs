@@ -15,7 +15,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{Connection, ConnectionId, Machine, Outcome, Ticket};
+use crate::api::machine::{Connection, ConnectionId, Machine, Outcome, RequestId};
 use crate::storage::config::Settings;
 use crate::storage::config::secret::Secret;
 use crate::storage::log::Logs;
@@ -48,13 +48,13 @@ impl Client {
     }
 
     fn send(&mut self, version: i16, body: impl Into<RequestKind>) -> Outcome {
-        let request = Request { ticket: Ticket(1), version, client_id: "test".to_owned(), body: body.into() };
+        let request = Request { request_id: RequestId(1), version, client_id: "test".to_owned(), body: body.into() };
         self.machine.handle(self.now, &mut self.connection, request)
     }
 
     fn handshake(&mut self, version: i16, mechanism: &'static str) -> (SaslHandshakeResponse, Delay) {
         let request = SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str(mechanism));
-        match answer(self.send(version, request)) {
+        match unwrap_reply(self.send(version, request)) {
             (ResponseKind::SaslHandshake(response), after) => (response, after),
             other => panic!("{other:?}"),
         }
@@ -62,7 +62,7 @@ impl Client {
 
     fn token(&mut self, token: impl AsRef<[u8]>) -> SaslAuthenticateResponse {
         let request = SaslAuthenticateRequest::default().with_auth_bytes(Bytes::copy_from_slice(token.as_ref()));
-        match answer(self.send(2, request)) {
+        match unwrap_reply(self.send(2, request)) {
             (ResponseKind::SaslAuthenticate(response), after) => {
                 assert_eq!(after.is_some(), response.error_code == ResponseError::SaslAuthenticationFailed.code());
                 response
@@ -72,10 +72,10 @@ impl Client {
     }
 }
 
-fn answer(outcome: Outcome) -> (ResponseKind, Delay) {
+fn unwrap_reply(outcome: Outcome) -> (ResponseKind, Delay) {
     match outcome {
         Outcome::Reply(response) => (*response, None),
-        Outcome::Last { response, after } => (*response, Some(after)),
+        Outcome::ReplyThenClose { response, after } => (*response, Some(after)),
         other => panic!("no answer: {other:?}"),
     }
 }
@@ -91,7 +91,7 @@ fn nothing_else_is_answered_before_a_client_has_said_who_it_is() {
     let mut client = Client::new(&[]);
     assert!(matches!(client.send(0, ApiVersionsRequest::default()), Outcome::Reply(_)));
     assert_eq!(client.handshake(1, "PLAIN").0.error_code, 0);
-    let (response, after) = answer(client.send(0, ApiVersionsRequest::default()));
+    let (response, after) = unwrap_reply(client.send(0, ApiVersionsRequest::default()));
     assert!(after.is_some());
     assert!(matches!(response, ResponseKind::ApiVersions(response) if response.error_code == 34));
 }
@@ -141,8 +141,8 @@ fn tokens_without_a_header_follow_the_first_version_of_the_handshake() {
     let mut client = Client::new(&[]);
     client.handshake(0, "PLAIN");
     assert!(client.connection.sasl.takes_raw_tokens());
-    let answer = super::raw_token(&client.machine, &mut client.connection, START, b"\0alice\0secret");
-    assert_eq!(answer, Some(Vec::new()));
+    let response = super::raw_token(&client.machine, &mut client.connection, START, b"\0alice\0secret");
+    assert_eq!(response, Some(Vec::new()));
     assert!(!client.connection.sasl.takes_raw_tokens());
     assert!(matches!(client.send(0, ApiVersionsRequest::default()), Outcome::Reply(_)));
 }
@@ -192,9 +192,9 @@ fn a_token_that_will_not_do_is_refused_after_the_client_has_heard_of_it() {
     for claims in [expired, from_later, r#"{"sub":"alice"}"#, r#"{"exp":2000}"#, r#"{"sub":1,"exp":2000}"#, "{"] {
         let mut client = Client::new(&[]);
         client.handshake(1, "OAUTHBEARER");
-        let heard = client.token(bearer(claims));
-        assert_eq!(heard.error_code, 0);
-        assert_eq!(*heard.auth_bytes, *br#"{"status":"invalid_token"}"#, "{claims}");
+        let challenge = client.token(bearer(claims));
+        assert_eq!(challenge.error_code, 0);
+        assert_eq!(*challenge.auth_bytes, *br#"{"status":"invalid_token"}"#, "{claims}");
         assert_eq!(message(&client.token("\x01")), r#"{"status":"invalid_token"}"#);
     }
 }
@@ -205,8 +205,8 @@ fn a_required_scope_and_another_claim_for_the_name_can_be_asked_for() {
     let configs = [("listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config", jaas)];
     let mut client = Client::new(&configs);
     client.handshake(1, "OAUTHBEARER");
-    let heard = client.token(bearer(r#"{"name":"bob","exp":2000,"scope":["a"]}"#));
-    assert_eq!(*heard.auth_bytes, *br#"{"status":"insufficient_scope", "scope":"a b"}"#);
+    let challenge = client.token(bearer(r#"{"name":"bob","exp":2000,"scope":["a"]}"#));
+    assert_eq!(*challenge.auth_bytes, *br#"{"status":"insufficient_scope", "scope":"a b"}"#);
     let mut client = Client::new(&configs);
     client.handshake(1, "OAUTHBEARER");
     assert_eq!(client.token(bearer(r#"{"name":"bob","exp":2000,"scope":"c b a"}"#)).error_code, 0);

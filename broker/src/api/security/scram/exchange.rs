@@ -11,7 +11,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 
 use super::MIN_ITERATIONS;
 use super::hash::Hash;
-use crate::api::security::sasl::{Mechanism, Refused, Step};
+use crate::api::security::sasl::{AuthFailure, Mechanism, Step};
 use crate::storage::metadata::scram::ScramCredential;
 
 /// The server state of a SCRAM exchange.
@@ -20,12 +20,12 @@ pub(crate) struct ScramServer {
     hash: Hash,
     /// The server's part of the nonce.
     nonce: String,
-    begun: Option<Begun>,
+    state: Option<Challenge>,
 }
 
 /// The state after the server-first message.
 #[derive(Debug)]
-struct Begun {
+struct Challenge {
     user: String,
     credential: ScramCredential,
     /// The combined nonce of the client and the server.
@@ -37,7 +37,7 @@ struct Begun {
 impl ScramServer {
     pub(crate) fn new(mechanism: Mechanism) -> Self {
         let hash = if mechanism == Mechanism::Scram512 { Hash::Sha512 } else { Hash::Sha256 };
-        Self { hash, nonce: uuid::Uuid::new_v4().simple().to_string(), begun: None }
+        Self { hash, nonce: uuid::Uuid::new_v4().simple().to_string(), state: None }
     }
 
     /// Evaluates the client's next message.
@@ -45,61 +45,61 @@ impl ScramServer {
         &mut self,
         users: &BTreeMap<(String, i8), ScramCredential>,
         message: &[u8],
-    ) -> Result<Step, Refused> {
-        let message = std::str::from_utf8(message).map_err(|_| Refused::Untold)?;
-        match self.begun.take() {
+    ) -> Result<Step, AuthFailure> {
+        let message = std::str::from_utf8(message).map_err(|_| AuthFailure::InvalidCredentials)?;
+        match self.state.take() {
             None => self.first(users, message),
-            Some(begun) => self.last(&begun, message),
+            Some(state) => self.last(&state, message),
         }
     }
 
-    fn first(&mut self, users: &BTreeMap<(String, i8), ScramCredential>, message: &str) -> Result<Step, Refused> {
-        let first = First::parse(message).ok_or(Refused::Untold)?;
+    fn first(&mut self, users: &BTreeMap<(String, i8), ScramCredential>, message: &str) -> Result<Step, AuthFailure> {
+        let first = ClientFirst::parse(message).ok_or(AuthFailure::InvalidCredentials)?;
         if first.extensions.iter().any(|(key, value)| *key == "tokenauth" && value.eq_ignore_ascii_case("true")) {
-            return Err(Refused::Untold);
+            return Err(AuthFailure::InvalidCredentials);
         }
         let known = users.get(&(first.user.clone(), self.hash as i8));
-        let credential = known.ok_or(Refused::Untold)?;
+        let credential = known.ok_or(AuthFailure::InvalidCredentials)?;
         if !first.authorization_id.is_empty() && first.authorization_id != first.user {
             let why = "Authentication failed: Client requested an authorization id that is different from username";
-            return Err(Refused::Told(why.to_owned()));
+            return Err(AuthFailure::Reported(why.to_owned()));
         }
         if credential.iterations < MIN_ITERATIONS {
-            return Err(Refused::Untold);
+            return Err(AuthFailure::InvalidCredentials);
         }
         let nonce = format!("{}{}", first.nonce, self.nonce);
-        let answer = format!("r={nonce},s={},i={}", BASE64.encode(&credential.salt), credential.iterations);
-        let messages = format!("{},{answer}", first.bare);
-        self.begun = Some(Begun { user: first.user, credential: credential.clone(), nonce, messages });
-        Ok(Step::Challenge(answer.into_bytes()))
+        let response = format!("r={nonce},s={},i={}", BASE64.encode(&credential.salt), credential.iterations);
+        let messages = format!("{},{response}", first.bare);
+        self.state = Some(Challenge { user: first.user, credential: credential.clone(), nonce, messages });
+        Ok(Step::Challenge(response.into_bytes()))
     }
 
-    fn last(&self, begun: &Begun, message: &str) -> Result<Step, Refused> {
-        let (without_proof, proof) = message.rsplit_once(",p=").ok_or(Refused::Untold)?;
+    fn last(&self, state: &Challenge, message: &str) -> Result<Step, AuthFailure> {
+        let (without_proof, proof) = message.rsplit_once(",p=").ok_or(AuthFailure::InvalidCredentials)?;
         let mut parts = without_proof.split(',');
         let binding = parts.next().and_then(|part| part.strip_prefix("c="));
         let nonce = parts.next().and_then(|part| part.strip_prefix("r="));
-        if binding.is_none() || nonce != Some(&begun.nonce) {
-            return Err(Refused::Untold);
+        if binding.is_none() || nonce != Some(&state.nonce) {
+            return Err(AuthFailure::InvalidCredentials);
         }
-        let proof = BASE64.decode(proof).map_err(|_| Refused::Untold)?;
-        let signed = format!("{},{without_proof}", begun.messages);
-        let signature = self.hash.hmac(&begun.credential.stored_key, signed.as_bytes());
+        let proof = BASE64.decode(proof).map_err(|_| AuthFailure::InvalidCredentials)?;
+        let signed = format!("{},{without_proof}", state.messages);
+        let signature = self.hash.hmac(&state.credential.stored_key, signed.as_bytes());
         if proof.len() != signature.len() {
-            return Err(Refused::Untold);
+            return Err(AuthFailure::InvalidCredentials);
         }
         let client_key: Vec<u8> = proof.iter().zip(&signature).map(|(a, b)| a ^ b).collect();
-        if self.hash.digest(&client_key) != begun.credential.stored_key {
-            return Err(Refused::Untold);
+        if self.hash.digest(&client_key) != state.credential.stored_key {
+            return Err(AuthFailure::InvalidCredentials);
         }
-        let verifier = self.hash.hmac(&begun.credential.server_key, signed.as_bytes());
+        let verifier = self.hash.hmac(&state.credential.server_key, signed.as_bytes());
         let last = format!("v={}", BASE64.encode(verifier)).into_bytes();
-        Ok(Step::Done { last, name: begun.user.clone(), credential_ends: None })
+        Ok(Step::Done { last, name: state.user.clone(), credential_ends: None })
     }
 }
 
 /// The client-first message: `n,[a=id],n=name,r=nonce[,key=value…]`.
-struct First<'a> {
+struct ClientFirst<'a> {
     authorization_id: String,
     user: String,
     nonce: &'a str,
@@ -108,7 +108,7 @@ struct First<'a> {
     bare: &'a str,
 }
 
-impl<'a> First<'a> {
+impl<'a> ClientFirst<'a> {
     fn parse(message: &'a str) -> Option<Self> {
         let (authorization_id, bare) = message.strip_prefix("n,")?.split_once(',')?;
         let authorization_id = match authorization_id {

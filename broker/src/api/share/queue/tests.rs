@@ -8,8 +8,8 @@ fn member(name: &str) -> Arc<str> {
     Arc::from(name)
 }
 
-fn verdict(first: i64, last: i64, kinds: &[i8]) -> Verdict {
-    Verdict { first, last, kinds: kinds.to_vec() }
+fn ack(first: i64, last: i64, kinds: &[i8]) -> AckBatch {
+    AckBatch { first, last, kinds: kinds.to_vec() }
 }
 
 #[test]
@@ -17,16 +17,16 @@ fn two_members_never_hold_the_same_record() {
     let mut queue = Queue::new(0);
     assert_eq!(queue.acquire(&member("a"), 10, 0..3), [Acquired { first: 0, last: 2, deliveries: 1 }]);
     assert_eq!(queue.acquire(&member("b"), 10, 0..5), [Acquired { first: 3, last: 4, deliveries: 1 }]);
-    assert_eq!(queue.acknowledge("b", &[verdict(0, 0, &[1])], LIMIT, 99), Err(ResponseError::InvalidRecordState));
+    assert_eq!(queue.acknowledge("b", &[ack(0, 0, &[1])], LIMIT, 99), Err(ResponseError::InvalidRecordState));
 }
 
 #[test]
 fn the_start_moves_over_what_is_dealt_with() {
     let mut queue = Queue::new(0);
     queue.acquire(&member("a"), 10, 0..4);
-    assert_eq!(queue.acknowledge("a", &[verdict(1, 2, &[1, 3])], LIMIT, 99), Ok(()));
+    assert_eq!(queue.acknowledge("a", &[ack(1, 2, &[1, 3])], LIMIT, 99), Ok(()));
     assert_eq!(queue.start(), 0);
-    assert_eq!(queue.acknowledge("a", &[verdict(0, 0, &[1])], LIMIT, 99), Ok(()));
+    assert_eq!(queue.acknowledge("a", &[ack(0, 0, &[1])], LIMIT, 99), Ok(()));
     assert_eq!(queue.start(), 3);
 }
 
@@ -34,9 +34,9 @@ fn the_start_moves_over_what_is_dealt_with() {
 fn a_released_record_comes_again_until_its_last_delivery() {
     let mut queue = Queue::new(0);
     queue.acquire(&member("a"), 10, 0..1);
-    assert_eq!(queue.acknowledge("a", &[verdict(0, 0, &[2])], LIMIT, 99), Ok(()));
+    assert_eq!(queue.acknowledge("a", &[ack(0, 0, &[2])], LIMIT, 99), Ok(()));
     assert_eq!(queue.acquire(&member("a"), 10, 0..1), [Acquired { first: 0, last: 0, deliveries: 2 }]);
-    assert_eq!(queue.acknowledge("a", &[verdict(0, 0, &[2])], LIMIT, 99), Ok(()));
+    assert_eq!(queue.acknowledge("a", &[ack(0, 0, &[2])], LIMIT, 99), Ok(()));
     assert_eq!(queue.start(), 1);
 }
 
@@ -66,9 +66,9 @@ fn what_is_withdrawn_was_not_delivered() {
 fn it_comes_back_from_what_is_kept_of_it() {
     let mut queue = Queue::new(5);
     queue.acquire(&member("a"), 10, 5..10);
-    assert_eq!(queue.acknowledge("a", &[verdict(6, 7, &[1]), verdict(8, 8, &[2])], LIMIT, 99), Ok(()));
-    let restored = Queue::restored(queue.start(), &queue.resting());
-    assert_eq!(restored.resting(), queue.resting());
+    assert_eq!(queue.acknowledge("a", &[ack(6, 7, &[1]), ack(8, 8, &[2])], LIMIT, 99), Ok(()));
+    let restored = Queue::restored(queue.start(), &queue.state_batches());
+    assert_eq!(restored.state_batches(), queue.state_batches());
     assert_eq!((restored.start(), restored.next(100)), (5, Some(5)));
 }
 
@@ -84,7 +84,7 @@ fn no_more_than_so_many_are_in_flight() {
 fn a_renewed_hold_lasts_longer_and_is_no_delivery() {
     let mut queue = Queue::new(0);
     queue.acquire(&member("a"), 10, 0..2);
-    assert_eq!(queue.acknowledge("a", &[verdict(0, 1, &[RENEW, 1])], LIMIT, 20), Ok(()));
+    assert_eq!(queue.acknowledge("a", &[ack(0, 1, &[RENEW, 1])], LIMIT, 20), Ok(()));
     assert!(!queue.expire(10, LIMIT));
     assert_eq!(queue.deadline(), Some(20));
     assert!(queue.expire(20, LIMIT));
@@ -95,6 +95,6 @@ fn a_renewed_hold_lasts_longer_and_is_no_delivery() {
 fn lag_is_what_is_not_dealt_with() {
     let mut queue = Queue::new(2);
     queue.acquire(&member("a"), 10, 2..6);
-    assert_eq!(queue.acknowledge("a", &[verdict(3, 4, &[1, 3])], LIMIT, 99), Ok(()));
+    assert_eq!(queue.acknowledge("a", &[ack(3, 4, &[1, 3])], LIMIT, 99), Ok(()));
     assert_eq!((queue.start(), queue.lag(10)), (2, 6));
 }

@@ -14,9 +14,9 @@ use crate::api::transaction::state::{Producer, State};
 const IDS: [&str; 3] = ["a", "b", "c"];
 
 /// A `SplitMix64` random number generator.
-struct Random(u64);
+struct Rng(u64);
 
-impl Random {
+impl Rng {
     fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;
@@ -42,7 +42,7 @@ type Written = (i32, i64, String);
 
 struct Run {
     seed: u64,
-    random: Random,
+    rng: Rng,
     world: World,
     clients: Vec<Client>,
     open: BTreeMap<&'static str, Vec<Written>>,
@@ -54,20 +54,20 @@ struct Run {
 impl Run {
     fn new(seed: u64) -> Self {
         let clients = (0..6).map(|_| Client::default()).collect();
-        let (random, world) = (Random(seed), World::new());
+        let (rng, world) = (Rng(seed), World::new());
         let (open, stable) = (BTreeMap::new(), BTreeMap::new());
-        Self { seed, random, world, clients, open, committed: Vec::new(), stable, count: 0 }
+        Self { seed, rng, world, clients, open, committed: Vec::new(), stable, count: 0 }
     }
 
     fn step(&mut self) {
-        let client = usize::try_from(self.random.below(6)).expect("it is small");
+        let client = usize::try_from(self.rng.below(6)).expect("it is small");
         let id = IDS[client % IDS.len()];
-        match self.random.below(100) {
+        match self.rng.below(100) {
             0..=9 => self.init(client, id),
             10..=64 => self.produce(client, id),
             65..=84 => self.end(client, id),
             85..=89 => self.crash(client, id),
-            90..=96 => self.world.pass(i64::try_from(self.random.below(5_000)).expect("it is small")),
+            90..=96 => self.world.pass(i64::try_from(self.rng.below(5_000)).expect("it is small")),
             97 => self.world.pass(TIMEOUT_MS + 20_000),
             _ => self.world.restart(),
         }
@@ -76,9 +76,9 @@ impl Run {
     }
 
     fn init(&mut self, client: usize, id: &'static str) {
-        let answer = self.world.init(id);
+        let response = self.world.init(id);
         self.open.remove(id);
-        match answer {
+        match response {
             Ok(producer) => self.clients[client] = Client { producer: Some(producer), sequences: BTreeMap::new() },
             Err(ResponseError::ConcurrentTransactions) => {}
             Err(error) => panic!("seed {}: InitProducerId of {id}: {error}", self.seed),
@@ -87,11 +87,12 @@ impl Run {
 
     fn produce(&mut self, client: usize, id: &'static str) {
         let Some(producer) = self.clients[client].producer else { return };
-        let partition = self.random.partition();
+        let partition = self.rng.partition();
         let sequence = self.clients[client].sequences.get(&partition).copied().unwrap_or(0);
         let value = format!("{}-{}", self.seed, self.count);
         self.count += 1;
-        let is_current = self.world.machine.transactions.ids.get(id).is_some_and(|known| known.producer == producer);
+        let is_current =
+            self.world.machine.transactions.ids.get(id).is_some_and(|transaction| transaction.producer == producer);
         match self.world.produce(id, producer, partition, sequence, &value) {
             Ok(offset) => {
                 assert!(is_current, "seed {}: a producer that was fenced has written", self.seed);
@@ -107,10 +108,10 @@ impl Run {
 
     fn end(&mut self, client: usize, id: &'static str) {
         let Some(producer) = self.clients[client].producer else { return };
-        let commit = self.random.below(3) > 0;
+        let commit = self.rng.below(3) > 0;
         match self.world.end(id, producer, commit) {
             Ok(next) => {
-                if self.random.below(3) == 0 {
+                if self.rng.below(3) == 0 {
                     assert_eq!(self.world.end(id, producer, commit), Ok(next), "seed {}: a retry", self.seed);
                 }
                 self.ended(id, commit);
@@ -123,7 +124,7 @@ impl Run {
 
     fn crash(&mut self, client: usize, id: &'static str) {
         let Some(producer) = self.clients[client].producer else { return };
-        let (commit, writes) = (self.random.below(2) == 0, self.random.below(5));
+        let (commit, writes) = (self.rng.below(2) == 0, self.rng.below(5));
         let writes = usize::try_from(writes).expect("it is small");
         if self.world.crash_in_end(id, producer, commit, writes) {
             self.ended(id, commit);
@@ -141,7 +142,7 @@ impl Run {
     /// Drops the transactions that the coordinator has aborted on its own, after a timeout.
     fn forget_aborted(&mut self) {
         let ids = &self.world.machine.transactions.ids;
-        self.open.retain(|id, _| ids.get(*id).is_some_and(|known| known.state == State::Ongoing));
+        self.open.retain(|id, _| ids.get(*id).is_some_and(|transaction| transaction.state == State::Ongoing));
     }
 
     fn check(&mut self) {
@@ -149,7 +150,10 @@ impl Run {
             let stable = self.world.stable(partition);
             let before = self.stable.insert(partition, stable).unwrap_or(0);
             assert!(before <= stable, "seed {}: the last stable offset moved from {before} to {stable}", self.seed);
-            let own = self.committed.iter().filter(|(place, offset, _)| *place == partition && *offset < stable);
+            let own = self
+                .committed
+                .iter()
+                .filter(|(named_partition, offset, _)| *named_partition == partition && *offset < stable);
             let mut expected: Vec<(i64, &String)> = own.map(|(_, offset, value)| (*offset, value)).collect();
             expected.sort();
             let expected: Vec<&String> = expected.into_iter().map(|(_, value)| value).collect();

@@ -13,13 +13,13 @@ use uuid::Uuid;
 
 use crate::api::controller::coordinator::{CoordinatorKind, known_partition, partition_of};
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{ConnectionId, Machine, Outcome, Ticket};
+use crate::api::machine::{ConnectionId, Machine, Outcome, RequestId};
 use crate::api::transaction::admission::{Support, Writer, admit};
 use crate::api::transaction::record;
 use crate::api::transaction::state::{Producer, Transaction};
 use crate::protocol::Timestamp;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
-use crate::protocol::records::header::seal;
+use crate::protocol::records::header::update_checksum;
 use crate::protocol::records::{Header, read};
 use crate::storage::config::Settings;
 use crate::storage::log::producer_state::Check;
@@ -67,10 +67,10 @@ impl World {
         Self { machine, now }
     }
 
-    pub(super) fn ask(&mut self, broker: i32, version: i16, body: RequestKind) -> ResponseKind {
+    pub(super) fn call(&mut self, broker: i32, version: i16, body: RequestKind) -> ResponseKind {
         let peer = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let mut connection = self.machine.connected(ConnectionId(1), broker, "PLAINTEXT", peer);
-        let request = Request { ticket: Ticket(1), version, client_id: String::new(), body };
+        let request = Request { request_id: RequestId(1), version, client_id: String::new(), body };
         match self.machine.handle(self.now, &mut connection, request) {
             Outcome::Reply(reply) => *reply,
             other => panic!("no reply but {other:?}"),
@@ -88,7 +88,7 @@ impl World {
             .with_transactional_id(Some(transactional(id)))
             .with_transaction_timeout_ms(timeout);
         let broker = self.coordinator(id);
-        let ResponseKind::InitProducerId(response) = self.ask(broker, 5, RequestKind::InitProducerId(request)) else {
+        let ResponseKind::InitProducerId(response) = self.call(broker, 5, RequestKind::InitProducerId(request)) else {
             panic!("another kind of reply")
         };
         let producer = Producer { id: response.producer_id.0, epoch: response.producer_epoch };
@@ -102,7 +102,7 @@ impl World {
             .with_producer_epoch(producer.epoch)
             .with_committed(commit);
         let broker = self.coordinator(id);
-        let ResponseKind::EndTxn(response) = self.ask(broker, 5, RequestKind::EndTxn(request)) else {
+        let ResponseKind::EndTxn(response) = self.call(broker, 5, RequestKind::EndTxn(request)) else {
             panic!("another kind of reply")
         };
         let producer = Producer { id: response.producer_id.0, epoch: response.producer_epoch };
@@ -122,7 +122,7 @@ impl World {
         batch.push(&NewRecord { timestamp: self.now, value: Some(value.as_bytes()), ..NewRecord::default() });
         let mut batch = batch.finish();
         batch[53..57].copy_from_slice(&sequence.to_be_bytes());
-        seal(&mut batch);
+        update_checksum(&mut batch);
         let header = Header::parse(&batch).expect("it was built");
         let writer = Writer {
             transactional_id: id,
@@ -153,8 +153,9 @@ impl World {
     }
 
     pub(super) fn lead(&mut self, partition: i32, leader: i32) {
-        let known = self.machine.metadata.partition(key(partition)).expect("the topic is there");
-        let to = PartitionState { leader, leader_epoch: known.leader_epoch + 1, ..PartitionState::from(known) };
+        let transaction = self.machine.metadata.partition(key(partition)).expect("the topic is there");
+        let to =
+            PartitionState { leader, leader_epoch: transaction.leader_epoch + 1, ..PartitionState::from(transaction) };
         self.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition, to }]).expect("it is in memory");
     }
 
@@ -211,23 +212,23 @@ impl World {
         let before = self.contents();
         let decided = self.end(id, producer, commit).is_ok();
         let mut added: Vec<(TopicPartition, Bytes)> = Vec::new();
-        for (place, batches) in self.contents() {
-            let known = before.get(&place).map_or(0, Vec::len);
-            added.extend(batches.into_iter().skip(known).map(|batch| (place, batch)));
+        for (partition, batches) in self.contents() {
+            let transaction = before.get(&partition).map_or(0, Vec::len);
+            added.extend(batches.into_iter().skip(transaction).map(|batch| (partition, batch)));
         }
         let log = known_partition(&self.machine, CoordinatorKind::Transaction, id).expect("the topic is there");
-        let (own, markers): (Vec<_>, Vec<_>) = added.into_iter().partition(|(place, _)| *place == log);
+        let (own, markers): (Vec<_>, Vec<_>) = added.into_iter().partition(|(partition, _)| *partition == log);
         let (decision, completion) = own.split_at(own.len().min(1));
         let mut contents = before;
         let order = decision.iter().chain(&markers).chain(completion);
         let mut left = writes;
-        for (place, batch) in order.take_while(|_| {
+        for (partition, batch) in order.take_while(|_| {
             left.checked_sub(1).is_some_and(|rest| {
                 left = rest;
                 true
             })
         }) {
-            contents.entry(*place).or_default().push(batch.clone());
+            contents.entry(*partition).or_default().push(batch.clone());
         }
         self.rebuild(&contents);
         decided && writes > 0

@@ -14,7 +14,7 @@ use super::header;
 use crate::api::data::tests::world::World;
 use crate::api::machine::Outcome;
 use crate::protocol::frame::{read, write};
-use crate::protocol::shape::tests::generate::{Dice, body};
+use crate::protocol::shape::tests::generate::{Rng, body};
 use crate::protocol::supported_apis::SUPPORTED_APIS;
 
 /// The number of rounds for each seed. All rounds use the same cluster.
@@ -34,13 +34,13 @@ fn no_request_in_a_storm_makes_the_machine_panic() {
 }
 
 fn storm(seed: u64) -> Vec<String> {
-    let mut dice = Dice::new(seed);
+    let mut rng = Rng::new(seed);
     let mut world = World::new();
     let mut failures = Vec::new();
     for round in 0..ROUNDS {
         for &(key, min, max) in SUPPORTED_APIS {
             for version in min.max(if key == 0 { 3 } else { 0 })..=max {
-                failures.extend(one(&mut world, &mut dice, key, version));
+                failures.extend(one(&mut world, &mut rng, key, version));
             }
         }
         world.pass(round * 1000);
@@ -49,23 +49,23 @@ fn storm(seed: u64) -> Vec<String> {
 }
 
 /// Sends one random request, and returns a description of the failure, if any.
-fn one(world: &mut World, dice: &mut Dice, key: i16, version: i16) -> Option<String> {
+fn one(world: &mut World, rng: &mut Rng, key: i16, version: i16) -> Option<String> {
     let api = ApiKey::try_from(key).unwrap();
     let mut frame = header(api, version);
-    frame.extend_from_slice(&body(key, version, dice));
-    if dice.roll(4) == 0 {
+    frame.extend_from_slice(&body(key, version, rng));
+    if rng.below(4) == 0 {
         // The first eight bytes have the API key, the version and the correlation id, and stay intact.
-        let at = 8 + dice.roll(frame.len() - 8);
-        frame[at] = u8::try_from(dice.roll(256)).unwrap();
+        let at = 8 + rng.below(frame.len() - 8);
+        frame[at] = u8::try_from(rng.below(256)).unwrap();
     }
     let body = read(frame.freeze()).ok()?.body?;
-    let told = format!("API {key} version {version}: {body:?}");
-    let broker = 1 + i32::try_from(dice.roll(3)).unwrap();
+    let description = format!("API {key} version {version}: {body:?}");
+    let broker = 1 + i32::try_from(rng.below(3)).unwrap();
     match catch_unwind(AssertUnwindSafe(|| world.send(broker, version, body))) {
-        Err(_) => Some(format!("a panic at {told}")),
+        Err(_) => Some(format!("a panic at {description}")),
         Ok(Outcome::Reply(response)) => {
             let written = write(&mut BytesMut::new(), api, version, 1, &response);
-            written.err().map(|error| format!("{error} at {told}: {response:?}"))
+            written.err().map(|error| format!("{error} at {description}: {response:?}"))
         }
         Ok(_) => None,
     }

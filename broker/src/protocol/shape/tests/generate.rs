@@ -5,15 +5,15 @@ use crate::protocol::shape::{Length, SHAPES, Shape};
 
 /// A seeded xorshift random number generator.
 #[derive(Clone, Debug)]
-pub(crate) struct Dice(u64);
+pub(crate) struct Rng(u64);
 
-impl Dice {
+impl Rng {
     pub(crate) fn new(seed: u64) -> Self {
         Self(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15))
     }
 
     /// Returns a number in `0..below`.
-    pub(crate) fn roll(&mut self, below: usize) -> usize {
+    pub(crate) fn below(&mut self, below: usize) -> usize {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;
         self.0 ^= self.0 << 17;
@@ -21,62 +21,62 @@ impl Dice {
     }
 
     fn pick<T: Copy>(&mut self, from: &[T]) -> T {
-        from[self.roll(from.len())]
+        from[self.below(from.len())]
     }
 }
 
 /// Generates a body for one version of an API.
-pub(crate) fn body(key: i16, version: i16, dice: &mut Dice) -> Vec<u8> {
+pub(crate) fn body(key: i16, version: i16, rng: &mut Rng) -> Vec<u8> {
     let fits = |(from, to, _): &&crate::protocol::shape::Versions| (*from..=*to).contains(&version);
     let (_, _, shape) = SHAPES[&key].iter().find(fits).unwrap();
     let mut out = Vec::new();
-    write(shape, dice, &mut out);
+    write(shape, rng, &mut out);
     out
 }
 
-fn write(shape: &Shape, dice: &mut Dice, out: &mut Vec<u8>) {
+fn write(shape: &Shape, rng: &mut Rng, out: &mut Vec<u8>) {
     match shape {
         Shape::Fixed(16) => {
-            let uuid = if dice.roll(2) == 0 { TOPIC } else { uuid::Uuid::from_u128(dice.roll(3) as u128) };
+            let uuid = if rng.below(2) == 0 { TOPIC } else { uuid::Uuid::from_u128(rng.below(3) as u128) };
             out.extend_from_slice(uuid.as_bytes());
         }
         Shape::Fixed(size) => {
-            let value: i64 = dice.pick(&[-1, -1, 0, 0, 0, 1, 1, 2, 3, 5, -2, 1000, 60_000, i64::MAX, i64::MIN, 0x7f]);
+            let value: i64 = rng.pick(&[-1, -1, 0, 0, 0, 1, 1, 2, 3, 5, -2, 1000, 60_000, i64::MAX, i64::MIN, 0x7f]);
             out.extend_from_slice(&value.to_be_bytes()[8 - size..]);
         }
         Shape::Bytes { length, nullable } => {
-            if *nullable && dice.roll(4) == 0 {
+            if *nullable && rng.below(4) == 0 {
                 return size(*length, None, out);
             }
-            let bytes = if *length == Length::Int || dice.roll(12) == 0 { blob(dice) } else { name(dice) };
+            let bytes = if *length == Length::Int || rng.below(12) == 0 { blob(rng) } else { name(rng) };
             size(*length, Some(bytes.len()), out);
             out.extend_from_slice(&bytes);
         }
         Shape::Array { length, nullable, element } => {
-            if *nullable && dice.roll(4) == 0 {
+            if *nullable && rng.below(4) == 0 {
                 return size(*length, None, out);
             }
-            let count = dice.pick(&[0, 1, 1, 1, 2, 3]);
+            let count = rng.pick(&[0, 1, 1, 1, 2, 3]);
             size(*length, Some(count), out);
-            (0..count).for_each(|_| write(element, dice, out));
+            (0..count).for_each(|_| write(element, rng, out));
         }
-        Shape::Struct(fields) => fields.iter().for_each(|field| write(field, dice, out)),
+        Shape::Struct(fields) => fields.iter().for_each(|field| write(field, rng, out)),
         Shape::NullableStruct(fields) => {
-            if dice.roll(2) == 0 {
+            if rng.below(2) == 0 {
                 out.push(0xff);
             } else {
                 out.push(1);
                 for field in fields {
-                    write(field, dice, out);
+                    write(field, rng, out);
                 }
             }
         }
-        Shape::Newer { shape, .. } => write(shape, dice, out),
+        Shape::Newer { shape, .. } => write(shape, rng, out),
         Shape::Absent => {}
         Shape::Tags(known) => {
-            let Some((tag, shape)) = known.first().filter(|_| dice.roll(3) == 0) else { return out.push(0) };
+            let Some((tag, shape)) = known.first().filter(|_| rng.below(3) == 0) else { return out.push(0) };
             let mut field = Vec::new();
-            write(shape, dice, &mut field);
+            write(shape, rng, &mut field);
             out.extend_from_slice(&[1, u8::try_from(*tag).unwrap(), u8::try_from(field.len()).unwrap_or(0)]);
             out.extend_from_slice(&field);
         }
@@ -99,7 +99,7 @@ fn size(length: Length, size: Option<usize>, out: &mut Vec<u8>) {
     }
 }
 
-fn name(dice: &mut Dice) -> Vec<u8> {
+fn name(rng: &mut Rng) -> Vec<u8> {
     const NAMES: [&str; 20] = [
         NAME,
         NAME,
@@ -122,17 +122,17 @@ fn name(dice: &mut Dice) -> Vec<u8> {
         "user",
         "client-id",
     ];
-    dice.pick(&NAMES).as_bytes().to_vec()
+    rng.pick(&NAMES).as_bytes().to_vec()
 }
 
-fn blob(dice: &mut Dice) -> Vec<u8> {
-    match dice.roll(4) {
+fn blob(rng: &mut Rng) -> Vec<u8> {
+    match rng.below(4) {
         0 => Vec::new(),
-        1 => (0..dice.roll(40)).map(|_| u8::try_from(dice.roll(256)).unwrap()).collect(),
+        1 => (0..rng.below(40)).map(|_| u8::try_from(rng.below(256)).unwrap()).collect(),
         2 => {
             let mut bytes = batch(1_700_000_000_000, &["a", "b"]);
-            let at = dice.roll(bytes.len());
-            bytes[at] = u8::try_from(dice.roll(256)).unwrap();
+            let at = rng.below(bytes.len());
+            bytes[at] = u8::try_from(rng.below(256)).unwrap();
             bytes
         }
         _ => batch(1_700_000_000_000, &["a"]),

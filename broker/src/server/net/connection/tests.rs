@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::task::JoinHandle;
 
-use super::{Ended, serve};
+use super::{ConnectionError, serve};
 use crate::api::machine::{ConnectionId, Machine};
 use crate::server::net::shared::Shared;
 use crate::storage::config::Settings;
@@ -16,7 +16,7 @@ use crate::storage::log::Logs;
 use crate::storage::metadata::Metadata;
 use crate::storage::metadata::journal::Journal;
 
-fn connect(configs: &[(&str, &str)], pipe: usize) -> (DuplexStream, JoinHandle<Result<(), Ended>>) {
+fn connect(configs: &[(&str, &str)], pipe: usize) -> (DuplexStream, JoinHandle<Result<(), ConnectionError>>) {
     let configs: BTreeMap<String, String> =
         configs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     let settings = Settings { configs, ..Settings::default() };
@@ -33,11 +33,11 @@ fn api_versions(correlation: u8) -> Vec<u8> {
     vec![0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, correlation, 0xff, 0xff]
 }
 
-async fn answer(client: &mut DuplexStream) -> Vec<u8> {
+async fn read_response(client: &mut DuplexStream) -> Vec<u8> {
     let length = client.read_u32().await.unwrap();
-    let mut answer = vec![0; usize::try_from(length).unwrap()];
-    client.read_exact(&mut answer).await.unwrap();
-    answer
+    let mut response = vec![0; usize::try_from(length).unwrap()];
+    client.read_exact(&mut response).await.unwrap();
+    response
 }
 
 #[tokio::test(start_paused = true)]
@@ -46,7 +46,7 @@ async fn requests_sent_ahead_are_answered_in_order() {
     let requests: Vec<u8> = (1..=5).flat_map(api_versions).collect();
     client.write_all(&requests).await.unwrap();
     for correlation in 1..=5 {
-        assert_eq!(answer(&mut client).await[..4], [0, 0, 0, correlation]);
+        assert_eq!(read_response(&mut client).await[..4], [0, 0, 0, correlation]);
     }
 }
 
@@ -54,21 +54,21 @@ async fn requests_sent_ahead_are_answered_in_order() {
 async fn a_length_over_the_limit_closes_the_connection() {
     let (mut client, server) = connect(&[("socket.request.max.bytes", "1000")], 1 << 20);
     client.write_all(&1001_u32.to_be_bytes()).await.unwrap();
-    assert!(matches!(server.await.unwrap(), Err(Ended::Frame(_))));
+    assert!(matches!(server.await.unwrap(), Err(ConnectionError::Frame(_))));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_malformed_frame_closes_the_connection() {
     let (mut client, server) = connect(&[], 1 << 20);
     client.write_all(&[0, 0, 0, 14, 0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0x7f, 0xff, 0xff, 0xff]).await.unwrap();
-    assert!(matches!(server.await.unwrap(), Err(Ended::Frame(_))));
+    assert!(matches!(server.await.unwrap(), Err(ConnectionError::Frame(_))));
 }
 
 #[tokio::test(start_paused = true)]
 async fn who_never_speaks_is_closed_when_idle_for_too_long() {
     let (_client, server) = connect(&[("connections.max.idle.ms", "5000")], 1 << 20);
     let before = tokio::time::Instant::now();
-    assert!(matches!(server.await.unwrap(), Err(Ended::Idle)));
+    assert!(matches!(server.await.unwrap(), Err(ConnectionError::Idle)));
     assert_eq!(before.elapsed(), Duration::from_secs(5));
 }
 
@@ -83,5 +83,5 @@ async fn who_does_not_read_is_not_read_from() {
         }
     };
     assert!(tokio::time::timeout(Duration::from_secs(30), flood).await.is_err(), "requests are read without end");
-    assert!(matches!(server.await.unwrap(), Err(Ended::Idle)));
+    assert!(matches!(server.await.unwrap(), Err(ConnectionError::Idle)));
 }

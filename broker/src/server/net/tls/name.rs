@@ -10,7 +10,7 @@ use crate::api::security::Principal;
 const SEQUENCE: u8 = 0x30;
 const EXPLICIT_0: u8 = 0xa0;
 /// The tags of `UTF8String`, `PrintableString`, `T61String` and `IA5String`.
-const TEXTS: [u8; 4] = [0x0c, 0x13, 0x14, 0x16];
+const STRING_TAGS: [u8; 4] = [0x0c, 0x13, 0x14, 0x16];
 
 /// Returns the principal of a client that presents this certificate.
 pub(crate) fn principal(certificate: &CertificateDer<'_>) -> Option<Principal> {
@@ -76,7 +76,7 @@ fn distinguished_name(mut sets: &[u8]) -> Option<String> {
 
 fn attribute(kind: &[u8], value: &Value<'_>) -> String {
     match keyword(kind) {
-        Some(keyword) if TEXTS.contains(&value.tag) => format!("{keyword}={}", escaped(&text(value))),
+        Some(keyword) if STRING_TAGS.contains(&value.tag) => format!("{keyword}={}", escaped(&text(value))),
         keyword => {
             let hex: String = value.whole.iter().map(|byte| format!("{byte:02x}")).collect();
             format!("{}=#{hex}", keyword.map_or_else(|| dotted(kind), str::to_owned))

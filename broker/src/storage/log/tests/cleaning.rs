@@ -7,12 +7,12 @@ use proptest::prelude::*;
 
 use super::{KEY, batch, both, headers, in_memory, opened};
 use crate::protocol::records::build::{self, BatchBuilder, NewRecord};
-use crate::protocol::records::header::{Compression, seal};
+use crate::protocol::records::header::{Compression, update_checksum};
 use crate::protocol::records::{Header, read};
 use crate::storage::config::{ClusterConfig, Settings, TopicConfig};
 use crate::storage::log::compaction::{Compaction, Progress};
-use crate::storage::log::recovery::Stop;
-use crate::storage::log::{Log, Rolling};
+use crate::storage::log::recovery::Shutdown;
+use crate::storage::log::{Log, RollConfig};
 use crate::storage::metadata::Metadata;
 
 const DAY: i64 = 86_400_000;
@@ -56,13 +56,13 @@ fn all(log: &Log) -> Vec<(i64, String, Option<String>)> {
 fn compact(log: &mut Log, now: i64, budget: u64) {
     log.roll_for_cleaning().unwrap();
     let settings = settings();
-    let Some(dirt) = log.dirt(&settings, now) else { return };
-    let mut job = Compaction::new(KEY, log, dirt.until, settings.delete_retention_ms, now);
+    let Some(dirty_range) = log.dirty_range(&settings, now) else { return };
+    let mut job = Compaction::new(KEY, log, dirty_range.until, settings.delete_retention_ms, now);
     while job.step(log, budget).unwrap() == Progress::More {}
 }
 
 fn small(log: &mut Log) {
-    log.set_rolling(Rolling { bytes: 200, ms: i64::MAX });
+    log.set_roll_config(RollConfig { bytes: 200, ms: i64::MAX });
 }
 
 #[test]
@@ -112,11 +112,11 @@ fn leaves_young_records_and_the_active_segment_alone() {
                 .unwrap();
         }
         let settings = TopicConfig { min_compaction_lag_ms: 150, ..settings() };
-        let until = |now| log.dirt(&settings, now).map(|dirt| dirt.until);
+        let until = |now| log.dirty_range(&settings, now).map(|dirty_range| dirty_range.until);
         assert_eq!(log.segments.len(), 6);
         assert_eq!((until(240), until(270), until(351), until(1_000)), (None, Some(2), Some(4), Some(5)));
         let overdue = TopicConfig { max_compaction_lag_ms: 1_000, ..settings };
-        let is_overdue = |now| log.dirt(&overdue, now).is_some_and(|dirt| dirt.overdue);
+        let is_overdue = |now| log.dirty_range(&overdue, now).is_some_and(|dirty_range| dirty_range.overdue);
         assert!(!is_overdue(1_100) && is_overdue(1_101));
     });
 }
@@ -126,7 +126,7 @@ fn transactional(producer: i64, sequence: i32, key: &str) -> Vec<u8> {
     builder.push(&NewRecord { timestamp: 1, key: Some(key.as_bytes()), value: Some(b"v"), ..NewRecord::default() });
     let mut bytes = builder.finish();
     bytes[53..57].copy_from_slice(&sequence.to_be_bytes());
-    seal(&mut bytes);
+    update_checksum(&mut bytes);
     bytes
 }
 
@@ -178,14 +178,14 @@ fn leaves_an_open_transaction_alone() {
 #[test]
 fn remembers_a_producers_sequence_through_compaction_and_a_restart() {
     let folder = tempfile::tempdir().unwrap();
-    let (mut logs, _) = opened(folder.path(), Stop::Clean);
+    let (mut logs, _) = opened(folder.path(), Shutdown::Clean);
     let log = logs.get_mut(KEY).unwrap();
     log.append(&transactional(1, 0, "a"), 0).unwrap();
     log.append(&marker(1, true), 0).unwrap();
     log.append(&keyed(&[("a", Some("later"))], 5), 0).unwrap();
     compact(log, 10, u64::MAX);
     assert_eq!(all(log).len(), 1);
-    let (logs, truncated) = opened(folder.path(), Stop::Unclean);
+    let (logs, truncated) = opened(folder.path(), Shutdown::Unclean);
     assert_eq!(truncated, []);
     let log = logs.get(KEY).unwrap();
     assert_eq!(log.producers().get(1).map(crate::storage::log::producer_state::Producer::last_sequence), Some(0));
@@ -218,7 +218,7 @@ fn drops_what_is_too_old_or_too_much() {
 }
 
 fn packed(bytes: &[u8], codec: Compression) -> Vec<u8> {
-    build::pack(&Header::parse(bytes).unwrap(), codec, &bytes[61..]).unwrap()
+    build::compress(&Header::parse(bytes).unwrap(), codec, &bytes[61..]).unwrap()
 }
 
 proptest! {
@@ -231,13 +231,13 @@ proptest! {
         disk in any::<bool>(),
     ) {
         let folder = tempfile::tempdir().unwrap();
-        let mut logs = if disk { opened(folder.path(), Stop::Clean).0 } else { in_memory() };
+        let mut logs = if disk { opened(folder.path(), Shutdown::Clean).0 } else { in_memory() };
         let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
         let mut written = BTreeMap::new();
         let mut now = 10;
         for (records, codec, cleans) in rounds {
             let log = logs.get_mut(KEY).unwrap();
-            log.set_rolling(Rolling { bytes: 400, ms: i64::MAX });
+            log.set_roll_config(RollConfig { bytes: 400, ms: i64::MAX });
             let names: Vec<(String, Option<String>)> = records.iter().enumerate()
                 .map(|(index, (key, live))| (format!("k{key}"), live.then(|| format!("{}", log.end_offset() + i64::try_from(index).unwrap()))))
                 .collect();
@@ -253,22 +253,22 @@ proptest! {
                 now += DAY / 2;
             }
             if disk && cleans {
-                let (again, truncated) = opened(folder.path(), Stop::Unclean);
+                let (again, truncated) = opened(folder.path(), Shutdown::Unclean);
                 prop_assert_eq!(truncated, vec![]);
                 logs = again;
             }
             let log = logs.get(KEY).unwrap();
-            let there = all(log);
-            for (offset, key, value) in &there {
+            let present = all(log);
+            for (offset, key, value) in &present {
                 prop_assert_eq!(&written[offset], &(key.clone(), value.clone()));
             }
-            let offsets: BTreeSet<i64> = there.iter().map(|(offset, ..)| *offset).collect();
+            let offsets: BTreeSet<i64> = present.iter().map(|(offset, ..)| *offset).collect();
             let mut last = BTreeMap::new();
             for (offset, (key, value)) in &written {
                 last.insert(key.clone(), (*offset, value.is_some()));
             }
             for (offset, live) in last.into_values() {
-                prop_assert!(!live || offsets.contains(&offset), "{offset} is gone from {there:?}");
+                prop_assert!(!live || offsets.contains(&offset), "{offset} is gone from {present:?}");
             }
         }
     }

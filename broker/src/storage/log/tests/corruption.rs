@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use proptest::prelude::*;
 
-use super::{KEY, Stop, batch, opened, ranges};
+use super::{KEY, Shutdown, batch, opened, ranges};
 
 fn segment(folder: &Path, base: i64) -> PathBuf {
     folder.join(format!("logs/orders-0/{base:020}.log"))
@@ -13,7 +13,7 @@ fn segment(folder: &Path, base: i64) -> PathBuf {
 
 /// Writes five batches of two records to one segment, and returns the byte positions of the batch boundaries.
 fn five(folder: &Path) -> Vec<usize> {
-    let (mut logs, _) = opened(folder, Stop::Clean);
+    let (mut logs, _) = opened(folder, Shutdown::Clean);
     let log = logs.get_mut(KEY).unwrap();
     let mut ends = vec![0];
     for padding in 0..5 {
@@ -31,13 +31,13 @@ fn loses_only_the_batch_that_was_cut_off_at_any_of_its_bytes() {
     let whole = fs::read(segment(folder.path(), 0)).unwrap();
     for cut in ends[4]..=ends[5] {
         fs::write(segment(folder.path(), 0), &whole[..cut]).unwrap();
-        for stop in [Stop::Unclean, Stop::Clean] {
-            let (mut logs, truncated) = opened(folder.path(), stop);
+        for shutdown in [Shutdown::Unclean, Shutdown::Clean] {
+            let (mut logs, truncated) = opened(folder.path(), shutdown);
             let log = logs.get_mut(KEY).unwrap();
-            let kept = if cut == ends[5] { 10 } else { 8 };
-            assert_eq!(log.end_offset(), kept, "cut at {cut}");
+            let retained = if cut == ends[5] { 10 } else { 8 };
+            assert_eq!(log.end_offset(), retained, "cut at {cut}");
             let lost = truncated.iter().map(|truncated| (truncated.offset, truncated.bytes)).collect::<Vec<_>>();
-            let torn = stop == Stop::Unclean && cut != ends[4] && cut != ends[5];
+            let torn = shutdown == Shutdown::Unclean && cut != ends[4] && cut != ends[5];
             assert_eq!(lost, if torn { vec![(8, (cut - ends[4]) as u64)] } else { vec![] });
         }
     }
@@ -50,9 +50,9 @@ fn goes_on_behind_the_last_whole_batch() {
     let path = segment(folder.path(), 0);
     let whole = fs::read(&path).unwrap();
     fs::write(&path, &whole[..ends[5] - 3]).unwrap();
-    let (mut logs, _) = opened(folder.path(), Stop::Unclean);
+    let (mut logs, _) = opened(folder.path(), Shutdown::Unclean);
     assert_eq!(logs.get_mut(KEY).unwrap().append(&batch(&[9], 5), 1).unwrap(), 8);
-    let (logs, truncated) = opened(folder.path(), Stop::Unclean);
+    let (logs, truncated) = opened(folder.path(), Shutdown::Unclean);
     assert_eq!(truncated, []);
     let bytes = logs.get(KEY).unwrap().read(0, 9, 1 << 20).unwrap();
     assert_eq!(ranges(&bytes), [(0, 1), (2, 3), (4, 5), (6, 7), (8, 8)]);
@@ -71,9 +71,9 @@ proptest! {
         bytes[at] ^= flip;
         fs::write(&path, &bytes).unwrap();
         let intact = i64::try_from(ends.iter().filter(|end| **end <= at).count()).unwrap() - 1;
-        for stop in [Stop::Clean, Stop::Unclean] {
+        for shutdown in [Shutdown::Clean, Shutdown::Unclean] {
             fs::write(&path, &bytes).unwrap();
-            let (mut logs, _) = opened(folder.path(), stop);
+            let (mut logs, _) = opened(folder.path(), shutdown);
             let log = logs.get_mut(KEY).unwrap();
             assert!(log.end_offset() >= 2 * intact);
             let read = log.read(0, 2 * intact, 1 << 20).unwrap();
@@ -91,7 +91,7 @@ proptest! {
         let folder = tempfile::tempdir().unwrap();
         five(folder.path());
         fs::write(segment(folder.path(), 0), &noise).unwrap();
-        let (mut logs, _) = opened(folder.path(), Stop::Unclean);
+        let (mut logs, _) = opened(folder.path(), Shutdown::Unclean);
         let end = logs.get(KEY).unwrap().end_offset();
         assert_eq!(logs.get_mut(KEY).unwrap().append(&batch(&[1], 1), 0).unwrap(), end);
     }

@@ -3,8 +3,8 @@
 use proptest::prelude::*;
 
 use super::{KEY, batch, in_memory, opened, ranges};
-use crate::storage::log::recovery::Stop;
-use crate::storage::log::{Log, Rolling};
+use crate::storage::log::recovery::Shutdown;
+use crate::storage::log::{Log, RollConfig};
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -78,7 +78,7 @@ impl Model {
     }
 }
 
-const ROLLING: Rolling = Rolling { bytes: 600, ms: i64::MAX };
+const ROLLING: RollConfig = RollConfig { bytes: 600, ms: i64::MAX };
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
@@ -87,7 +87,7 @@ proptest! {
     fn a_log_in_memory_is_a_list_of_batches(steps in prop::collection::vec(step(), 1..60)) {
         let mut logs = in_memory();
         let log = logs.get_mut(KEY).unwrap();
-        log.set_rolling(ROLLING);
+        log.set_roll_config(ROLLING);
         let mut model = Model::default();
         for step in &steps {
             model.check(log, step);
@@ -97,16 +97,16 @@ proptest! {
     #[test]
     fn a_log_on_disk_is_a_list_of_batches(steps in prop::collection::vec(step(), 1..60)) {
         let folder = tempfile::tempdir().unwrap();
-        let mut logs = opened(folder.path(), Stop::Clean).0;
+        let mut logs = opened(folder.path(), Shutdown::Clean).0;
         let mut model = Model::default();
         for step in &steps {
             if let Step::Restart(clean) = step {
-                let (again, truncated) = opened(folder.path(), if *clean { Stop::Clean } else { Stop::Unclean });
+                let (again, truncated) = opened(folder.path(), if *clean { Shutdown::Clean } else { Shutdown::Unclean });
                 assert_eq!(truncated, []);
                 logs = again;
             }
             let log = logs.get_mut(KEY).unwrap();
-            log.set_rolling(ROLLING);
+            log.set_roll_config(ROLLING);
             model.check(log, step);
         }
     }

@@ -8,7 +8,7 @@ use kafka_protocol::messages::ResponseKind;
 use proptest::prelude::*;
 
 use super::{Join, State, World};
-use crate::api::machine::Ticket;
+use crate::api::machine::RequestId;
 
 const PARTITIONS: u8 = 7;
 
@@ -16,8 +16,8 @@ const PARTITIONS: u8 = 7;
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Phase {
     Join,
-    Joining(Ticket),
-    Syncing(Ticket),
+    Joining(RequestId),
+    Syncing(RequestId),
     Owner,
     Gone,
 }
@@ -38,7 +38,7 @@ enum Event {
     /// A client takes its next step.
     Act(u8),
     /// A client crashes without leaving the group.
-    Die(u8),
+    Crash(u8),
     Leave(u8),
     Pass(u16),
 }
@@ -48,19 +48,19 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
         2 => Just(Event::Enter),
         1 => (0..3_u8).prop_map(Event::EnterStatic),
         12 => any::<u8>().prop_map(Event::Act),
-        1 => any::<u8>().prop_map(Event::Die),
+        1 => any::<u8>().prop_map(Event::Crash),
         1 => any::<u8>().prop_map(Event::Leave),
         3 => (1..4000_u16).prop_map(Event::Pass),
     ];
     prop::collection::vec(event, 1..120)
 }
 
-struct Party {
+struct Simulation {
     world: World,
     clients: Vec<Client>,
 }
 
-impl Party {
+impl Simulation {
     fn enter(&mut self, instance: Option<String>) {
         if let Some(instance) = &instance {
             for former in self.clients.iter_mut().filter(|client| client.instance.as_ref() == Some(instance)) {
@@ -78,8 +78,8 @@ impl Party {
                 let join = Join { instance: client.instance.clone(), ..self.world.joining(&client.id) };
                 Client { phase: Phase::Joining(self.world.join_with(&join)), ..client }
             }
-            Phase::Joining(ticket) => self.joined(client, ticket),
-            Phase::Syncing(ticket) => match self.world.answer(ticket) {
+            Phase::Joining(request_id) => self.joined(client, request_id),
+            Phase::Syncing(request_id) => match self.world.respond(request_id) {
                 Some(ResponseKind::SyncGroup(response)) if response.error_code == 0 => {
                     Client { phase: Phase::Owner, owned: response.assignment.to_vec(), ..client }
                 }
@@ -94,8 +94,8 @@ impl Party {
         };
     }
 
-    fn joined(&mut self, client: Client, ticket: Ticket) -> Client {
-        let Some(ResponseKind::JoinGroup(response)) = self.world.answer(ticket) else { return client };
+    fn joined(&mut self, client: Client, request_id: RequestId) -> Client {
+        let Some(ResponseKind::JoinGroup(response)) = self.world.respond(request_id) else { return client };
         let id = response.member_id.to_string();
         if response.error_code != 0 {
             let required = response.error_code == ResponseError::MemberIdRequired.code();
@@ -103,12 +103,12 @@ impl Party {
         }
         let leads = response.leader == response.member_id && !response.skip_assignment;
         let members: Vec<String> = response.members.iter().map(|member| member.member_id.to_string()).collect();
-        let ticket = self.sync(&id, response.generation_id, if leads { &members } else { &[] });
-        Client { id, phase: Phase::Syncing(ticket), ..client }
+        let request_id = self.sync(&id, response.generation_id, if leads { &members } else { &[] });
+        Client { id, phase: Phase::Syncing(request_id), ..client }
     }
 
     /// Sends `SyncGroup`. The leader assigns the partitions round-robin.
-    fn sync(&mut self, id: &str, generation: i32, members: &[String]) -> Ticket {
+    fn sync(&mut self, id: &str, generation: i32, members: &[String]) -> RequestId {
         let mut shares: BTreeMap<String, Vec<u8>> = members.iter().map(|id| (id.clone(), Vec::new())).collect();
         for (partition, member) in (0..PARTITIONS).zip(members.iter().cycle()) {
             shares.entry(member.clone()).or_default().push(partition);
@@ -124,10 +124,10 @@ impl Party {
             assignments: shares.into_iter().map(|(id, share)| (id, Bytes::from(share))).collect(),
         };
         self.world.step(|group, step| group.sync(sync, step));
-        waiter.ticket
+        waiter.request_id
     }
 
-    fn take_place(&mut self, event: &Event) {
+    fn apply(&mut self, event: &Event) {
         let count = self.clients.len();
         let index = |raw: u8| usize::from(raw) % count.max(1);
         match event {
@@ -136,7 +136,7 @@ impl Party {
             Event::Pass(time) => self.world.pass(i64::from(*time)),
             _ if count == 0 => {}
             Event::Act(raw) => self.act(index(*raw)),
-            Event::Die(raw) => self.clients[index(*raw)].phase = Phase::Gone,
+            Event::Crash(raw) => self.clients[index(*raw)].phase = Phase::Gone,
             Event::Leave(raw) => {
                 let client = &mut self.clients[index(*raw)];
                 client.phase = Phase::Gone;
@@ -166,19 +166,19 @@ proptest! {
 
     #[test]
     fn every_partition_has_one_owner_once_members_are_at_rest(events in events(), delay in 0..5000_i64) {
-        let mut party = Party { world: World::new(), clients: Vec::new() };
-        party.world.delay = delay;
+        let mut simulation = Simulation { world: World::new(), clients: Vec::new() };
+        simulation.world.delay = delay;
         for event in &events {
-            party.take_place(event);
+            simulation.apply(event);
         }
-        party.settle();
-        let alive: Vec<&Client> = party.clients.iter().filter(|client| client.phase != Phase::Gone).collect();
-        prop_assert_eq!(party.world.group.members.len(), alive.len());
-        prop_assert!(party.world.group.pending.is_empty());
+        simulation.settle();
+        let alive: Vec<&Client> = simulation.clients.iter().filter(|client| client.phase != Phase::Gone).collect();
+        prop_assert_eq!(simulation.world.group.members.len(), alive.len());
+        prop_assert!(simulation.world.group.pending.is_empty());
         if alive.is_empty() {
-            prop_assert_eq!(party.world.group.state, State::Empty);
+            prop_assert_eq!(simulation.world.group.state, State::Empty);
         } else {
-            prop_assert_eq!(party.world.group.state, State::Stable);
+            prop_assert_eq!(simulation.world.group.state, State::Stable);
             prop_assert!(alive.iter().all(|client| client.phase == Phase::Owner), "{alive:?}");
             let mut owned: Vec<u8> = alive.iter().flat_map(|client| client.owned.clone()).collect();
             owned.sort_unstable();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
-use super::{Heartbeat, LEAVE, LEAVE_FOR_NOW, MemberState, State, World};
+use super::{Heartbeat, LEAVE, MemberState, STATIC_LEAVE, State, World};
 use crate::api::group::assign::Partitions;
 use crate::api::group::records::consumer as record;
 use crate::storage::metadata::change::Change;
@@ -18,9 +18,9 @@ struct Client {
     epoch: i32,
     owned: Partitions,
     /// Whether the consumer must report its owned partitions in the next heartbeat.
-    to_tell: bool,
+    must_report: bool,
     /// Whether the last response was lost. Like a real client, the consumer then sends a full heartbeat.
-    in_doubt: bool,
+    response_lost: bool,
 }
 
 /// A random event in the simulation.
@@ -28,10 +28,10 @@ struct Client {
 enum Event {
     Enter,
     EnterStatic(u8),
-    Beat(u8),
+    HeartbeatResult(u8),
     /// The coordinator processes a heartbeat, but its response is lost.
-    LoseAnswer(u8),
-    Die(u8),
+    LoseResponse(u8),
+    Crash(u8),
     Leave(u8),
     AddPartitions(u8),
     Pass(u16),
@@ -43,9 +43,9 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
     let event = prop_oneof![
         3 => Just(Event::Enter),
         1 => (0..2_u8).prop_map(Event::EnterStatic),
-        14 => any::<u8>().prop_map(Event::Beat),
-        1 => any::<u8>().prop_map(Event::LoseAnswer),
-        1 => any::<u8>().prop_map(Event::Die),
+        14 => any::<u8>().prop_map(Event::HeartbeatResult),
+        1 => any::<u8>().prop_map(Event::LoseResponse),
+        1 => any::<u8>().prop_map(Event::Crash),
         1 => any::<u8>().prop_map(Event::Leave),
         1 => (1..3_u8).prop_map(Event::AddPartitions),
         3 => (1..9000_u16).prop_map(Event::Pass),
@@ -54,14 +54,14 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
     prop::collection::vec(event, 1..120)
 }
 
-struct Party {
+struct Simulation {
     world: World,
     clients: Vec<Client>,
     entered: usize,
     partitions: usize,
 }
 
-impl Party {
+impl Simulation {
     fn new(partitions: usize, interval: i64) -> Self {
         let mut world = World::new(partitions);
         world.interval = interval;
@@ -71,7 +71,14 @@ impl Party {
     fn enter(&mut self, instance: Option<String>) {
         self.entered += 1;
         let id = format!("member-{}", self.entered);
-        self.clients.push(Client { id, instance, epoch: 0, owned: Partitions::new(), to_tell: true, in_doubt: false });
+        self.clients.push(Client {
+            id,
+            instance,
+            epoch: 0,
+            owned: Partitions::new(),
+            must_report: true,
+            response_lost: false,
+        });
     }
 
     fn heartbeat(client: &Client) -> Heartbeat {
@@ -79,32 +86,32 @@ impl Party {
         if client.epoch == 0 {
             return Heartbeat { instance, ..World::joining(&client.id) };
         }
-        if client.in_doubt {
+        if client.response_lost {
             let (epoch, owned) = (client.epoch, Some(client.owned.clone()));
             return Heartbeat { epoch, instance, owned, ..World::joining(&client.id) };
         }
-        let owned = client.to_tell.then(|| client.owned.clone());
+        let owned = client.must_report.then(|| client.owned.clone());
         Heartbeat { instance, ..World::alive(&client.id, client.epoch, owned) }
     }
 
     fn beat(&mut self, index: usize) {
         let beat = Self::heartbeat(&self.clients[index]);
-        let answer = self.world.beat(&beat);
+        let response = self.world.beat(&beat);
         let client = &mut self.clients[index];
-        match answer {
-            Ok(answer) => {
-                client.epoch = answer.epoch;
-                (client.to_tell, client.in_doubt) = (false, false);
-                if let Some(assignment) = answer.assignment {
-                    client.to_tell = assignment != client.owned;
+        match response {
+            Ok(response) => {
+                client.epoch = response.epoch;
+                (client.must_report, client.response_lost) = (false, false);
+                if let Some(assignment) = response.assignment {
+                    client.must_report = assignment != client.owned;
                     client.owned = assignment;
                 }
             }
-            Err(_) => *client = Client { epoch: 0, owned: Partitions::new(), to_tell: true, ..client.clone() },
+            Err(_) => *client = Client { epoch: 0, owned: Partitions::new(), must_report: true, ..client.clone() },
         }
     }
 
-    fn take_place(&mut self, event: &Event) {
+    fn apply(&mut self, event: &Event) {
         let count = self.clients.len();
         let index = |raw: u8| usize::from(raw) % count.max(1);
         match event {
@@ -119,18 +126,18 @@ impl Party {
             Event::AddPartitions(count) => self.add_partitions(usize::from(*count)),
             Event::Move => self.coordinator_moves(),
             _ if count == 0 => {}
-            Event::Beat(raw) => self.beat(index(*raw)),
-            Event::LoseAnswer(raw) => {
+            Event::HeartbeatResult(raw) => self.beat(index(*raw)),
+            Event::LoseResponse(raw) => {
                 let beat = Self::heartbeat(&self.clients[index(*raw)]);
                 let _lost = self.world.beat(&beat);
-                self.clients[index(*raw)].in_doubt = true;
+                self.clients[index(*raw)].response_lost = true;
             }
-            Event::Die(raw) => {
+            Event::Crash(raw) => {
                 self.clients.remove(index(*raw));
             }
             Event::Leave(raw) => {
                 let client = self.clients.remove(index(*raw));
-                let epoch = if client.instance.is_some() { LEAVE_FOR_NOW } else { LEAVE };
+                let epoch = if client.instance.is_some() { STATIC_LEAVE } else { LEAVE };
                 let beat = Heartbeat { epoch, ..Self::heartbeat(&client) };
                 let _unknown = self.world.leave(&beat);
             }
@@ -147,7 +154,7 @@ impl Party {
     fn coordinator_moves(&mut self) {
         self.world.replayed.timers.clear();
         self.world.group = self.world.replayed.clone();
-        self.world.step(super::Consumer::resume);
+        self.world.step(super::ConsumerGroup::resume);
     }
 
     /// Advances the clock. Like a real client, a consumer whose session has expired stops reading.
@@ -155,7 +162,7 @@ impl Party {
         self.world.pass(milliseconds);
         for client in &mut self.clients {
             if !self.world.group.members.contains_key(&client.id) {
-                (client.epoch, client.owned, client.to_tell) = (0, Partitions::new(), true);
+                (client.epoch, client.owned, client.must_report) = (0, Partitions::new(), true);
             }
         }
     }
@@ -188,23 +195,23 @@ proptest! {
         partitions in 1..8_usize,
         interval in prop_oneof![Just(0_i64), Just(1000)],
     ) {
-        let mut party = Party::new(partitions, interval);
+        let mut simulation = Simulation::new(partitions, interval);
         for event in &events {
-            party.take_place(event);
-            prop_assert_eq!(party.shared(), vec![], "after {:?}", event);
+            simulation.apply(event);
+            prop_assert_eq!(simulation.shared(), vec![], "after {:?}", event);
         }
-        party.settle();
-        let group = &party.world.group;
-        prop_assert_eq!(group.members.len(), party.clients.len());
-        if !party.clients.is_empty() {
+        simulation.settle();
+        let group = &simulation.world.group;
+        prop_assert_eq!(group.members.len(), simulation.clients.len());
+        if !simulation.clients.is_empty() {
             prop_assert_eq!(group.state(), State::Stable);
             prop_assert!(group.members.values().all(|member| member.state == MemberState::Stable));
-            let sizes: Vec<usize> = party.clients.iter().map(|client| client.owned.len()).collect();
-            prop_assert_eq!(sizes.iter().sum::<usize>(), party.partitions, "{:?}", party.clients);
-            prop_assert_eq!(party.shared(), vec![]);
+            let sizes: Vec<usize> = simulation.clients.iter().map(|client| client.owned.len()).collect();
+            prop_assert_eq!(sizes.iter().sum::<usize>(), simulation.partitions, "{:?}", simulation.clients);
+            prop_assert_eq!(simulation.shared(), vec![]);
             prop_assert!(sizes.iter().max().unwrap_or(&0) - sizes.iter().min().unwrap_or(&0) <= 1);
         }
-        let written = record::changes("g", &party.world.replayed, group);
-        prop_assert!(written.is_empty(), "what was written is the group: {written:?}");
+        let encoded = record::changes("g", &simulation.world.replayed, group);
+        prop_assert!(encoded.is_empty(), "what was written is the group: {encoded:?}");
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{BASE64, ScramServer};
-use crate::api::security::sasl::{Mechanism, Refused, Step};
+use crate::api::security::sasl::{AuthFailure, Mechanism, Step};
 use crate::api::security::scram::hash::Hash;
 use crate::storage::metadata::scram::ScramCredential;
 use base64::Engine;
@@ -15,14 +15,14 @@ fn users(hash: Hash, user: &str, password: &str, salt: &[u8]) -> Users {
     BTreeMap::from([((user.to_owned(), hash as i8), ScramCredential::new(hash, 4096, salt, &salted))])
 }
 
-fn challenge(step: Result<Step, Refused>) -> String {
+fn challenge(step: Result<Step, AuthFailure>) -> String {
     match step {
         Ok(Step::Challenge(text)) => String::from_utf8(text).unwrap(),
         other => panic!("no challenge: {other:?}"),
     }
 }
 
-fn refused(step: Result<Step, Refused>) -> Refused {
+fn refused(step: Result<Step, AuthFailure>) -> AuthFailure {
     step.expect_err("it is refused")
 }
 
@@ -74,14 +74,14 @@ fn lets_in_who_knows_the_password_and_nobody_else() {
 fn tells_why_only_as_kafka_does() {
     let users = users(Hash::Sha256, "alice", "secret", b"some salt");
     let first = |message: &str| refused(ScramServer::new(Mechanism::Scram256).evaluate(&users, message.as_bytes()));
-    let told = |why: &str| Refused::Told(format!("Authentication failed: {why}"));
-    assert_eq!(first("n,,n=bob,r=abc"), Refused::Untold);
+    let response = |why: &str| AuthFailure::Reported(format!("Authentication failed: {why}"));
+    assert_eq!(first("n,,n=bob,r=abc"), AuthFailure::InvalidCredentials);
     let other = "Client requested an authorization id that is different from username";
-    assert_eq!(first("n,a=bob,n=alice,r=abc"), told(other));
+    assert_eq!(first("n,a=bob,n=alice,r=abc"), response(other));
     for malformed in ["", "y,,n=alice,r=abc", "n,,n=alice", "n,,n=al=ice,r=abc", "n,,n=,r=abc", "n,,n=alice,r="] {
-        assert_eq!(first(malformed), Refused::Untold, "{malformed}");
+        assert_eq!(first(malformed), AuthFailure::InvalidCredentials, "{malformed}");
     }
-    assert_eq!(first("n,,n=alice,r=abc,tokenauth=true"), Refused::Untold);
+    assert_eq!(first("n,,n=alice,r=abc,tokenauth=true"), AuthFailure::InvalidCredentials);
 }
 
 #[test]
@@ -90,5 +90,5 @@ fn wants_its_own_nonce_back() {
     let mut server = ScramServer::new(Mechanism::Scram256);
     let challenge = challenge(server.evaluate(&users, b"n,,n=alice,r=abc"));
     let last = proof(Hash::Sha256, "secret", "n=alice,r=abc", &challenge).replacen("r=abc", "r=abd", 1);
-    assert_eq!(refused(server.evaluate(&users, last.as_bytes())), Refused::Untold);
+    assert_eq!(refused(server.evaluate(&users, last.as_bytes())), AuthFailure::InvalidCredentials);
 }
