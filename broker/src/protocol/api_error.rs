@@ -21,7 +21,7 @@ impl ApiError {
     }
 
     /// Returns the message as the `error_message` field of a response.
-    #[expect(clippy::unnecessary_wraps, reason = "every reply has it as an option")]
+    #[expect(clippy::unnecessary_wraps, reason = "the field is optional in every response")]
     pub(crate) fn text(&self) -> Option<StrBytes> {
         Some(StrBytes::from_string(self.message.clone()))
     }

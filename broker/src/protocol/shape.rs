@@ -75,9 +75,9 @@ static SHAPES: LazyLock<HashMap<i16, Vec<Versions>>> = LazyLock::new(|| {
     let mut all: HashMap<i16, Vec<Versions>> = HashMap::new();
     for line in include_str!("shapes.txt").lines().filter(|line| !line.starts_with('#')) {
         let mut message = line.split(' ');
-        let mut number = || message.next().and_then(|word| word.parse().ok()).expect("shapes.txt: key, from, to");
+        let mut number = || message.next().and_then(|word| word.parse().ok()).expect("shapes.txt: expected a key and two versions");
         let (key, from, to) = (number(), number(), number());
-        let text = message.next().expect("shapes.txt: a shape in each line");
+        let text = message.next().expect("shapes.txt: every line has a shape");
         all.entry(key).or_default().push((from, to, parse(&mut text.as_bytes())));
     }
     all
@@ -235,7 +235,7 @@ pub(super) fn parse(text: &mut &[u8]) -> Shape {
         b'T' => Shape::Tags(tags(text)),
         b'+' => Shape::Newer { digit: next(text) - b'0', shape: Box::new(parse(text)) },
         b'-' => Shape::Absent,
-        symbol => panic!("shapes.txt: {:?} is no sign of a shape", char::from(symbol)),
+        symbol => panic!("shapes.txt: unknown symbol {:?}", char::from(symbol)),
     }
 }
 
@@ -261,7 +261,7 @@ fn tags(text: &mut &[u8]) -> Vec<(u32, Shape)> {
 }
 
 fn next(text: &mut &[u8]) -> u8 {
-    let (first, rest) = text.split_first().expect("shapes.txt: every shape is whole");
+    let (first, rest) = text.split_first().expect("shapes.txt: every shape is complete");
     *text = rest;
     *first
 }

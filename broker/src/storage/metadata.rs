@@ -81,7 +81,7 @@ pub(crate) fn is_internal(name: &str) -> bool {
 
 /// The replica assignment and leadership of a partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(clippy::struct_field_names, reason = "`partition_epoch` is Kafka's word, beside `leader_epoch`")]
+#[expect(clippy::struct_field_names, reason = "`partition_epoch` is Kafka's name, like `leader_epoch`")]
 pub(crate) struct Partition {
     pub(crate) replicas: Vec<i32>,
     pub(crate) isr: Vec<i32>,

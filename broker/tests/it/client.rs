@@ -33,7 +33,7 @@ impl Client {
         Ok(Self { stream, correlation: 0 })
     }
 
-    pub(crate) fn ask<R: Request>(&mut self, version: i16, request: &R) -> io::Result<R::Response> {
+    pub(crate) fn call<R: Request>(&mut self, version: i16, request: &R) -> io::Result<R::Response> {
         self.send(version, request)?;
         self.receive::<R>(version)
     }
@@ -46,9 +46,9 @@ impl Client {
             .with_correlation_id(self.correlation)
             .with_client_id(Some(StrBytes::from_static_str("it")));
         let mut frame = BytesMut::new();
-        header.encode(&mut frame, R::header_version(version)).expect("a header");
-        request.encode(&mut frame, version).expect("a request of this version");
-        let length = u32::try_from(frame.len()).expect("it is small");
+        header.encode(&mut frame, R::header_version(version)).expect("the header is valid");
+        request.encode(&mut frame, version).expect("the request encodes");
+        let length = u32::try_from(frame.len()).expect("the number fits");
         self.stream.write_all(&length.to_be_bytes())?;
         self.stream.write_all(&frame)
     }
@@ -56,24 +56,24 @@ impl Client {
     pub(crate) fn receive<R: Request>(&mut self, version: i16) -> io::Result<R::Response> {
         let mut length = [0; 4];
         self.stream.read_exact(&mut length)?;
-        let mut frame = vec![0; usize::try_from(u32::from_be_bytes(length)).expect("it fits")];
+        let mut frame = vec![0; usize::try_from(u32::from_be_bytes(length)).expect("the number fits")];
         self.stream.read_exact(&mut frame)?;
         let mut frame = Bytes::from(frame);
-        let header = ResponseHeader::decode(&mut frame, R::Response::header_version(version)).expect("a header");
-        assert_eq!(header.correlation_id, self.correlation, "answers come in order");
-        let response = R::Response::decode(&mut frame, version).expect("a response of this version");
-        assert!(!frame.has_remaining(), "nothing follows");
+        let header = ResponseHeader::decode(&mut frame, R::Response::header_version(version)).expect("the header is valid");
+        assert_eq!(header.correlation_id, self.correlation, "responses arrive in order");
+        let response = R::Response::decode(&mut frame, version).expect("the response decodes");
+        assert!(!frame.has_remaining(), "no bytes follow the response");
         Ok(response)
     }
 
     /// Whether no response arrives within this time.
     pub(crate) fn is_silent_for(&mut self, time: Duration) -> bool {
-        self.stream.set_read_timeout(Some(time)).expect("a socket");
+        self.stream.set_read_timeout(Some(time)).expect("the socket is open");
         let silent = match self.stream.peek(&mut [0]) {
             Err(error) => matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut),
             Ok(_) => false,
         };
-        self.stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).expect("a socket");
+        self.stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).expect("the socket is open");
         silent
     }
 
@@ -86,7 +86,7 @@ impl Client {
         let request = CreateTopicsRequest::default()
             .with_topics(vec![topic.with_assignments(vec![placed])])
             .with_timeout_ms(5_000);
-        let response = self.call(7, &request).expect("an answer");
+        let response = self.call(7, &request).expect("a response");
         assert_eq!(response.topics[0].error_code, 0, "{:?}", response.topics[0].error_message);
     }
 
@@ -94,7 +94,7 @@ impl Client {
     pub(crate) fn partition(&mut self, topic: &str) -> MetadataResponsePartition {
         let requested = MetadataRequestTopic::default().with_name(Some(name(topic)));
         let request = MetadataRequest::default().with_topics(Some(vec![requested]));
-        self.call(12, &request).expect("an answer").topics[0].partitions[0].clone()
+        self.call(12, &request).expect("a response").topics[0].partitions[0].clone()
     }
 
     /// Returns the end offset of partition 0 of a topic.
@@ -102,7 +102,7 @@ impl Client {
         let requested = ListOffsetsPartition::default().with_timestamp(-1);
         let requested = ListOffsetsTopic::default().with_name(name(topic)).with_partitions(vec![requested]);
         let request = ListOffsetsRequest::default().with_topics(vec![requested]);
-        self.call(7, &request).expect("an answer").topics[0].partitions[0].offset
+        self.call(7, &request).expect("a response").topics[0].partitions[0].offset
     }
 
     /// Produces a record to partition 0, and returns the error code.
@@ -124,7 +124,7 @@ impl Client {
         };
         let options = RecordEncodeOptions { version: 2, compression: Compression::None };
         let mut batch = BytesMut::new();
-        RecordBatchEncoder::encode(&mut batch, [&record], &options).expect("a batch");
+        RecordBatchEncoder::encode(&mut batch, [&record], &options).expect("the batch encodes");
         let data = PartitionProduceData::default().with_index(0).with_records(Some(batch.freeze()));
         let data = TopicProduceData::default().with_name(name(topic)).with_partition_data(vec![data]);
         let request = ProduceRequest::default().with_acks(-1).with_timeout_ms(5_000).with_topic_data(vec![data]);

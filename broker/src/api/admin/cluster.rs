@@ -33,8 +33,7 @@ pub(super) fn operations(machine: &Machine, cx: &Context) -> i32 {
 /// Handles `DescribeCluster`.
 pub(crate) fn describe_cluster(machine: &mut Machine, cx: &Context, request: &DescribeClusterRequest) -> Outcome {
     let reject = |why: &ApiError| {
-        let refused = DescribeClusterResponse::default().with_error_code(why.code()).with_error_message(why.text());
-        refused.into()
+        DescribeClusterResponse::default().with_error_code(why.code()).with_error_message(why.text()).into()
     };
     if cx.version >= 1 && request.endpoint_type != BROKERS {
         return reject(&match request.endpoint_type {

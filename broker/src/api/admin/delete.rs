@@ -21,11 +21,11 @@ pub(crate) fn delete_topics(machine: &mut Machine, cx: &Context, request: Delete
     let requested: Vec<DeleteTopicState> = request.topics.into_iter().chain(named).collect();
     if !machine.config().broker_bool("delete.topic.enable") {
         let error = if cx.version < 3 { ResponseError::InvalidRequest } else { ResponseError::TopicDeletionDisabled };
-        let refused = |topic: DeleteTopicState| {
+        let reject = |topic: DeleteTopicState| {
             let result = DeletableTopicResult::default().with_name(topic.name).with_topic_id(topic.topic_id);
             result.with_error_code(error.code())
         };
-        return DeleteTopicsResponse::default().with_responses(requested.into_iter().map(refused).collect()).into();
+        return DeleteTopicsResponse::default().with_responses(requested.into_iter().map(reject).collect()).into();
     }
     let (candidates, mut responses) = deduplicate(requested);
     let found = find(machine, cx, candidates);

@@ -13,7 +13,7 @@ const PREFERRED: i8 = 0;
 const UNCLEAN: i8 = 1;
 
 #[test]
-fn a_stopped_brokers_leaders_move_and_it_leaves_the_isr() {
+fn stopped_broker_loses_leadership_and_leaves_the_isr() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerStopped { broker: 1 });
     let current = world.partition(0);
@@ -22,7 +22,7 @@ fn a_stopped_brokers_leaders_move_and_it_leaves_the_isr() {
 }
 
 #[test]
-fn a_broker_that_comes_back_is_in_sync_again_and_does_not_lead_by_itself() {
+fn restarted_broker_rejoins_the_isr_without_regaining_leadership() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerStopped { broker: 1 });
     world.lift(&Fault::BrokerStopped { broker: 1 });
@@ -32,7 +32,7 @@ fn a_broker_that_comes_back_is_in_sync_again_and_does_not_lead_by_itself() {
 }
 
 #[test]
-fn a_followers_end_changes_no_leader_epoch() {
+fn stopping_a_follower_keeps_the_leader_epoch() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerStopped { broker: 3 });
     let current = world.partition(0);
@@ -41,7 +41,7 @@ fn a_followers_end_changes_no_leader_epoch() {
 }
 
 #[test]
-fn the_last_in_sync_replica_stays_without_a_leader() {
+fn last_replica_stays_in_the_isr_of_a_leaderless_partition() {
     let mut world = World::new(&[&[1, 2]]);
     world.inject(Fault::BrokerStopped { broker: 1 });
     world.inject(Fault::BrokerStopped { broker: 2 });
@@ -49,14 +49,14 @@ fn the_last_in_sync_replica_stays_without_a_leader() {
     assert_eq!((current.leader, current.leader_epoch), (-1, 2));
     assert_eq!(current.isr, [2]);
     world.lift(&Fault::BrokerStopped { broker: 1 });
-    assert_eq!(world.partition(0).leader, -1, "1 does not have what 2 has");
+    assert_eq!(world.partition(0).leader, -1, "broker 1 lacks records that broker 2 has");
     world.lift(&Fault::BrokerStopped { broker: 2 });
     let current = world.partition(0);
     assert_eq!((current.leader, current.isr), (2, vec![2, 1]));
 }
 
 #[test]
-fn a_new_partition_is_led_by_a_replica_that_is_up() {
+fn new_partition_is_led_by_a_live_replica() {
     let mut world = World::new(&[&[1, 2]]);
     world.inject(Fault::BrokerStopped { broker: 1 });
     world.add_partition(&[1, 3]);
@@ -65,7 +65,7 @@ fn a_new_partition_is_led_by_a_replica_that_is_up() {
 }
 
 #[test]
-fn an_unclean_leader_leads_where_the_topic_allows_it() {
+fn unclean_leader_is_elected_if_the_topic_allows_it() {
     let mut world = World::new(&[&[1, 2]]);
     world.configure("unclean.leader.election.enable", "true");
     world.inject(Fault::BrokerStopped { broker: 1 });
@@ -76,7 +76,7 @@ fn an_unclean_leader_leads_where_the_topic_allows_it() {
 }
 
 #[test]
-fn a_frozen_broker_is_fenced_when_its_session_ends() {
+fn frozen_broker_is_fenced_when_its_session_expires() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerFrozen { broker: 1 });
     world.pass(8_999);
@@ -89,7 +89,7 @@ fn a_frozen_broker_is_fenced_when_its_session_ends() {
 }
 
 #[test]
-fn a_frozen_follower_leaves_the_isr_when_it_lags_for_too_long() {
+fn frozen_follower_leaves_the_isr_after_the_maximum_lag() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.set("replica.lag.time.max.ms", "2000");
     world.inject(Fault::BrokerFrozen { broker: 3 });
@@ -100,7 +100,7 @@ fn a_frozen_follower_leaves_the_isr_when_it_lags_for_too_long() {
 }
 
 #[test]
-fn an_isolated_broker_tells_what_it_knew() {
+fn isolated_broker_serves_stale_metadata() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerIsolated { broker: 1 });
     assert_eq!(world.leader_reported_by(1), 1);
@@ -123,7 +123,7 @@ fn preferred_leaders_are_elected_on_request() {
 }
 
 #[test]
-fn an_unclean_election_needs_a_partition_without_a_leader_and_a_replica_that_is_up() {
+fn unclean_election_needs_a_leaderless_partition_and_a_live_replica() {
     let mut world = World::new(&[&[1, 2]]);
     assert_eq!(world.elect(UNCLEAN, 0), Some(ResponseError::ElectionNotNeeded));
     world.inject(Fault::BrokerStopped { broker: 1 });
@@ -136,7 +136,7 @@ fn an_unclean_election_needs_a_partition_without_a_leader_and_a_replica_that_is_
 }
 
 #[test]
-fn leaders_go_back_to_preferred_replicas_after_a_while() {
+fn auto_leader_rebalance_restores_preferred_leaders() {
     let mut world = World::new(&[&[1, 2]]);
     world.inject(Fault::BrokerStopped { broker: 1 });
     world.lift(&Fault::BrokerStopped { broker: 1 });
@@ -147,7 +147,7 @@ fn leaders_go_back_to_preferred_replicas_after_a_while() {
 }
 
 #[test]
-fn a_reassignment_shows_what_it_adds_and_removes_until_replicas_have_copied() {
+fn reassignment_lists_adding_and_removing_replicas_until_it_completes() {
     let mut world = World::new(&[&[1, 2]]);
     assert_eq!(world.reassign(0, Some(&[3, 2])), None);
     let current = world.partition(0);
@@ -156,12 +156,12 @@ fn a_reassignment_shows_what_it_adds_and_removes_until_replicas_have_copied() {
     world.pass(world::COPY_MS);
     let current = world.partition(0);
     assert_eq!((current.replicas, current.isr), (vec![3, 2], vec![2, 3]));
-    assert_eq!((current.leader, current.leader_epoch), (3, 1), "the old leader is gone");
+    assert_eq!((current.leader, current.leader_epoch), (3, 1), "the old leader is no longer a replica");
     assert!(world.reassignments().is_empty());
 }
 
 #[test]
-fn a_new_order_of_replicas_is_no_move() {
+fn reordering_replicas_starts_no_reassignment() {
     let mut world = World::new(&[&[1, 2]]);
     assert_eq!(world.reassign(0, Some(&[2, 1])), None);
     let current = world.partition(0);
@@ -170,7 +170,7 @@ fn a_new_order_of_replicas_is_no_move() {
 }
 
 #[test]
-fn a_cancelled_reassignment_leaves_replicas_as_they_were() {
+fn cancelled_reassignment_restores_the_replicas() {
     let mut world = World::new(&[&[1, 2]]);
     assert_eq!(world.reassign(0, None), Some(ResponseError::NoReassignmentInProgress));
     world.reassign(0, Some(&[3]));
@@ -180,7 +180,7 @@ fn a_cancelled_reassignment_leaves_replicas_as_they_were() {
 }
 
 #[test]
-fn an_added_replica_that_is_down_holds_the_reassignment_up() {
+fn offline_adding_replica_blocks_the_reassignment() {
     let mut world = World::new(&[&[1, 2]]);
     world.inject(Fault::BrokerStopped { broker: 3 });
     world.reassign(0, Some(&[1, 3]));
@@ -191,7 +191,7 @@ fn an_added_replica_that_is_down_holds_the_reassignment_up() {
 }
 
 #[test]
-fn assignments_that_cannot_be_are_refused() {
+fn invalid_reassignments_are_rejected() {
     let mut world = World::new(&[&[1, 2]]);
     for replicas in [vec![], vec![1, 1], vec![1, 7], vec![1, -2]] {
         assert_eq!(world.reassign(0, Some(&replicas)), Some(ResponseError::InvalidReplicaAssignment), "{replicas:?}");
@@ -209,23 +209,23 @@ fn leaders_are_moved_on_demand() {
     assert_eq!(world.partition(0).leader, 2);
     world.perform(move_to(Some(1))).expect("1 is in sync");
     world.inject(Fault::BrokerStopped { broker: 3 });
-    let refused = FaultError::NotEligible { broker: 3, topic: "t".to_owned(), partition: 0 };
-    assert_eq!(world.perform(move_to(Some(3))), Err(refused));
+    let not_eligible = FaultError::NotEligible { broker: 3, topic: "t".to_owned(), partition: 0 };
+    assert_eq!(world.perform(move_to(Some(3))), Err(not_eligible));
     let current = world.partition(0);
     assert_eq!((current.leader, current.leader_epoch), (1, 2));
 }
 
 #[test]
-fn the_clock_jumps_and_what_is_due_happens() {
+fn clock_shift_runs_the_tasks_that_become_due() {
     let mut world = World::new(&[&[1, 2, 3]]);
     world.inject(Fault::BrokerFrozen { broker: 1 });
     let before = world.now();
-    world.perform(Action::ShiftClock { millis: 60_000 }).expect("a clock can always jump");
+    world.perform(Action::ShiftClock { millis: 60_000 }).expect("the clock can shift forward");
     world.pass(0);
     assert_eq!((world.now() - before, world.partition(0).leader), (60_000, 2));
-    assert!(world.deadline() <= world.wall() + 300_000, "deadlines are told on the clock on the wall");
-    world.perform(Action::ShiftClock { millis: -90_000 }).expect("also back");
+    assert!(world.deadline() <= world.wall() + 300_000, "deadlines are in wall-clock time");
+    world.perform(Action::ShiftClock { millis: -90_000 }).expect("the clock can shift backward");
     world.pass(0);
     assert_eq!(world.now() - before, -30_000);
-    assert!(world.deadline() <= world.wall() + 300_000, "what comes round does not wait for the old time");
+    assert!(world.deadline() <= world.wall() + 300_000, "periodic tasks are rescheduled");
 }

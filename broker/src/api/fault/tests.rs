@@ -40,14 +40,14 @@ fn send(machine: &mut Machine, broker: i32, client_id: &str, body: &RequestKind)
 }
 
 #[test]
-fn only_what_was_chosen_meets_with_a_fault() {
+fn request_fault_affects_only_matching_requests() {
     let mut machine = machine();
     let filter = RequestFault {
         broker: Some(2),
         client_id: Some("shop".to_owned()),
         ..RequestFault::api("Produce", FaultEffect::Disconnect)
     };
-    inject::inject(&mut machine, Fault::Requests(filter)).expect("all of it exists");
+    inject::inject(&mut machine, Fault::Requests(filter)).expect("the fault is valid");
     let (produce, metadata) = (ProduceRequest::default().into(), MetadataRequest::default().into());
     assert!(matches!(send(&mut machine, 2, "shop", &produce), Gate::Close));
     assert!(matches!(send(&mut machine, 1, "shop", &produce), Gate::Pass));
@@ -57,20 +57,20 @@ fn only_what_was_chosen_meets_with_a_fault() {
 }
 
 #[test]
-fn a_frozen_broker_holds_everything_and_an_isolated_one_what_needs_the_controller() {
+fn frozen_broker_holds_all_requests_and_isolated_broker_holds_controller_requests() {
     let mut machine = machine();
-    inject::inject(&mut machine, Fault::BrokerFrozen { broker: 1 }).expect("it exists");
-    inject::inject(&mut machine, Fault::BrokerIsolated { broker: 2 }).expect("it exists");
+    inject::inject(&mut machine, Fault::BrokerFrozen { broker: 1 }).expect("the broker exists");
+    inject::inject(&mut machine, Fault::BrokerIsolated { broker: 2 }).expect("the broker exists");
     let (create, metadata) = (CreateTopicsRequest::default().into(), MetadataRequest::default().into());
     assert!(matches!(send(&mut machine, 1, "", &metadata), Gate::Hold));
     assert!(matches!(send(&mut machine, 2, "", &metadata), Gate::Pass));
     assert!(matches!(send(&mut machine, 2, "", &create), Gate::Hold));
-    inject::clear_all(&mut machine).expect("it is in memory");
+    inject::clear_all(&mut machine).expect("in-memory writes succeed");
     assert!(matches!(send(&mut machine, 1, "", &create), Gate::Pass));
 }
 
 #[test]
-fn errors_have_kafkas_names_and_numbers() {
+fn errors_have_kafkas_names_and_codes() {
     assert_eq!(error_response::error("NOT_LEADER_OR_FOLLOWER"), Some(ResponseError::NotLeaderOrFollower));
     assert_eq!(error_response::error("6"), Some(ResponseError::NotLeaderOrFollower));
     assert_eq!(error_response::error("-1"), Some(ResponseError::UnknownServerError));
@@ -100,13 +100,13 @@ fn apis_with_error_response() -> Vec<(ApiKey, RequestKind)> {
 }
 
 #[test]
-fn every_refusal_can_be_written_in_every_version_that_is_served() {
+fn error_responses_encode_in_every_supported_version() {
     for (api, request) in apis_with_error_response() {
         let of = |(key, min, max): (i16, i16, i16)| (key == api as i16).then_some(min..=max);
         for version in SUPPORTED_APIS.iter().copied().filter_map(of).flatten() {
             let version = if api == ApiKey::Produce { version.max(3) } else { version };
             let response =
-                error_response::build(&request, version, ResponseError::NotController).expect("it can be refused");
+                error_response::build(&request, version, ResponseError::NotController).expect("the API has an error response");
             let mut bytes = BytesMut::new();
             frame::write(&mut bytes, api, version, 1, &response)
                 .unwrap_or_else(|error| panic!("{api:?} {version}: {error:#}"));

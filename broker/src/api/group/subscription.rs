@@ -115,24 +115,24 @@ mod tests {
     }
 
     #[test]
-    fn topics_are_known_whatever_a_version_promises_after_them() {
+    fn topics_are_decoded_even_if_later_fields_are_missing() {
         for version in [-1, 0, 1, 2, 3, 9] {
-            let read = Subscription::read(&short(version)).expect("the topics are there");
+            let read = Subscription::read(&short(version)).expect("the topics decode");
             assert_eq!(read.topics.into_iter().collect::<Vec<_>>(), ["t"]);
             assert_eq!(read.details.is_some(), version == 0, "version {version}");
         }
     }
 
     #[test]
-    fn a_whole_subscription_says_what_its_member_owns() {
+    fn complete_subscription_lists_the_owned_partitions() {
         let owned = Writer(short(3)).count(1).string("t").count(2).i32(0).i32(4).i32(7).nullable(Some("az")).0;
-        let details = Subscription::read(&owned).and_then(|read| read.details).expect("it is whole");
+        let details = Subscription::read(&owned).and_then(|read| read.details).expect("the subscription is complete");
         assert_eq!(details.owned, [("t".to_owned(), 0), ("t".to_owned(), 4)]);
         assert_eq!(details.rack.as_deref(), Some("az"));
     }
 
     #[test]
-    fn bytes_that_promise_more_than_memory_holds_are_no_subscription() {
+    fn subscription_with_an_oversized_length_is_rejected() {
         for hostile in [&[][..], &[0], &[0, 0], &[0, 0, 127, 255, 255, 255], &[0, 0, 255, 255, 255, 255, 255, 255]] {
             assert_eq!(Subscription::read(hostile), None);
             assert_eq!(Assignment::read(hostile), None);
@@ -142,13 +142,13 @@ mod tests {
     }
 
     #[test]
-    fn an_assignment_is_written_in_the_version_of_the_subscription() {
+    fn assignment_is_encoded_in_the_version_of_the_subscription() {
         let partitions = vec![("b".to_owned(), 1), ("a".to_owned(), 2), ("b".to_owned(), 0)];
         let assignment = Assignment { partitions, user_data: Vec::new() };
         for (declared, encoded) in [(0, 0), (1, 1), (3, 3), (9, 3)] {
             let bytes = assignment.write(&short(declared));
             assert_eq!(bytes[..2], [0, encoded]);
-            let read = Assignment::read(&bytes).expect("it was just written");
+            let read = Assignment::read(&bytes).expect("the assignment decodes");
             assert_eq!(read.partitions, [("a".to_owned(), 2), ("b".to_owned(), 1), ("b".to_owned(), 0)]);
         }
     }

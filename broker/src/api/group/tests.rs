@@ -68,18 +68,18 @@ impl World {
             machine.metadata.brokers.insert(id, broker);
         }
         let created = Change::TopicCreated { id: TOPIC, name: "t".to_owned(), partitions: vec![vec![1], vec![2]] };
-        machine.commit(vec![created]).expect("it is in memory");
-        partition_of(&mut machine, CoordinatorKind::Group, "any").expect("it is in memory");
+        machine.commit(vec![created]).expect("in-memory writes succeed");
+        partition_of(&mut machine, CoordinatorKind::Group, "any").expect("in-memory writes succeed");
         machine.recover();
         Self { machine, now, request_ids: 0 }
     }
 
     fn key(&self, id: &str) -> TopicPartition {
-        known_partition(&self.machine, CoordinatorKind::Group, id).expect("the topic is there")
+        known_partition(&self.machine, CoordinatorKind::Group, id).expect("the topic exists")
     }
 
     fn coordinator(&self, id: &str) -> i32 {
-        self.machine.metadata.partition(self.key(id)).expect("the topic is there").leader
+        self.machine.metadata.partition(self.key(id)).expect("the topic exists").leader
     }
 
     fn outcome(&mut self, broker: i32, version: i16, body: RequestKind) -> Outcome {
@@ -94,7 +94,7 @@ impl World {
     fn call(&mut self, id: &str, version: i16, body: RequestKind) -> ResponseKind {
         match self.outcome(self.coordinator(id), version, body) {
             Outcome::Reply(reply) => *reply,
-            other => panic!("no reply but {other:?}"),
+            other => panic!("expected a response: {other:?}"),
         }
     }
 
@@ -109,7 +109,7 @@ impl World {
             .with_generation_id_or_member_epoch(-1);
         match self.call(id, 8, request.into()) {
             ResponseKind::OffsetCommit(response) => response.topics[0].partitions[0].error_code,
-            other => panic!("another kind of reply: {other:?}"),
+            other => panic!("wrong response type: {other:?}"),
         }
     }
 
@@ -124,7 +124,7 @@ impl World {
                 let found = &response.groups[0].topics[0].partitions[0];
                 (found.committed_offset, found.error_code)
             }
-            other => panic!("another kind of reply: {other:?}"),
+            other => panic!("wrong response type: {other:?}"),
         }
     }
 
@@ -156,7 +156,7 @@ impl World {
             .with_protocols(vec![protocol]);
         match self.call(id, 3, request.into()) {
             ResponseKind::JoinGroup(response) => response,
-            other => panic!("another kind of reply: {other:?}"),
+            other => panic!("wrong response type: {other:?}"),
         }
     }
 
@@ -171,7 +171,7 @@ impl World {
             .with_assignments(vec![assigned]);
         match self.call(id, 3, request.into()) {
             ResponseKind::SyncGroup(response) => response.assignment,
-            other => panic!("another kind of reply: {other:?}"),
+            other => panic!("wrong response type: {other:?}"),
         }
     }
 
@@ -182,7 +182,7 @@ impl World {
             .with_generation_id(generation);
         match self.call(id, 3, request.into()) {
             ResponseKind::Heartbeat(response) => response.error_code,
-            other => panic!("another kind of reply: {other:?}"),
+            other => panic!("wrong response type: {other:?}"),
         }
     }
 
@@ -197,7 +197,7 @@ impl World {
             .with_topic_partitions(joins.then(Vec::new));
         match self.call(id, 1, request.into()) {
             ResponseKind::ConsumerGroupHeartbeat(response) => (response.error_code, response.member_epoch),
-            other => panic!("another kind of reply: {other:?}"),
+            other => panic!("wrong response type: {other:?}"),
         }
     }
 
@@ -205,7 +205,7 @@ impl World {
         let request = DeleteGroupsRequest::default().with_groups_names(vec![group(id)]);
         match self.call(id, 2, request.into()) {
             ResponseKind::DeleteGroups(response) => response.results[0].error_code,
-            other => panic!("another kind of reply: {other:?}"),
+            other => panic!("wrong response type: {other:?}"),
         }
     }
 
@@ -224,20 +224,20 @@ impl World {
         let key = self.key(id);
         let committed = offsets::Committed { offset, timestamp: self.now, ..offsets::Committed::default() };
         let entry = Entry { key: offset_record::key(id, "t", 0), value: Some(offset_record::value(&committed)) };
-        store::append_transactional(&mut self.machine, key, &[entry], (77, 0)).expect("it is in memory");
+        store::append_transactional(&mut self.machine, key, &[entry], (77, 0)).expect("in-memory writes succeed");
     }
 
     fn mark(&mut self, id: &str, commit: bool) {
         let (key, mut marker) = (self.key(id), BatchBuilder::control(77, 0));
         let (kind, value) = ([0, 0, 0, u8::from(commit)], [0_u8; 6]);
         marker.push(&NewRecord { timestamp: self.now, key: Some(&kind), value: Some(&value), headers: Vec::new() });
-        let log = self.machine.logs.get_mut(key).expect("the topic is there");
-        log.append(&marker.finish(), 0).expect("it is in memory");
+        let log = self.machine.logs.get_mut(key).expect("the topic exists");
+        log.append(&marker.finish(), 0).expect("in-memory writes succeed");
     }
 }
 
 #[test]
-fn a_committed_offset_is_there_after_a_restart() {
+fn committed_offset_survives_a_restart() {
     let mut world = World::new();
     assert_eq!(world.fetch("g", 0, false), (-1, 0));
     assert_eq!(world.commit("g", 0, 5), 0);
@@ -248,7 +248,7 @@ fn a_committed_offset_is_there_after_a_restart() {
 }
 
 #[test]
-fn a_classic_group_is_there_after_a_restart_with_a_new_session() {
+fn classic_group_survives_a_restart_with_new_session_timeouts() {
     let mut world = World::new();
     let member = world.join("g");
     assert_eq!(world.sync("g", &member), "everything");
@@ -263,7 +263,7 @@ fn a_classic_group_is_there_after_a_restart_with_a_new_session() {
 }
 
 #[test]
-fn a_consumer_group_is_there_after_a_restart() {
+fn consumer_group_survives_a_restart() {
     let mut world = World::new();
     assert_eq!(world.beat("g", 0), (0, 2));
     world.restart();
@@ -273,17 +273,17 @@ fn a_consumer_group_is_there_after_a_restart() {
 }
 
 #[test]
-fn another_broker_is_not_the_coordinator() {
+fn other_brokers_return_not_coordinator() {
     let mut world = World::new();
     let other = world.coordinator("g") % 3 + 1;
     let request = HeartbeatRequest::default().with_group_id(group("g")).with_member_id(text("m"));
-    let Outcome::Reply(reply) = world.outcome(other, 3, request.into()) else { panic!("it is not parked") };
-    let ResponseKind::Heartbeat(response) = *reply else { panic!("another kind of reply") };
+    let Outcome::Reply(reply) = world.outcome(other, 3, request.into()) else { panic!("the request was parked") };
+    let ResponseKind::Heartbeat(response) = *reply else { panic!("wrong response type") };
     assert_eq!(response.error_code, ResponseError::NotCoordinator.code());
 }
 
 #[test]
-fn a_member_that_waits_at_a_coordinator_that_moves_is_told_so() {
+fn parked_request_fails_when_the_coordinator_moves() {
     let mut world = World::new();
     let member = world.join("g");
     world.sync("g", &member);
@@ -299,11 +299,11 @@ fn a_member_that_waits_at_a_coordinator_that_moves_is_told_so() {
     super::coordinators_moved(&mut world.machine, &[partition]);
     let effects = format!("{:?}", world.machine.take_effects());
     assert!(effects.contains("error_code: 16"), "{effects}");
-    assert_eq!(world.heartbeat("g", &member, 1), 0, "the generation that was written goes on");
+    assert_eq!(world.heartbeat("g", &member, 1), 0, "the persisted generation is still valid");
 }
 
 #[test]
-fn offsets_of_a_transaction_count_when_it_commits() {
+fn transactional_offsets_become_visible_on_commit() {
     for (commit, offset) in [(true, 9), (false, 5)] {
         let mut world = World::new();
         world.commit("g", 0, 5);
@@ -318,7 +318,7 @@ fn offsets_of_a_transaction_count_when_it_commits() {
 }
 
 #[test]
-fn a_later_plain_commit_outlives_an_older_pending_one() {
+fn later_offset_commit_wins_over_an_older_pending_transactional_offset() {
     let mut world = World::new();
     world.commit_in_transaction("g", 9);
     world.restart();
@@ -329,10 +329,10 @@ fn a_later_plain_commit_outlives_an_older_pending_one() {
 }
 
 #[test]
-fn offsets_of_a_deleted_topic_are_gone_for_good() {
+fn offsets_of_a_deleted_topic_are_deleted_permanently() {
     let mut world = World::new();
     world.commit("g", 0, 5);
-    world.machine.commit(vec![Change::TopicDeleted { id: TOPIC, name: "t".to_owned() }]).expect("it is in memory");
+    world.machine.commit(vec![Change::TopicDeleted { id: TOPIC, name: "t".to_owned() }]).expect("in-memory writes succeed");
     assert_eq!(world.fetch("g", 0, false), (-1, 0));
     world.restart();
     assert_eq!(world.fetch("g", 0, false), (-1, 0));
@@ -353,7 +353,7 @@ fn old_offsets_expire_with_their_group() {
 }
 
 #[test]
-fn offsets_of_a_group_that_had_members_count_from_when_the_last_one_left() {
+fn offset_retention_starts_when_the_last_member_leaves() {
     let group = |since, committed| {
         let mut classic = super::ClassicGroup::new(since);
         classic.protocol_type = Some("consumer".to_owned());
@@ -366,7 +366,7 @@ fn offsets_of_a_group_that_had_members_count_from_when_the_last_one_left() {
 }
 
 #[test]
-fn only_a_group_without_members_is_deleted() {
+fn only_an_empty_group_can_be_deleted() {
     let mut world = World::new();
     assert_eq!(world.delete("g"), ResponseError::GroupIdNotFound.code());
     world.commit("empty", 0, 5);
@@ -379,7 +379,7 @@ fn only_a_group_without_members_is_deleted() {
 }
 
 #[test]
-fn an_empty_group_takes_the_protocol_of_who_joins_and_its_offsets_stay() {
+fn empty_group_adopts_the_protocol_of_a_new_member_and_keeps_its_offsets() {
     let mut world = World::new();
     world.commit("g", 0, 5);
     assert_eq!(world.beat("g", 0), (0, 2));
@@ -393,26 +393,26 @@ fn an_empty_group_takes_the_protocol_of_who_joins_and_its_offsets_stay() {
 }
 
 #[test]
-fn offsets_of_what_nobody_reads_can_be_deleted_however_short_a_subscription_is() {
+fn offsets_of_unsubscribed_topics_can_be_deleted_even_with_a_truncated_subscription() {
     let mut world = World::new();
     // Some clients declare version 1 but omit its new fields. This member subscribes to `u`.
     let member = world.join_with("g", b"\0\x01\0\0\0\x01\0\x01u\0\0\0\0");
     world.sync("g", &member);
-    let kind = world.machine.groups.kind("g").expect("it is there");
+    let kind = world.machine.groups.kind("g").expect("the group exists");
     assert_eq!((kind.is_subscribed("t"), kind.is_subscribed("u")), (false, true));
 }
 
 #[test]
-fn lists_and_describes_what_the_broker_coordinates() {
+fn broker_lists_and_describes_the_groups_that_it_coordinates() {
     let mut world = World::new();
     let member = world.join("g");
     world.sync("g", &member);
     let request = ListGroupsRequest::default().with_states_filter(vec![text("STABLE")]);
-    let ResponseKind::ListGroups(listed) = world.call("g", 5, request.into()) else { panic!("another kind of reply") };
+    let ResponseKind::ListGroups(listed) = world.call("g", 5, request.into()) else { panic!("wrong response type") };
     assert_eq!((listed.groups.len(), listed.groups[0].group_type.as_str()), (1, "classic"));
     let request = DescribeGroupsRequest::default().with_groups(vec![group("g")]);
     let ResponseKind::DescribeGroups(response) = world.call("g", 6, request.into()) else {
-        panic!("another kind of reply")
+        panic!("wrong response type")
     };
     let response = &response.groups[0];
     assert_eq!((response.group_state.as_str(), response.protocol_data.as_str()), ("Stable", "range"));
@@ -421,7 +421,7 @@ fn lists_and_describes_what_the_broker_coordinates() {
 }
 
 #[test]
-fn an_internal_topic_is_made_with_kafkas_configs() {
+fn internal_topic_is_created_with_kafkas_configs() {
     let mut world = World::new();
     let request = FindCoordinatorRequest::default().with_key_type(1).with_coordinator_keys(vec![text("x")]);
     world.call("g", 6, request.into());
@@ -433,7 +433,7 @@ fn an_internal_topic_is_made_with_kafkas_configs() {
 }
 
 #[test]
-fn an_offset_is_written_as_kafka_writes_it() {
+fn offset_record_has_kafkas_format() {
     let committed = offsets::Committed {
         offset: 5,
         leader_epoch: 2,
@@ -452,7 +452,7 @@ fn an_offset_is_written_as_kafka_writes_it() {
 }
 
 #[test]
-fn a_member_is_written_as_kafka_writes_it_whichever_protocol_it_speaks() {
+fn member_record_has_kafkas_format_for_both_protocols() {
     let declared = b"\0\0\0\x03az\x02c\x03/h\x02\x02t\x01\0\0\xea\x60\0";
     let new = b"\x01\0\x01\0";
     let classic = b"\x01\0\x12\x01\0\0\x27\x10\x02\x06range\x04\0\x01\x02\0\0";
@@ -482,7 +482,7 @@ fn a_member_is_written_as_kafka_writes_it_whichever_protocol_it_speaks() {
     let Some((_, consumer_record::Change::Member(old))) =
         consumer_record::read(&key, Some(&[&declared[..], b"\0"].concat()))
     else {
-        panic!("it can be read")
+        panic!("the record does not decode")
     };
     assert_eq!(old.classic, None);
 }

@@ -66,7 +66,7 @@ pub(crate) fn begin(machine: &mut Machine, cx: &Context, body: &mut RequestKind,
     }
     machine.quotas.mutation_throttle = 0;
     if spent > 0 {
-        #[expect(clippy::cast_precision_loss, reason = "a share of time needs no precision")]
+        #[expect(clippy::cast_precision_loss, reason = "a percentage of time need not be exact")]
         charge(machine, cx, QuotaType::Time, spent as f64 * PERCENT);
     }
     let produced = match body {
@@ -164,7 +164,7 @@ fn record_and_throttle(machine: &mut Machine, pending: &Pending, response: &mut 
 fn fetch_bound(machine: &Machine, cx: &Context) -> i32 {
     let Some(limit) = limit(machine, cx, QuotaType::Fetch) else { return i32::MAX };
     let bytes = limit.value * machine.quotas.windows.whole_seconds();
-    #[expect(clippy::cast_possible_truncation, reason = "a bound beyond the type's range is none")]
+    #[expect(clippy::cast_possible_truncation, reason = "a limit beyond the type's range means no limit")]
     let bound = (bytes as i64).clamp(0, i64::from(i32::MAX)) as i32;
     bound
 }
@@ -257,7 +257,7 @@ fn current_throttle(machine: &mut Machine, cx: &Context, of: QuotaType) -> i64 {
     rate_and_limit(machine, cx, of).map_or(0, |(rate, limit)| rate.throttle(windows, now, limit))
 }
 
-#[expect(clippy::cast_precision_loss, reason = "bytes of one request are far below the precise range")]
+#[expect(clippy::cast_precision_loss, reason = "request sizes fit in an `f64` exactly")]
 fn amount(count: usize) -> f64 {
     count as f64
 }

@@ -233,7 +233,7 @@ fn check(keys: &[(&str, Kind)], key: &str, value: f64) -> Result<(), ApiError> {
     }
     let (max, named) = match kind {
         Kind::Double => return Ok(()),
-        #[expect(clippy::cast_precision_loss, reason = "the nearest double is what Kafka compares with")]
+        #[expect(clippy::cast_precision_loss, reason = "Kafka also compares with the nearest double")]
         Kind::Long => (i64::MAX as f64, "a LONG"),
         Kind::Int => (f64::from(i32::MAX), "an INT"),
     };

@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn the_most_specific_limit_is_found() {
+    fn most_specific_quota_applies() {
         let all: [(&Parts, f64); 8] = [
             (&[("client-id", Some("c")), ("user", Some("u"))], 1.0),
             (&[("client-id", None), ("user", Some("u"))], 2.0),
@@ -85,14 +85,14 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_is_shared_by_whom_it_does_not_name() {
+    fn quota_is_shared_across_the_entity_types_that_it_omits() {
         let by_user = set(&[(&[("user", None)], 6.0)]);
         let limit = Limit { value: 6.0, user: Some("u".to_owned()), client_id: None };
         assert_eq!(of(&by_user, "rate", "u", "c"), Some(limit));
     }
 
     #[test]
-    fn an_address_outweighs_the_default() {
+    fn ip_quota_overrides_the_default() {
         let mut set = set(&[(&[("ip", None)], 0.0), (&[("ip", Some("127.0.0.1"))], 0.0)]);
         for (value, quotas) in (1u8..).zip(set.values_mut()) {
             *quotas = [("connection_creation_rate".to_owned(), f64::from(value))].into();

@@ -110,12 +110,12 @@ fn burst(windows: Windows, limit: f64) -> f64 {
     limit * seconds(windows.count.saturating_mul(windows.size))
 }
 
-#[expect(clippy::cast_precision_loss, reason = "windows are seconds, not ages")]
+#[expect(clippy::cast_precision_loss, reason = "window lengths fit in an `f64` exactly")]
 fn seconds(millis: Timestamp) -> f64 {
     millis as f64 / 1000.0
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "a throttle time beyond any patience saturates")]
+#[expect(clippy::cast_possible_truncation, reason = "an excessive throttle time saturates")]
 fn whole(millis: f64) -> i64 {
     millis.round() as i64
 }

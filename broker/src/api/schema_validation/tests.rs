@@ -20,15 +20,15 @@ fn world(configs: &[(&str, &str)]) -> World {
 
 fn create_registry(world: &mut World, id: Uuid) {
     let created = Change::TopicCreated { id, name: "_schemas".to_owned(), partitions: vec![vec![1]] };
-    world.machine.commit(vec![created]).expect("it is in memory");
+    world.machine.commit(vec![created]).expect("in-memory writes succeed");
 }
 
 /// Appends a record to the registry's topic.
 fn registry(world: &mut World, mut batch: BatchBuilder, key: &str, value: Option<&str>) {
     let (key, value) = (Some(key.as_bytes()), value.map(str::as_bytes));
     batch.push(&NewRecord { timestamp: world.now, key, value, headers: Vec::new() });
-    let log = world.machine.logs.get_mut(REGISTRY).expect("the topic is there");
-    log.append(&batch.finish(), 0).expect("it is in memory");
+    let log = world.machine.logs.get_mut(REGISTRY).expect("the topic exists");
+    log.append(&batch.finish(), 0).expect("in-memory writes succeed");
 }
 
 fn key_of(subject: &str, version: i32) -> String {
@@ -57,7 +57,7 @@ fn framed(id: i32) -> Vec<u8> {
 }
 
 #[test]
-fn without_a_contract_anything_is_taken() {
+fn any_record_is_accepted_without_schema_validation() {
     assert_eq!(code(&mut world(&[]), Some(b"anything")), 0);
 }
 
@@ -74,7 +74,7 @@ fn a_value_needs_a_schema_of_the_topics_subject() {
 }
 
 #[test]
-fn the_refusal_says_which_record_and_why() {
+fn error_names_the_record_and_the_reason() {
     let mut world = world(&[VALIDATE]);
     registered(&mut world, "payments-value", 1, 5);
     let mut batch = BatchBuilder::default();
@@ -98,7 +98,7 @@ fn the_refusal_says_which_record_and_why() {
 }
 
 #[test]
-fn schemas_in_headers_count() {
+fn schema_ids_in_headers_are_validated() {
     let mut world = world(&[VALIDATE]);
     registered(&mut world, "orders-value", 1, 4);
     let guid: Vec<u8> = [1].into_iter().chain(0..16).collect();
@@ -114,7 +114,7 @@ fn schemas_in_headers_count() {
 }
 
 #[test]
-fn deleted_versions_and_subjects_do_not_count() {
+fn deleted_versions_and_subjects_are_ignored() {
     let mut world = world(&[VALIDATE]);
     for version in 1..=3 {
         registered(&mut world, "orders-value", version, 3 + version);
@@ -129,7 +129,7 @@ fn deleted_versions_and_subjects_do_not_count() {
 }
 
 #[test]
-fn other_strategies_look_at_other_subjects() {
+fn subject_name_strategy_selects_the_subject() {
     let strategy = |name: &str| format!("io.confluent.kafka.serializers.subject.{name}");
     let codes = |strategy: &str| {
         let mut world = world(&[VALIDATE, ("confluent.value.subject.name.strategy", strategy)]);
@@ -143,26 +143,26 @@ fn other_strategies_look_at_other_subjects() {
 }
 
 #[test]
-fn keys_have_a_contract_of_their_own() {
+fn keys_are_validated_separately() {
     let mut world = world(&[("confluent.key.schema.validation", "true")]);
     registered(&mut world, "orders-key", 1, 4);
     let mut batch = BatchBuilder::default();
     let key = framed(4);
     batch.push(&NewRecord { timestamp: world.now, key: Some(&key), value: Some(b"any"), headers: Vec::new() });
     assert_eq!(world.produce(0, &batch.finish()).error_code, 0);
-    assert_eq!(code(&mut world, Some(b"any")), 87, "its key is text");
+    assert_eq!(code(&mut world, Some(b"any")), 87, "the key has no schema id");
 }
 
 #[test]
-fn only_what_is_committed_counts_and_a_new_registry_starts_anew() {
+fn only_committed_schemas_count_and_a_new_registry_resets_them() {
     let mut world = world(&[VALIDATE]);
     let value = r#"{"subject":"orders-value","version":1,"id":4,"schema":"\"int\"","deleted":false}"#;
     registry(&mut world, BatchBuilder::transactional(70, 0), &key_of("orders-value", 1), Some(value));
     assert_eq!(code(&mut world, Some(&framed(4))), 87, "the transaction is open");
     registered(&mut world, "orders-value", 2, 5);
-    assert_eq!(code(&mut world, Some(&framed(5))), 87, "it is behind the open transaction");
+    assert_eq!(code(&mut world, Some(&framed(5))), 87, "the schema follows the open transaction");
     let deleted = Change::TopicDeleted { id: REGISTRY.topic, name: "_schemas".to_owned() };
-    world.machine.commit(vec![deleted]).expect("it is in memory");
+    world.machine.commit(vec![deleted]).expect("in-memory writes succeed");
     let response = send(&mut world, Some(&framed(4)), Vec::new());
     let text = response.record_errors[0].batch_index_error_message.as_deref().unwrap_or_default();
     assert!(text.ends_with("no schema registry stores its schemas in this cluster"), "{text}");

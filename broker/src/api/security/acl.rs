@@ -66,8 +66,8 @@ pub(crate) fn create_acls(machine: &mut Machine, cx: &Context, request: &CreateA
     if request.creations.iter().any(has_unknown) {
         return Outcome::Close;
     }
-    let refused = check_access(machine, cx, Operation::Alter, "No Authorizer is configured.");
-    let bindings: Vec<Result<AclBinding, ApiError>> = match refused {
+    let access = check_access(machine, cx, Operation::Alter, "No Authorizer is configured.");
+    let bindings: Vec<Result<AclBinding, ApiError>> = match access {
         Some(error) => request.creations.iter().map(|_| Err(error.clone())).collect(),
         None if request.creations.iter().any(is_filter) => {
             return unknown_error_response(request.creations.len()).into();

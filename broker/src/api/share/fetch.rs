@@ -336,11 +336,11 @@ fn acquired_records(range: &Acquired) -> AcquiredRecords {
 /// Retries the fetches that wait for a partition in which records may have become available.
 pub(super) fn wake(machine: &mut Machine, partition: TopicPartition) {
     let shares = &machine.shares;
-    let wants = |parked: &Parked| {
+    let is_waiting = |parked: &Parked| {
         shares.sessions.get(&parked.key).is_some_and(|session| session.partitions.contains(&partition))
     };
     let mut request_ids: Vec<RequestId> =
-        shares.parked.iter().filter(|(_, parked)| wants(parked)).map(|(request_id, _)| *request_id).collect();
+        shares.parked.iter().filter(|(_, parked)| is_waiting(parked)).map(|(request_id, _)| *request_id).collect();
     request_ids.sort_unstable();
     for request_id in request_ids {
         retry(machine, request_id, false);

@@ -56,14 +56,14 @@ impl World {
             value: Some("earliest".to_owned()),
         };
         let created = Change::TopicCreated { id: TOPIC, name: "t".to_owned(), partitions: vec![vec![1]] };
-        machine.commit(vec![created, earliest]).expect("it is in memory");
-        partition_of(&mut machine, CoordinatorKind::Group, "any").expect("it is in memory");
+        machine.commit(vec![created, earliest]).expect("in-memory writes succeed");
+        partition_of(&mut machine, CoordinatorKind::Group, "any").expect("in-memory writes succeed");
         let mut batch = BatchBuilder::default();
         for _ in 0..3 {
             batch.push(&NewRecord { timestamp: now, value: Some(&[7; 1000]), ..NewRecord::default() });
         }
-        let log = machine.logs.get_mut(TopicPartition { topic: TOPIC, partition: 0 }).expect("the topic is there");
-        log.append(&batch.finish(), 0).expect("it is in memory");
+        let log = machine.logs.get_mut(TopicPartition { topic: TOPIC, partition: 0 }).expect("the topic exists");
+        log.append(&batch.finish(), 0).expect("in-memory writes succeed");
         machine.recover();
         Self { machine, now, request_ids: 0 }
     }
@@ -76,7 +76,7 @@ impl World {
             Request { request_id: RequestId(self.request_ids), version: 1, client_id: "client".to_owned(), body };
         match self.machine.handle(self.now, &mut connection, request) {
             Outcome::Reply(reply) => *reply,
-            other => panic!("no reply but {other:?}"),
+            other => panic!("expected a response: {other:?}"),
         }
     }
 
@@ -88,7 +88,7 @@ impl World {
             .with_member_id(text(member))
             .with_member_epoch(epoch)
             .with_subscribed_topic_names((epoch == 0).then(|| vec![TopicName(text("t"))]));
-        let ResponseKind::ShareGroupHeartbeat(response) = self.call(9, request.into()) else { panic!("another kind") };
+        let ResponseKind::ShareGroupHeartbeat(response) = self.call(9, request.into()) else { panic!("wrong response type") };
         assert_eq!(response.error_code, 0);
     }
 
@@ -101,7 +101,7 @@ impl World {
             .with_max_bytes(1 << 20)
             .with_max_records(100)
             .with_topics(vec![topic]);
-        let ResponseKind::ShareFetch(response) = self.call(connection, request.into()) else { panic!("another kind") };
+        let ResponseKind::ShareFetch(response) = self.call(connection, request.into()) else { panic!("wrong response type") };
         assert_eq!(response.error_code, 0);
         response
     }
@@ -130,13 +130,13 @@ impl World {
         match self.call(connection, request.into()) {
             ResponseKind::ShareAcknowledge(response) if response.error_code != 0 => response.error_code,
             ResponseKind::ShareAcknowledge(response) => response.responses[0].partitions[0].error_code,
-            other => panic!("another kind of reply: {other:?}"),
+            other => panic!("wrong response type: {other:?}"),
         }
     }
 }
 
 #[test]
-fn what_a_member_accepts_as_it_goes_is_kept_in_whatever_order_its_last_words_come() {
+fn final_acknowledgements_apply_in_any_order_of_leave_and_session_close() {
     for leaves_first in [true, false] {
         let mut world = World::new();
         world.beat("a", 0);
@@ -149,20 +149,20 @@ fn what_a_member_accepts_as_it_goes_is_kept_in_whatever_order_its_last_words_com
             world.beat("a", -1);
         }
         world.beat("b", 0);
-        assert_eq!(world.take(2, "b"), [(1, 2, 2)], "the others come back, once");
+        assert_eq!(world.take(2, "b"), [(1, 2, 2)], "the other records are redelivered once");
         assert_eq!(world.take(3, "c"), []);
         assert_eq!(world.accept(1, "a", 1), ResponseError::ShareSessionNotFound.code());
     }
 }
 
 #[test]
-fn what_a_member_that_is_gone_holds_comes_back_with_the_end_of_its_connection_or_of_its_locks() {
+fn records_of_a_departed_member_are_released_on_disconnect_or_lock_timeout() {
     for disconnects in [true, false] {
         let mut world = World::new();
         world.beat("a", 0);
         assert_eq!(world.take(1, "a"), [(0, 2, 1)]);
         world.beat("a", -1);
-        assert_eq!(world.take(2, "b"), [], "it may still say what became of them");
+        assert_eq!(world.take(2, "b"), [], "the member can still acknowledge its records");
         if disconnects {
             world.machine.disconnected(ConnectionId(1));
         } else {
@@ -171,24 +171,24 @@ fn what_a_member_that_is_gone_holds_comes_back_with_the_end_of_its_connection_or
         }
         assert_eq!(world.take(2, "b"), [(0, 2, 2)]);
         world.machine.disconnected(ConnectionId(1));
-        assert_eq!(world.take(3, "c"), [], "they are held by another one now");
+        assert_eq!(world.take(3, "c"), [], "another member has acquired the records");
     }
 }
 
 #[test]
-fn who_reads_too_much_of_a_share_waits_and_holds_nothing() {
+fn throttled_share_fetch_acquires_no_records() {
     for entity in [vec!["client-id"], vec!["user"], vec!["client-id", "user"]] {
         let mut world = World::new();
         let name = |kind: &&str| if *kind == "user" { "ANONYMOUS" } else { "client" }.to_owned();
         let entity = entity.iter().map(|kind| ((*kind).to_owned(), Some(name(kind)))).collect();
         let quota = Change::QuotaChanged { entity, key: "consumer_byte_rate".to_owned(), value: Some(100.0) };
-        world.machine.commit(vec![quota.clone()]).expect("it is in memory");
+        world.machine.commit(vec![quota.clone()]).expect("in-memory writes succeed");
         world.beat("a", 0);
         let response = world.fetch(1, "a");
         assert!(response.throttle_time_ms > 15_000, "{response:?}");
         assert_eq!(response.responses, []);
         let Change::QuotaChanged { entity, key, .. } = quota else { return };
-        world.machine.commit(vec![Change::QuotaChanged { entity, key, value: None }]).expect("it is in memory");
+        world.machine.commit(vec![Change::QuotaChanged { entity, key, value: None }]).expect("in-memory writes succeed");
         assert_eq!(world.take(2, "b"), [(0, 2, 1)]);
     }
 }

@@ -57,9 +57,9 @@ fn add_one(
     if cx.version < 4 && !cx.is_authorized(machine, Operation::Write, ResourceType::TransactionalId, id) {
         return all(topics, |_| Some(ResponseError::TransactionalIdAuthorizationFailed));
     }
-    let refused = |partition: &NamedPartition| partition_error(machine, cx, partition);
-    if requested_partitions(topics).iter().any(|partition| refused(partition).is_some()) {
-        return all(topics, |partition| Some(refused(partition).unwrap_or(ResponseError::OperationNotAttempted)));
+    let error_of = |partition: &NamedPartition| partition_error(machine, cx, partition);
+    if requested_partitions(topics).iter().any(|partition| error_of(partition).is_some()) {
+        return all(topics, |partition| Some(error_of(partition).unwrap_or(ResponseError::OperationNotAttempted)));
     }
     let producer = Producer { id: transaction.producer_id.0, epoch: transaction.producer_epoch };
     if transaction.verify_only {

@@ -29,7 +29,7 @@ fn body(rng: &mut Rng) -> Vec<u8> {
 }
 
 #[test]
-fn no_frame_of_any_served_api_makes_the_reader_panic() {
+fn no_frame_of_a_supported_api_panics_the_decoder() {
     let mut rng = Rng::new(1);
     let mut decoded = 0;
     for &(key, min, max) in SUPPORTED_APIS {
@@ -46,11 +46,11 @@ fn no_frame_of_any_served_api_makes_the_reader_panic() {
             }
         }
     }
-    assert!(decoded > 100, "only {decoded} frames were read: the test tests nothing");
+    assert!(decoded > 100, "only {decoded} frames decoded: too few for a useful test");
 }
 
 #[test]
-fn cutting_a_valid_request_anywhere_is_no_panic() {
+fn truncated_requests_do_not_panic() {
     for &(key, min, max) in SUPPORTED_APIS {
         let api = ApiKey::try_from(key).unwrap();
         for version in min.max(if key == 0 { 3 } else { 0 })..=max {
@@ -65,7 +65,7 @@ fn cutting_a_valid_request_anywhere_is_no_panic() {
 }
 
 #[test]
-fn refuses_what_is_not_served() {
+fn rejects_unsupported_apis_and_versions() {
     let frame = |key: i16, version: i16| {
         let mut frame = BytesMut::new();
         frame.extend_from_slice(&key.to_be_bytes());
@@ -77,19 +77,19 @@ fn refuses_what_is_not_served() {
     assert!(matches!(read(frame(-1, 0)), Err(FrameError::UnknownApi(-1))));
     assert!(matches!(read(frame(3, 99)), Err(FrameError::UnsupportedVersion { key: 3, version: 99 })));
     assert!(matches!(read(frame(0, 2)), Err(FrameError::UnsupportedVersion { key: 0, version: 2 })));
-    assert!(read(frame(18, 99)).is_ok_and(|request| request.body.is_none()), "has an answer of its own");
+    assert!(read(frame(18, 99)).is_ok_and(|request| request.body.is_none()), "`ApiVersions` handles unsupported versions itself");
     assert!(matches!(read(Bytes::from_static(&[0, 3])), Err(FrameError::Malformed(_))));
 }
 
 #[test]
-fn bytes_after_a_request_are_ignored_as_kafka_ignores_them() {
+fn trailing_bytes_are_ignored_as_in_kafka() {
     let mut frame = header(ApiKey::Metadata, 1);
     frame.extend_from_slice(&[0, 0, 0, 0, 9, 9]);
     assert!(matches!(read(frame.freeze()).unwrap().body, Some(RequestKind::Metadata(_))));
 }
 
 #[test]
-fn takes_whole_frames_only_and_refuses_impossible_lengths() {
+fn splits_only_complete_frames_and_rejects_invalid_lengths() {
     let mut buffer = BytesMut::from(&[0, 0, 0, 2, 7][..]);
     assert!(take(&mut buffer, 100).unwrap().is_none());
     buffer.extend_from_slice(&[8, 0]);

@@ -65,7 +65,7 @@ fn strip(records: Vec<Record>) -> Vec<(i64, Option<Bytes>, Option<Bytes>, usize)
 }
 
 #[test]
-fn reads_back_what_was_built_under_every_codec() {
+fn batches_round_trip_with_every_codec() {
     let batch = three();
     let expected = read::records(&batch).unwrap();
     assert_eq!(expected.iter().map(|record| record.timestamp).collect::<Vec<_>>(), [10, 30, 20]);
@@ -78,7 +78,7 @@ fn reads_back_what_was_built_under_every_codec() {
 }
 
 #[test]
-fn reads_bare_snappy_as_librdkafka_writes_it() {
+fn reads_raw_snappy_as_librdkafka_writes_it() {
     let batch = three();
     let header = Header::parse(&batch).unwrap();
     let bare = snap::raw::Encoder::new().compress_vec(&batch[HEADER_LENGTH..]).unwrap();
@@ -87,7 +87,7 @@ fn reads_bare_snappy_as_librdkafka_writes_it() {
 }
 
 #[test]
-fn refuses_to_unpack_more_than_the_limit() {
+fn rejects_decompressed_size_over_the_limit() {
     for codec in CODECS {
         let mut bomb = Vec::new();
         compression::compress(codec, &vec![0; 200_000], &mut bomb).unwrap();
@@ -109,7 +109,7 @@ fn refuses_to_unpack_more_than_the_limit() {
 }
 
 #[test]
-fn hands_on_a_good_batch_without_a_copy() {
+fn accepts_a_valid_batch_without_copying() {
     for codec in CODECS {
         let batch = compressed(&three(), codec);
         let Validated { batch: stored, header, log_append_time } = validate(&batch, &rules()).unwrap();
@@ -119,14 +119,14 @@ fn hands_on_a_good_batch_without_a_copy() {
 }
 
 #[test]
-fn corrects_a_wrong_largest_timestamp() {
+fn corrects_a_wrong_max_timestamp() {
     let batch = patched(&three(), 35, &99_i64.to_be_bytes());
     let stored = validate(&batch, &rules()).unwrap();
     assert_eq!(Header::check(&stored.batch).unwrap().max_timestamp, 30);
 }
 
 #[test]
-fn stamps_batches_where_the_topic_wants_the_brokers_time() {
+fn sets_the_timestamp_for_log_append_time_topics() {
     let rules = Rules { timestamp_type: TimestampType::LogAppendTime, ..rules() };
     for codec in CODECS {
         let stored = validate(&compressed(&three(), codec), &rules).unwrap();
@@ -162,7 +162,7 @@ fn keeps_producer_and_transaction_through_recompression() {
 }
 
 #[test]
-fn refuses_what_is_not_exactly_one_batch() {
+fn rejects_anything_but_exactly_one_batch() {
     let batch = three();
     assert_eq!(error(&Bytes::new(), &rules()), ResponseError::InvalidRecord);
     assert_eq!(error(&batch.slice(..batch.len() - 1), &rules()), ResponseError::InvalidRecord);
@@ -176,7 +176,7 @@ fn refuses_what_is_not_exactly_one_batch() {
 }
 
 #[test]
-fn refuses_headers_that_do_not_add_up() {
+fn rejects_inconsistent_batch_headers() {
     let batch = three();
     let mut flipped = batch.to_vec();
     *flipped.last_mut().unwrap() ^= 1;
@@ -197,7 +197,7 @@ fn refuses_headers_that_do_not_add_up() {
 }
 
 #[test]
-fn names_the_records_without_a_key_on_a_compacted_topic() {
+fn reports_records_without_a_key_on_a_compacted_topic() {
     let batch = plain(&[(1, None, None), (1, Some(b"k"), None), (1, None, None)]);
     let rejection = validate(&batch, &Rules { compacted: true, ..rules() }).unwrap_err();
     let text = "Compacted topic cannot accept message without key in topic partition orders-3";
@@ -212,7 +212,7 @@ fn names_the_records_without_a_key_on_a_compacted_topic() {
 }
 
 #[test]
-fn names_the_records_whose_time_is_out_of_range() {
+fn reports_records_with_a_timestamp_out_of_range() {
     let rules = Rules { before_max_ms: 1_000, after_max_ms: 2_000, ..rules() };
     let batch = plain(&[(999_000, None, None), (1_002_001, None, None), (998_999, None, None)]);
     let ValidationError { error, message, records, .. } = validate(&batch, &rules).unwrap_err();
@@ -233,7 +233,7 @@ fn names_the_records_whose_time_is_out_of_range() {
 }
 
 #[test]
-fn never_panics_on_damaged_batches() {
+fn never_panics_on_corrupt_batches() {
     for codec in CODECS {
         let batch = compressed(&three(), codec);
         for at in 0..batch.len() {

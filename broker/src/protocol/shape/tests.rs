@@ -6,7 +6,7 @@ use super::{MAX_ELEMENTS, SHAPES, ShapeError, check};
 use crate::protocol::supported_apis::SUPPORTED_APIS;
 
 #[test]
-fn knows_every_version_that_is_served() {
+fn every_supported_version_has_a_shape() {
     for &(key, min, max) in SUPPORTED_APIS {
         for version in min.max(if key == 0 { 3 } else { 0 })..=max {
             let known = SHAPES[&key].iter().any(|(from, to, _)| (*from..=*to).contains(&version));
@@ -16,7 +16,7 @@ fn knows_every_version_that_is_served() {
 }
 
 #[test]
-fn refuses_an_array_that_the_frame_cannot_hold() {
+fn rejects_an_array_longer_than_the_frame() {
     // Metadata v1 is a single array, here with a declared length of two billion.
     assert_eq!(check(3, 1, &[0x7f, 0xff, 0xff, 0xff]), Err(ShapeError::Truncated { beyond: 0x7fff_ffff }));
     // Metadata v12 has the same array with a compact length.
@@ -25,7 +25,7 @@ fn refuses_an_array_that_the_frame_cannot_hold() {
 }
 
 #[test]
-fn refuses_null_where_there_must_be_something() {
+fn rejects_null_in_a_non_nullable_field() {
     // In CreateTopics v2, the array of topics is not nullable.
     assert_eq!(check(19, 2, &[0xff; 9]), Err(ShapeError::Null));
     // In Metadata v1, a null array requests all topics.
@@ -34,7 +34,7 @@ fn refuses_null_where_there_must_be_something() {
 }
 
 #[test]
-fn refuses_more_elements_than_a_request_may_have() {
+fn rejects_requests_over_the_element_limit() {
     // DeleteTopics v1 with empty topic names, which take two bytes each.
     let count = u32::try_from(MAX_ELEMENTS).unwrap() + 1;
     let mut body = count.to_be_bytes().to_vec();
@@ -43,7 +43,7 @@ fn refuses_more_elements_than_a_request_may_have() {
 }
 
 #[test]
-fn looks_into_tagged_fields_that_are_known() {
+fn checks_known_tagged_fields() {
     // Fetch v12 with tag 0, the cluster id. The string's declared length exceeds the size of the tagged field.
     let mut body = vec![0; 25];
     body.extend_from_slice(&[1, 1, 1, 1, 0, 2, 9, b'x']);

@@ -94,7 +94,7 @@ impl Listener {
             return Ok(None);
         }
         let tls = |tls: &Tls| tls.acceptor();
-        let acceptor = self.tls.as_ref().map_or_else(|| Tls::development().and_then(|made| tls(&made)), tls);
+        let acceptor = self.tls.as_ref().map_or_else(|| Tls::development().and_then(|generated| tls(&generated)), tls);
         acceptor.map(Some).map_err(|source| Error::Tls { listener: self.name.clone(), source })
     }
 }

@@ -7,7 +7,7 @@ use super::embedded;
 const SCOPES: [Scope; 4] = [Scope::Topic, Scope::Broker, Scope::Group, Scope::ClientMetrics];
 
 #[test]
-fn every_default_is_a_value_that_its_config_takes() {
+fn every_default_is_valid_for_its_config() {
     for scope in SCOPES {
         for definition in definitions(scope).iter() {
             if let Some(default) = definition.default {
@@ -18,7 +18,7 @@ fn every_default_is_a_value_that_its_config_takes() {
 }
 
 #[test]
-fn a_number_below_its_range_is_refused() {
+fn number_below_its_range_is_rejected() {
     let mut ranges = 0;
     for scope in SCOPES {
         for definition in definitions(scope).iter() {
@@ -40,7 +40,7 @@ fn a_number_below_its_range_is_refused() {
 }
 
 #[test]
-fn a_cluster_starts_with_configs_of_brokers_and_listeners_and_the_authorizer() {
+fn startup_accepts_broker_listener_and_authorizer_configs() {
     let configs = [
         ("num.partitions", " 6 "),
         ("super.users", "User:admin"),
@@ -51,7 +51,7 @@ fn a_cluster_starts_with_configs_of_brokers_and_listeners_and_the_authorizer() {
 }
 
 #[test]
-fn a_cluster_is_not_started_with_what_is_no_config_or_no_value_of_it() {
+fn startup_rejects_unknown_configs_and_invalid_values() {
     for (name, value, message) in [
         ("num.partitions", "x", "Invalid value x for configuration num.partitions: Not a number of type INT"),
         ("num.partitions", "0", "Invalid value 0 for configuration num.partitions: Value must be at least 1"),

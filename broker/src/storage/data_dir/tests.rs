@@ -11,7 +11,7 @@ use crate::storage::metadata::TopicPartition;
 use crate::storage::metadata::change::Change;
 
 #[test]
-fn refuses_a_second_user_and_names_the_first() {
+fn rejects_a_locked_directory_and_names_the_lock_holder() {
     let folder = tempfile::tempdir().unwrap();
     let opened = open(folder.path(), 0).unwrap();
     let error = open(folder.path(), 0).unwrap_err();
@@ -21,7 +21,7 @@ fn refuses_a_second_user_and_names_the_first() {
 }
 
 #[test]
-fn refuses_a_folder_of_somebody_else_and_leaves_it_alone() {
+fn rejects_a_foreign_directory_and_leaves_it_unchanged() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("thesis.txt"), "irreplaceable").unwrap();
     let error = open(folder.path(), 0).unwrap_err();
@@ -30,7 +30,7 @@ fn refuses_a_folder_of_somebody_else_and_leaves_it_alone() {
 }
 
 #[test]
-fn refuses_a_format_that_it_does_not_know() {
+fn rejects_an_unknown_format_version() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("topology-cluster"), "2\n").unwrap();
     let error = open(folder.path(), 0).unwrap_err();
@@ -38,7 +38,7 @@ fn refuses_a_format_that_it_does_not_know() {
 }
 
 #[test]
-fn knows_how_the_last_run_ended() {
+fn detects_clean_and_unclean_shutdown() {
     let folder = tempfile::tempdir().unwrap();
     let mut opened = open(folder.path(), 0).unwrap();
     assert_eq!(opened.recovery, Recovery::default());
@@ -53,7 +53,7 @@ fn knows_how_the_last_run_ended() {
 }
 
 #[test]
-fn finds_topics_and_their_records_again() {
+fn recovers_topics_and_their_records() {
     let folder = tempfile::tempdir().unwrap();
     let id = Uuid::from_u128(5);
     let key = TopicPartition { topic: id, partition: 1 };

@@ -66,7 +66,7 @@ fn both(check: impl Fn(&mut Log)) {
 }
 
 #[test]
-fn gives_offsets_and_reads_whole_batches_from_any_of_their_offsets() {
+fn assigns_offsets_and_reads_whole_batches_from_any_of_their_offsets() {
     both(|log| {
         assert_eq!(log.append(&batch(&[1, 2, 3], 10), 4).unwrap(), 0);
         assert_eq!(log.append(&batch(&[4], 10), 4).unwrap(), 3);
@@ -89,7 +89,7 @@ fn gives_offsets_and_reads_whole_batches_from_any_of_their_offsets() {
 }
 
 #[test]
-fn reads_batches_that_are_larger_than_what_is_read_at_once() {
+fn reads_batches_larger_than_the_read_buffer() {
     both(|log| {
         for _ in 0..3 {
             log.append(&batch(&[1], 300_000), 0).unwrap();
@@ -102,7 +102,7 @@ fn reads_batches_that_are_larger_than_what_is_read_at_once() {
 }
 
 #[test]
-fn rolls_segments_by_size_and_by_the_time_of_records() {
+fn rolls_segments_by_size_and_by_record_timestamp() {
     both(|log| {
         log.set_roll_config(RollConfig { bytes: 200, ms: 1_000 });
         for _ in 0..4 {
@@ -117,7 +117,7 @@ fn rolls_segments_by_size_and_by_the_time_of_records() {
 }
 
 #[test]
-fn finds_records_by_time() {
+fn finds_records_by_timestamp() {
     both(|log| {
         log.set_roll_config(RollConfig { bytes: 400, ms: i64::MAX });
         for start in [10, 30, 20, 50, 40] {
@@ -135,7 +135,7 @@ fn finds_records_by_time() {
 }
 
 #[test]
-fn begins_where_records_were_deleted_up_to_also_after_a_restart() {
+fn log_start_offset_follows_deleted_records_and_survives_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let (mut logs, _) = opened(folder.path(), Shutdown::Clean);
     let log = logs.get_mut(KEY).unwrap();
@@ -158,7 +158,7 @@ fn begins_where_records_were_deleted_up_to_also_after_a_restart() {
 }
 
 #[test]
-fn never_shows_records_of_a_deleted_topic_to_one_of_the_same_name() {
+fn recreated_topic_never_shows_the_records_of_the_deleted_one() {
     let folder = tempfile::tempdir().unwrap();
     let (mut logs, _) = opened(folder.path(), Shutdown::Clean);
     logs.get_mut(KEY).unwrap().append(&batch(&[1], 1), 0).unwrap();
@@ -173,7 +173,7 @@ fn never_shows_records_of_a_deleted_topic_to_one_of_the_same_name() {
 }
 
 #[test]
-fn keeps_few_files_open() {
+fn limits_open_files() {
     let folder = tempfile::tempdir().unwrap();
     let mut logs = Logs::open(folder.path(), &Metadata::default(), Shutdown::Clean, 0).unwrap().0;
     for partition in 0..600 {
@@ -190,7 +190,7 @@ fn keeps_few_files_open() {
 }
 
 #[test]
-fn refuses_appends_on_a_full_disk_and_shows_nothing_of_them() {
+fn append_on_a_full_disk_fails_and_leaves_no_records() {
     let folder = tempfile::tempdir().unwrap();
     let (mut logs, _) = opened(folder.path(), Shutdown::Clean);
     logs.get_mut(KEY).unwrap().append(&batch(&[1], 1), 0).unwrap();
@@ -202,7 +202,7 @@ fn refuses_appends_on_a_full_disk_and_shows_nothing_of_them() {
 }
 
 #[test]
-fn keeps_the_newest_batches_of_all_logs_in_bounded_memory() {
+fn caches_the_newest_batches_of_all_logs_in_bounded_memory() {
     let mut tail = super::tail_cache::TailCache::default();
     let bytes = Bytes::from(batch(&[1], 1 << 20));
     for offset in 0..100 {

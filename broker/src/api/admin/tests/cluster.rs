@@ -27,18 +27,18 @@ fn request_metadata(world: &mut World, name: &str) -> (i16, usize) {
 }
 
 #[test]
-fn a_topic_that_is_asked_for_is_made_where_that_is_allowed() {
+fn metadata_request_creates_a_topic_if_auto_creation_is_enabled() {
     let mut world = World::new();
-    assert_eq!(request_metadata(&mut world, "asked"), (3, 0));
-    assert_eq!(request_metadata(&mut world, "asked"), (3, 0));
+    assert_eq!(request_metadata(&mut world, "auto"), (3, 0));
+    assert_eq!(request_metadata(&mut world, "auto"), (3, 0));
     world.machine.settings.configs.insert("auto.create.topics.enable".to_owned(), "true".to_owned());
     assert_eq!(request_metadata(&mut world, "a b"), (17, 0));
-    assert_eq!(request_metadata(&mut world, "asked"), (3, 0));
-    assert_eq!(request_metadata(&mut world, "asked"), (0, 3));
+    assert_eq!(request_metadata(&mut world, "auto"), (3, 0));
+    assert_eq!(request_metadata(&mut world, "auto"), (0, 3));
 }
 
 #[test]
-fn partitions_are_told_page_by_page() {
+fn describe_topic_partitions_is_paginated() {
     let mut world = World::new();
     world.create_all(vec![topic("a", 3, 1), topic("b", 2, 1)]);
     let names = || ["b", "a"].map(|name| TopicRequest::default().with_name(TopicName(text(name)))).to_vec();
@@ -50,7 +50,7 @@ fn partitions_are_told_page_by_page() {
             .with_response_partition_limit(2)
             .with_cursor(cursor);
         let outcome = describe_topic_partitions(&mut world.machine, &World::cx(0), &request);
-        let ResponseKind::DescribeTopicPartitions(response) = reply(outcome) else { panic!("another reply") };
+        let ResponseKind::DescribeTopicPartitions(response) = reply(outcome) else { panic!("wrong response type") };
         let result = |topic: &kafka_protocol::messages::describe_topic_partitions_response::DescribeTopicPartitionsResponseTopic| {
             let name = topic.name.as_ref().map(|name| name.to_string()).unwrap_or_default();
             (name, topic.partitions.iter().map(|partition| partition.partition_index).collect::<Vec<_>>())
@@ -66,7 +66,7 @@ fn partitions_are_told_page_by_page() {
 }
 
 #[test]
-fn a_feature_moves_only_as_kafka_lets_it() {
+fn feature_updates_follow_kafkas_rules() {
     let mut world = World::new();
     let mut update = |name: &str, level: i16, upgrade_type: i8| {
         let key = FeatureUpdateKey::default()
@@ -96,7 +96,7 @@ fn a_feature_moves_only_as_kafka_lets_it() {
 }
 
 #[test]
-fn a_client_pushes_what_a_subscription_wants_as_often_as_it_wants() {
+fn telemetry_pushes_follow_the_subscription_and_its_interval() {
     let mut world = World::new();
     let resource = ConfigResource { kind: ConfigResource::CLIENT_METRICS, name: "subscription".to_owned() };
     for (key, value) in [("metrics", "org.a"), ("interval.ms", "100"), ("match", "client_id=te.*")] {
@@ -105,7 +105,7 @@ fn a_client_pushes_what_a_subscription_wants_as_often_as_it_wants() {
     }
     let cx = |now| crate::api::machine::Context { now, ..World::cx(0) };
     let outcome = get_subscriptions(&mut world.machine, &cx(0), &GetTelemetrySubscriptionsRequest::default());
-    let ResponseKind::GetTelemetrySubscriptions(result) = reply(outcome) else { panic!("another reply") };
+    let ResponseKind::GetTelemetrySubscriptions(result) = reply(outcome) else { panic!("wrong response type") };
     assert_eq!((result.push_interval_ms, result.requested_metrics.as_slice()), (100, [text("org.a")].as_slice()));
     let mut pushed = |now, subscription: i32, terminating| {
         let request = PushTelemetryRequest::default()

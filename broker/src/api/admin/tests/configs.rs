@@ -51,14 +51,14 @@ fn describe(world: &mut World, kind: i8, name: &str, key: &str) -> DescribeConfi
 
 /// Returns a config's value, its source, and its synonyms as `source name=value`.
 fn summary(config: &DescribeConfigsResourceResult) -> (String, i8, Vec<String>) {
-    let place = |synonym: &kafka_protocol::messages::describe_configs_response::DescribeConfigsSynonym| {
+    let source_of = |synonym: &kafka_protocol::messages::describe_configs_response::DescribeConfigsSynonym| {
         let value = synonym.value.as_deref().unwrap_or("-");
         format!("{} {}={value}", synonym.source, synonym.name.as_str())
     };
     (
         config.value.as_deref().unwrap_or("-").to_owned(),
         config.config_source,
-        config.synonyms.iter().map(place).collect(),
+        config.synonyms.iter().map(source_of).collect(),
     )
 }
 
@@ -69,7 +69,7 @@ fn world() -> World {
 }
 
 #[test]
-fn a_value_comes_from_the_nearest_place_that_has_one() {
+fn most_specific_config_source_wins() {
     let mut world = world();
     let min = "min.insync.replicas";
     let places = ["4 min.insync.replicas=2", "5 min.insync.replicas=1"].map(str::to_owned).to_vec();
@@ -83,7 +83,7 @@ fn a_value_comes_from_the_nearest_place_that_has_one() {
 }
 
 #[test]
-fn a_broker_config_of_another_unit_reaches_topics_at_once() {
+fn broker_config_in_another_unit_applies_to_topics_immediately() {
     let mut world = world();
     world.machine.settings.configs.insert("log.retention.hours".to_owned(), "2".to_owned());
     assert_eq!(world.machine.config().topic("t").retention_ms, 7_200_000);
@@ -96,7 +96,7 @@ fn a_broker_config_of_another_unit_reaches_topics_at_once() {
 }
 
 #[test]
-fn lists_are_appended_to_and_subtracted_from_beginning_with_their_default() {
+fn append_and_subtract_start_from_the_default_list() {
     let mut world = world();
     let mut policy = |operation, value| {
         assert_eq!(alter(&mut world, (TOPIC, "t"), ("cleanup.policy", operation, Some(value))).0, 0);
@@ -114,7 +114,7 @@ fn lists_are_appended_to_and_subtracted_from_beginning_with_their_default() {
 type Case = ((i8, &'static str), (&'static str, i8, Option<&'static str>), i16, &'static str);
 
 #[test]
-fn changes_that_cannot_be_are_refused_in_kafkas_words() {
+fn invalid_config_changes_fail_with_kafkas_messages() {
     let mut world = world();
     let cases: &[Case] = &[
         (
@@ -182,7 +182,7 @@ fn changes_that_cannot_be_are_refused_in_kafkas_words() {
 }
 
 #[test]
-fn what_is_secret_is_never_told() {
+fn sensitive_values_are_never_described() {
     let mut world = world();
     world.machine.settings.configs.insert("ssl.key.password".to_owned(), "secret".to_owned());
     let config = describe(&mut world, BROKER, "1", "ssl.key.password");
@@ -191,7 +191,7 @@ fn what_is_secret_is_never_told() {
 }
 
 #[test]
-fn configs_of_brokers_say_whether_they_may_change() {
+fn broker_configs_report_whether_they_are_read_only() {
     let mut world = world();
     assert!(describe(&mut world, BROKER, "1", "num.partitions").read_only);
     assert!(!describe(&mut world, BROKER, "1", "log.cleaner.threads").read_only);

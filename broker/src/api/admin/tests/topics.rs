@@ -7,7 +7,7 @@ use super::world::{World, assigned, reply, text, topic, with_config};
 use crate::api::admin::delete::delete_topics;
 
 #[test]
-fn a_count_or_factor_that_cannot_be_is_refused_in_kafkas_words() {
+fn invalid_partition_count_or_replication_factor_fails_with_kafkas_message() {
     let mut world = World::new();
     let partitions = "Number of partitions was set to an invalid non-positive value.";
     let factor = "Replication factor must be larger than 0, or -1 to use the default value.";
@@ -26,14 +26,14 @@ fn a_count_or_factor_that_cannot_be_is_refused_in_kafkas_words() {
 }
 
 #[test]
-fn defaults_are_those_of_the_brokers() {
+fn new_topics_use_the_broker_defaults() {
     let response = World::new().create_all(vec![topic("a", -1, -1)]);
     assert_eq!((response.topics[0].num_partitions, response.topics[0].replication_factor), (3, 3));
     assert_eq!(response.topics[0].configs.as_ref().map(Vec::len), Some(33));
 }
 
 #[test]
-fn names_that_cannot_be_are_refused_in_kafkas_words() {
+fn invalid_topic_names_fail_with_kafkas_messages() {
     let mut world = World::new();
     let error_result = |why: &str| (17, format!("Topic name is invalid: {why}"));
     assert_eq!(world.create(topic("", 1, 1)), error_result("the empty string is not allowed"));
@@ -49,7 +49,7 @@ fn names_that_cannot_be_are_refused_in_kafkas_words() {
 }
 
 #[test]
-fn a_topic_named_twice_is_refused_once_and_the_others_are_made() {
+fn duplicate_topic_is_rejected_once_and_other_topics_are_created() {
     let mut world = World::new();
     let response = world.create_all(vec![topic("twice", 1, 1), topic("twice", 2, 1), topic("once", 1, 1)]);
     let result: Vec<(&str, i16)> =
@@ -59,7 +59,7 @@ fn a_topic_named_twice_is_refused_once_and_the_others_are_made() {
 }
 
 #[test]
-fn a_request_for_too_many_partitions_makes_none() {
+fn request_for_too_many_partitions_creates_no_topic() {
     let mut world = World::new();
     let response = world.create_all(vec![topic("a", 9_999, 1), topic("b", 2, 1)]);
     assert!(response.topics.iter().all(|topic| topic.error_code == 44));
@@ -67,7 +67,7 @@ fn a_request_for_too_many_partitions_makes_none() {
 }
 
 #[test]
-fn chosen_replicas_are_checked_in_kafkas_words() {
+fn invalid_manual_assignments_fail_with_kafkas_messages() {
     let mut world = World::new();
     let error_result = |why: &str| (39, why.to_owned());
     let gap = "partitions should be a consecutive 0-based integer sequence";
@@ -89,7 +89,7 @@ fn chosen_replicas_are_checked_in_kafkas_words() {
 }
 
 #[test]
-fn configs_are_checked_in_kafkas_words() {
+fn invalid_topic_configs_fail_with_kafkas_messages() {
     let mut world = World::new();
     let error_result = |why: &str| (40, why.to_owned());
     for (key, value, why) in [
@@ -113,7 +113,7 @@ fn configs_are_checked_in_kafkas_words() {
 }
 
 #[test]
-fn leaders_and_racks_are_spread() {
+fn placement_spreads_leaders_and_racks() {
     let mut world = World::with_racks(&["a", "a", "b", "b"]);
     world.create(topic("spread", 8, 2));
     let topic = world.machine.metadata.topic("spread").unwrap();
@@ -127,7 +127,7 @@ fn leaders_and_racks_are_spread() {
 }
 
 #[test]
-fn a_broker_that_is_down_leads_nothing_and_is_not_in_sync() {
+fn offline_broker_is_neither_leader_nor_in_the_isr() {
     let mut world = World::new();
     world.machine.metadata.brokers.get_mut(&2).unwrap().alive = false;
     world.create(topic("down", 6, 3));
@@ -152,7 +152,7 @@ fn topics_are_deleted_by_name_and_by_id() {
     ];
     let request = DeleteTopicsRequest::default().with_topics(topics);
     let ResponseKind::DeleteTopics(response) = reply(delete_topics(&mut world.machine, &World::cx(6), request)) else {
-        panic!("another reply");
+        panic!("wrong response type");
     };
     let mut result: Vec<(String, i16)> = (response.responses.iter())
         .map(|one| (one.name.as_ref().map(|name| name.to_string()).unwrap_or_default(), one.error_code))

@@ -60,16 +60,16 @@ fn take(world: &mut World, step: Step) {
 fn check_invariants(world: &World, before: &Partition, after: &Partition) -> Result<(), TestCaseError> {
     let is_up = |broker: &i32| world.machine.metadata.is_alive(*broker);
     prop_assert!(!after.isr.is_empty(), "the ISR is never empty");
-    prop_assert!(after.isr.iter().all(|broker| after.replicas.contains(broker)), "the ISR is of replicas");
+    prop_assert!(after.isr.iter().all(|broker| after.replicas.contains(broker)), "the ISR is a subset of the replicas");
     let mut unique = after.isr.clone();
     unique.sort_unstable();
     unique.dedup();
-    prop_assert_eq!(unique.len(), after.isr.len(), "nobody is in the ISR twice");
+    prop_assert_eq!(unique.len(), after.isr.len(), "the ISR has no duplicates");
     if after.isr.iter().any(is_up) {
-        prop_assert!(after.leader >= 0, "an in-sync replica is up, but nobody leads");
+        prop_assert!(after.leader >= 0, "no leader although an in-sync replica is alive");
     }
     if after.leader >= 0 {
-        prop_assert!(after.isr.contains(&after.leader) && is_up(&after.leader), "the leader is in sync and up");
+        prop_assert!(after.isr.contains(&after.leader) && is_up(&after.leader), "the leader is in sync and alive");
     }
     prop_assert!(after.leader_epoch >= before.leader_epoch && after.partition_epoch >= before.partition_epoch);
     prop_assert!(
@@ -77,9 +77,9 @@ fn check_invariants(world: &World, before: &Partition, after: &Partition) -> Res
         "a new leader, a new epoch"
     );
     let same = Partition { partition_epoch: before.partition_epoch, ..after.clone() } == *before;
-    prop_assert!(same || after.partition_epoch > before.partition_epoch, "every change counts");
+    prop_assert!(same || after.partition_epoch > before.partition_epoch, "every change bumps the partition epoch");
     let settled: Vec<&i32> = after.replicas.iter().filter(|broker| !after.removing.contains(broker)).collect();
-    prop_assert!(!settled.is_empty(), "somebody stays");
+    prop_assert!(!settled.is_empty(), "at least one replica is not being added");
     Ok(())
 }
 
@@ -87,7 +87,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn leaders_epochs_and_in_sync_replicas_hold_together(steps in vec(step(), 1..40)) {
+    fn leaders_epochs_and_isrs_stay_consistent(steps in vec(step(), 1..40)) {
         let mut world = World::new(&[&[1, 2, 3], &[2, 3], &[3]]);
         for step in steps {
             let before = world.partitions();
@@ -99,12 +99,12 @@ proptest! {
     }
 
     #[test]
-    fn when_all_is_well_again_every_replica_is_in_sync(steps in vec(step(), 1..40)) {
+    fn every_replica_rejoins_the_isr_after_all_faults_are_lifted(steps in vec(step(), 1..40)) {
         let mut world = World::new(&[&[1, 2, 3], &[2, 3], &[3]]);
         for step in steps {
             take(&mut world, step);
         }
-        inject::clear_all(&mut world.machine).expect("it is in memory");
+        inject::clear_all(&mut world.machine).expect("in-memory writes succeed");
         world.pass(super::world::COPY_MS);
         for current in world.partitions() {
             prop_assert!(current.leader >= 0 && current.adding.is_empty() && current.removing.is_empty());

@@ -50,25 +50,25 @@ impl World {
         let topic = Uuid::from_u128(1);
         let partitions = partitions.iter().map(|replicas| replicas.to_vec()).collect();
         let created = Change::TopicCreated { id: topic, name: "t".to_owned(), partitions };
-        machine.commit(vec![created]).expect("it is in memory");
+        machine.commit(vec![created]).expect("in-memory writes succeed");
         machine.recover();
         machine.tick(BEGIN);
         Self { machine, topic, wall: BEGIN }
     }
 
     pub(super) fn add_partition(&mut self, replicas: &[i32]) {
-        let first = i32::try_from(self.partitions().len()).expect("they are few");
+        let first = i32::try_from(self.partitions().len()).expect("the number fits");
         let added = Change::PartitionsAdded { id: self.topic, first, partitions: vec![replicas.to_vec()] };
-        self.machine.commit(vec![added]).expect("it is in memory");
+        self.machine.commit(vec![added]).expect("in-memory writes succeed");
     }
 
     pub(super) fn partition(&self, partition: i32) -> Partition {
         let key = TopicPartition { topic: self.topic, partition };
-        self.machine.metadata.partition(key).expect("the topic has it").clone()
+        self.machine.metadata.partition(key).expect("the partition exists").clone()
     }
 
     pub(super) fn partitions(&self) -> Vec<Partition> {
-        self.machine.metadata.topic("t").expect("it was created").partitions.clone()
+        self.machine.metadata.topic("t").expect("the topic exists").partitions.clone()
     }
 
     pub(super) fn now(&self) -> Timestamp {
@@ -80,15 +80,15 @@ impl World {
     }
 
     pub(super) fn deadline(&self) -> Timestamp {
-        self.machine.deadline().expect("the controller always has one")
+        self.machine.deadline().expect("the controller always has a deadline")
     }
 
     pub(super) fn inject(&mut self, fault: Fault) {
-        inject::inject(&mut self.machine, fault).expect("it is possible");
+        inject::inject(&mut self.machine, fault).expect("the fault is valid");
     }
 
     pub(super) fn lift(&mut self, fault: &Fault) {
-        inject::lift(&mut self.machine, fault).expect("it is in force");
+        inject::lift(&mut self.machine, fault).expect("the fault is active");
     }
 
     pub(super) fn perform(&mut self, action: Action) -> Result<(), FaultError> {
@@ -118,7 +118,7 @@ impl World {
 
     fn change_config(&mut self, resource: ConfigResource, key: &str, value: &str) {
         let change = Change::ConfigChanged { resource, key: key.to_owned(), value: Some(value.to_owned()) };
-        self.machine.commit(vec![change]).expect("it is in memory");
+        self.machine.commit(vec![change]).expect("in-memory writes succeed");
     }
 
     fn call(&mut self, broker: i32, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
@@ -127,14 +127,14 @@ impl World {
         let request = Request { request_id: RequestId(1), version, client_id: "test".to_owned(), body: body.into() };
         match self.machine.handle(self.wall, &mut connection, request) {
             Outcome::Reply(response) => *response,
-            other => panic!("no answer: {other:?}"),
+            other => panic!("expected a response: {other:?}"),
         }
     }
 
     /// Returns the leader of partition 0 in a broker's `Metadata` response.
     pub(super) fn leader_reported_by(&mut self, broker: i32) -> i32 {
         let request = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(true);
-        let ResponseKind::Metadata(response) = self.call(broker, 12, request) else { panic!("another API's answer") };
+        let ResponseKind::Metadata(response) = self.call(broker, 12, request) else { panic!("wrong response type") };
         response.topics[0].partitions[0].leader_id.0
     }
 
@@ -153,7 +153,7 @@ impl World {
         requested: Option<Vec<TopicPartitions>>,
     ) -> Vec<(i32, Option<ResponseError>)> {
         let request = ElectLeadersRequest::default().with_election_type(election).with_topic_partitions(requested);
-        let ResponseKind::ElectLeaders(response) = self.call(1, 2, request) else { panic!("another API's answer") };
+        let ResponseKind::ElectLeaders(response) = self.call(1, 2, request) else { panic!("wrong response type") };
         let results = response.replica_election_results.iter().flat_map(|topic| &topic.partition_result);
         results.map(|result| (result.partition_id, result.error_code.err())).collect()
     }
@@ -174,14 +174,14 @@ impl World {
             .with_topics(vec![topic])
             .with_allow_replication_factor_change(may_resize);
         let result = self.call(1, 1, request);
-        let ResponseKind::AlterPartitionReassignments(response) = result else { panic!("another API's answer") };
+        let ResponseKind::AlterPartitionReassignments(response) = result else { panic!("wrong response type") };
         response.responses[0].partitions[0].error_code.err()
     }
 
     /// Lists the ongoing reassignments.
     pub(super) fn reassignments(&mut self) -> Vec<Reassignment> {
         let reply = self.call(1, 0, ListPartitionReassignmentsRequest::default().with_topics(None));
-        let ResponseKind::ListPartitionReassignments(response) = reply else { panic!("another API's answer") };
+        let ResponseKind::ListPartitionReassignments(response) = reply else { panic!("wrong response type") };
         let ids = |brokers: &[BrokerId]| brokers.iter().map(|broker| broker.0).collect::<Vec<_>>();
         let all = response.topics.iter().flat_map(|topic| &topic.partitions);
         all.map(|result| {

@@ -12,27 +12,27 @@ fn size(data: &kafka_protocol::messages::fetch_response::PartitionData) -> usize
 }
 
 fn lead(world: &mut World, partition: i32, leader: i32, leader_epoch: i32) {
-    let state = PartitionState::from(world.machine.metadata.partition(key(partition)).expect("it is there"));
+    let state = PartitionState::from(world.machine.metadata.partition(key(partition)).expect("the partition exists"));
     let to = PartitionState { leader, leader_epoch, ..state };
-    world.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition, to }]).expect("it is in memory");
+    world.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition, to }]).expect("in-memory writes succeed");
 }
 
 #[test]
-fn a_fetch_at_the_end_waits_for_the_next_append() {
+fn fetch_at_the_log_end_waits_for_the_next_append() {
     let mut world = World::new();
     let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500);
     assert!(matches!(world.send(1, 12, request), Outcome::Parked));
     assert!(world.pass(100).is_empty());
     let now = world.now;
     world.produce(0, &batch(now, &["a"]));
-    let answers = world.responses();
-    assert_eq!(answers.len(), 1);
-    let response = fetch_response(answers.into_iter().next().expect("one"));
+    let responses = world.responses();
+    assert_eq!(responses.len(), 1);
+    let response = fetch_response(responses.into_iter().next().expect("there is one response"));
     assert!(size(&response.responses[0].partitions[0]) > 0);
 }
 
 #[test]
-fn a_fetch_that_waited_long_enough_is_answered_with_nothing() {
+fn fetch_returns_no_records_after_max_wait() {
     let mut world = World::new();
     let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500);
     assert!(matches!(world.send(1, 12, request), Outcome::Parked));
@@ -42,10 +42,10 @@ fn a_fetch_that_waited_long_enough_is_answered_with_nothing() {
 }
 
 #[test]
-fn a_fetch_waits_for_as_many_bytes_as_it_wants() {
+fn fetch_waits_for_min_bytes() {
     let mut world = World::new();
     let one = batch(world.now, &["a"]);
-    let min = i32::try_from(2 * one.len()).expect("it is small");
+    let min = i32::try_from(2 * one.len()).expect("the number fits");
     let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500).with_min_bytes(min);
     assert!(matches!(world.send(1, 12, request), Outcome::Parked));
     world.produce(0, &one);
@@ -55,7 +55,7 @@ fn a_fetch_waits_for_as_many_bytes_as_it_wants() {
 }
 
 #[test]
-fn a_moved_leader_ends_the_wait() {
+fn leader_change_completes_a_parked_fetch() {
     let mut world = World::new();
     let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500);
     assert!(matches!(world.send(1, 10, request), Outcome::Parked));
@@ -65,17 +65,17 @@ fn a_moved_leader_ends_the_wait() {
 }
 
 #[test]
-fn a_deleted_topic_ends_the_wait() {
+fn topic_deletion_completes_a_parked_fetch() {
     let mut world = World::new();
     let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500);
     assert!(matches!(world.send(1, 13, request), Outcome::Parked));
-    world.machine.commit(vec![Change::TopicDeleted { id: TOPIC, name: NAME.to_owned() }]).expect("it is in memory");
+    world.machine.commit(vec![Change::TopicDeleted { id: TOPIC, name: NAME.to_owned() }]).expect("in-memory writes succeed");
     let response = fetch_response(world.responses().remove(0));
     assert_eq!(response.responses[0].partitions[0].error_code, E::UnknownTopicId.code());
 }
 
 #[test]
-fn nobody_waits_after_leaving() {
+fn disconnect_cancels_a_parked_fetch() {
     let mut world = World::new();
     let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500);
     assert!(matches!(world.send(1, 12, request), Outcome::Parked));
@@ -86,11 +86,11 @@ fn nobody_waits_after_leaving() {
 }
 
 #[test]
-fn the_first_batch_is_given_even_where_it_is_too_large() {
+fn first_batch_is_returned_even_if_it_exceeds_max_bytes() {
     let mut world = World::new();
     let now = world.now;
     for partition in 0..2 {
-        world.machine.logs.get_mut(key(partition)).expect("there").append(&batch(now, &["a", "b"]), 0).expect("memory");
+        world.machine.logs.get_mut(key(partition)).expect("the partition exists").append(&batch(now, &["a", "b"]), 0).expect("in-memory writes succeed");
         lead(&mut world, partition, 1, 1);
     }
     let request = fetch_request(vec![from(0, 0).with_partition_max_bytes(1), from(1, 0)]).with_max_bytes(1);
@@ -101,7 +101,7 @@ fn the_first_batch_is_given_even_where_it_is_too_large() {
 }
 
 #[test]
-fn an_unknown_partition_does_not_keep_the_others_from_waiting() {
+fn unknown_partition_does_not_complete_the_fetch_early() {
     let mut world = World::new();
     let request = fetch_request(vec![from(9, 0), from(0, 0)]).with_max_wait_ms(500);
     assert!(matches!(world.send(1, 12, request), Outcome::Parked));
@@ -125,7 +125,7 @@ fn offsets_and_epochs_are_checked() {
 }
 
 #[test]
-fn a_log_that_parted_says_where() {
+fn fetch_beyond_the_end_of_an_epoch_returns_the_diverging_epoch() {
     let mut world = World::new();
     let now = world.now;
     world.produce(0, &batch(now, &["a"]));
@@ -137,7 +137,7 @@ fn a_log_that_parted_says_where() {
 }
 
 #[test]
-fn consumers_may_read_at_followers_from_version_11_on() {
+fn consumers_can_fetch_from_followers_since_version_11() {
     let mut world = World::new();
     let now = world.now;
     world.produce(0, &batch(now, &["a"]));
@@ -147,31 +147,31 @@ fn consumers_may_read_at_followers_from_version_11_on() {
 }
 
 #[test]
-fn a_rack_aware_leader_sends_consumers_to_their_rack() {
+fn rack_aware_leader_returns_a_preferred_read_replica() {
     let selector = ("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
     let mut world = World::with(&[selector], &[]);
-    let ask = |rack: &str| {
+    let request_for = |rack: &str| {
         let rack = kafka_protocol::protocol::StrBytes::from_string(rack.to_owned());
         fetch_request(vec![from(0, 0)]).with_rack_id(rack)
     };
     let preferred =
-        |world: &mut World, rack| world.fetched(1, 12, ask(rack)).responses[0].partitions[0].preferred_read_replica.0;
+        |world: &mut World, rack| world.fetched(1, 12, request_for(rack)).responses[0].partitions[0].preferred_read_replica.0;
     assert_eq!(preferred(&mut world, "az-3"), 3);
     assert_eq!(preferred(&mut world, "az-1"), -1);
     assert_eq!(preferred(&mut world, "az-9"), -1);
     assert_eq!(preferred(&mut world, ""), -1);
-    assert_eq!(preferred(&mut World::new(), "az-3"), -1, "only when told to");
+    assert_eq!(preferred(&mut World::new(), "az-3"), -1, "the default selector prefers no replica");
 }
 
 #[test]
-fn read_committed_ends_before_an_open_transaction() {
+fn read_committed_stops_at_the_last_stable_offset() {
     let mut world = World::new();
     let now = world.now;
     world.produce(0, &batch(now, &["a"]));
     let mut open = super::world::sequenced(now, 5, 0, 0);
     open[22] |= 0b1_0000;
     update_checksum(&mut open);
-    world.machine.logs.get_mut(key(0)).expect("there").append(&open, 0).expect("memory");
+    world.machine.logs.get_mut(key(0)).expect("the partition exists").append(&open, 0).expect("in-memory writes succeed");
     let committed = |offset| fetch_request(vec![from(0, offset)]).with_isolation_level(1);
     let response = world.fetched(1, 12, committed(0));
     let data = &response.responses[0].partitions[0];
@@ -179,5 +179,5 @@ fn read_committed_ends_before_an_open_transaction() {
     assert_eq!(size(data), batch(now, &["a"]).len());
     assert_eq!(data.aborted_transactions.as_deref(), Some(&[][..]));
     assert_eq!(size(&world.fetched(1, 12, committed(1)).responses[0].partitions[0]), 0);
-    assert!(size(&world.fetch(1, from(0, 1))) > 0, "read_uncommitted sees it");
+    assert!(size(&world.fetch(1, from(0, 1))) > 0, "read_uncommitted sees the open transaction");
 }

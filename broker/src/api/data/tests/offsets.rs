@@ -12,7 +12,7 @@ fn list(world: &mut World, version: i16, timestamp: i64) -> (i16, i64, i64) {
     let topic =
         ListOffsetsTopic::default().with_name(name()).with_partitions(vec![requested.with_current_leader_epoch(-1)]);
     let request = ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]);
-    let ResponseKind::ListOffsets(response) = world.call(1, version, request) else { panic!("another kind of reply") };
+    let ResponseKind::ListOffsets(response) = world.call(1, version, request) else { panic!("wrong response type") };
     let found = &response.topics[0].partitions[0];
     (found.error_code, found.offset, found.timestamp)
 }
@@ -21,13 +21,13 @@ fn delete(world: &mut World, offset: i64) -> (i16, i64) {
     let requested = DeleteRecordsPartition::default().with_partition_index(0).with_offset(offset);
     let topic = DeleteRecordsTopic::default().with_name(name()).with_partitions(vec![requested]);
     let request = DeleteRecordsRequest::default().with_topics(vec![topic]);
-    let ResponseKind::DeleteRecords(response) = world.call(1, 2, request) else { panic!("another kind of reply") };
+    let ResponseKind::DeleteRecords(response) = world.call(1, 2, request) else { panic!("wrong response type") };
     let result = &response.topics[0].partitions[0];
     (result.error_code, result.low_watermark)
 }
 
 #[test]
-fn special_times_and_times_are_found() {
+fn offsets_are_found_by_timestamp_and_by_special_timestamp() {
     let mut world = World::new();
     let now = world.now;
     for at in [now, now + 200, now + 100] {
@@ -44,7 +44,7 @@ fn special_times_and_times_are_found() {
 }
 
 #[test]
-fn a_special_time_needs_the_version_that_brought_it() {
+fn special_timestamp_needs_the_version_that_introduced_it() {
     let mut world = World::new();
     let unsupported = (E::UnsupportedVersion.code(), -1, -1);
     for (timestamp, since) in [(-3, 7), (-4, 8), (-5, 9), (-6, 11)] {
@@ -55,13 +55,13 @@ fn a_special_time_needs_the_version_that_brought_it() {
 }
 
 #[test]
-fn deleted_records_are_gone_for_readers() {
+fn deleted_records_cannot_be_fetched() {
     let mut world = World::new();
     let now = world.now;
     world.produce(0, &batch(now, &["a", "b", "c"]));
     assert_eq!(delete(&mut world, 4), (E::OffsetOutOfRange.code(), -1));
     assert_eq!(delete(&mut world, 2), (0, 2));
-    assert_eq!(delete(&mut world, 1), (0, 2), "the start does not move back");
+    assert_eq!(delete(&mut world, 1), (0, 2), "the log start offset never decreases");
     assert_eq!(list(&mut world, 11, -2), (0, 2, -1));
     assert_eq!(world.fetch(1, from(0, 1)).error_code, E::OffsetOutOfRange.code());
     assert_eq!(world.fetch(1, from(0, 2)).log_start_offset, 2);

@@ -14,7 +14,7 @@ fn topic(name: &str) -> TopicName {
 }
 
 #[test]
-fn offsets_count_up_and_records_can_be_read() {
+fn produced_records_get_consecutive_offsets_and_can_be_fetched() {
     let mut world = World::new();
     let now = world.now;
     assert_eq!(world.produce(0, &batch(now, &["a", "b"])).base_offset, 0);
@@ -24,7 +24,7 @@ fn offsets_count_up_and_records_can_be_read() {
 }
 
 #[test]
-fn who_asks_the_wrong_broker_is_told_the_leader() {
+fn produce_to_a_follower_returns_the_current_leader() {
     let mut world = World::new();
     let request = produce_request(-1, 0, &batch(world.now, &["a"]));
     let response = world.produced(2, 10, request.clone());
@@ -38,7 +38,7 @@ fn who_asks_the_wrong_broker_is_told_the_leader() {
 }
 
 #[test]
-fn from_version_13_on_topics_have_ids() {
+fn topics_are_identified_by_id_since_version_13() {
     let mut world = World::new();
     let mut request = produce_request(-1, 0, &batch(world.now, &["a"]));
     request.topic_data[0].name = topic("another");
@@ -49,7 +49,7 @@ fn from_version_13_on_topics_have_ids() {
 }
 
 #[test]
-fn a_failure_without_acks_closes_the_connection() {
+fn error_with_acks_0_closes_the_connection() {
     let mut world = World::new();
     let good = produce_request(0, 0, &batch(world.now, &["a"]));
     assert!(matches!(world.send(1, 12, good.clone()), Outcome::NoResponse));
@@ -57,33 +57,33 @@ fn a_failure_without_acks_closes_the_connection() {
 }
 
 #[test]
-fn acks_are_0_or_1_or_all() {
+fn acks_must_be_0_1_or_all() {
     let mut world = World::new();
     let response = world.produce_as(1, 12, 2, 0, &batch(1, &["a"]));
     assert_eq!(response.error_code, E::InvalidRequiredAcks.code());
 }
 
 #[test]
-fn all_replicas_in_sync_are_needed_only_for_acks_all() {
+fn min_insync_replicas_applies_only_to_acks_all() {
     let mut world = World::with(&[], &[("min.insync.replicas", "2")]);
-    let mut to = PartitionState::from(world.machine.metadata.partition(key(0)).expect("it is there"));
+    let mut to = PartitionState::from(world.machine.metadata.partition(key(0)).expect("the partition exists"));
     to.isr = vec![1];
-    world.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition: 0, to }]).expect("it is in memory");
+    world.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition: 0, to }]).expect("in-memory writes succeed");
     let (now, few) = (world.now, E::NotEnoughReplicas.code());
-    let refused = world.produce(0, &batch(now, &["a"]));
-    assert_eq!((refused.error_code, refused.base_offset, refused.log_start_offset), (few, -1, 0));
+    let rejected = world.produce(0, &batch(now, &["a"]));
+    assert_eq!((rejected.error_code, rejected.base_offset, rejected.log_start_offset), (few, -1, 0));
     assert_eq!(world.produce_as(1, 12, 1, 0, &batch(now, &["a"])).error_code, 0);
 }
 
 #[test]
-fn more_replicas_in_sync_than_there_are_cannot_be_asked_for() {
+fn min_insync_replicas_is_capped_at_the_replication_factor() {
     let mut world = World::with(&[], &[("min.insync.replicas", "4")]);
     let now = world.now;
     assert_eq!(world.produce(0, &batch(now, &["a"])).error_code, 0);
 }
 
 #[test]
-fn a_batch_that_was_repeated_is_answered_and_not_appended() {
+fn duplicate_batch_is_acknowledged_but_not_appended() {
     let mut world = World::new();
     let now = world.now;
     assert_eq!(world.produce(0, &sequenced(now, 5, 0, 0)).base_offset, 0);
@@ -96,26 +96,26 @@ fn a_batch_that_was_repeated_is_answered_and_not_appended() {
 }
 
 #[test]
-fn what_is_too_large_or_damaged_is_refused() {
+fn oversized_and_corrupt_batches_are_rejected() {
     let mut world = World::with(&[], &[("max.message.bytes", "200")]);
     let now = world.now;
     let large = world.produce(0, &batch(now, &["a".repeat(300).as_str()]));
     assert_eq!((large.error_code, large.log_start_offset), (E::MessageTooLarge.code(), -1));
-    let mut damaged = batch(now, &["a"]);
-    *damaged.last_mut().expect("it has bytes") ^= 1;
-    *damaged.get_mut(66).expect("it has bytes") ^= 1;
-    assert_eq!(world.produce(0, &damaged).error_code, E::CorruptMessage.code());
+    let mut corrupt = batch(now, &["a"]);
+    *corrupt.last_mut().expect("the batch is not empty") ^= 1;
+    *corrupt.get_mut(66).expect("the batch is not empty") ^= 1;
+    assert_eq!(world.produce(0, &corrupt).error_code, E::CorruptMessage.code());
     assert_eq!(world.produce(0, &[]).error_code, E::InvalidRecord.code());
 }
 
 #[test]
-fn a_changed_config_holds_for_the_next_batch() {
+fn config_change_applies_to_the_next_batch() {
     let mut world = World::new();
     let now = world.now;
     assert_eq!(world.produce(0, &batch(now, &["a"])).log_append_time_ms, -1);
     let resource = crate::storage::metadata::ConfigResource::topic(super::world::NAME);
     let (key, value) = ("message.timestamp.type".to_owned(), Some("LogAppendTime".to_owned()));
-    world.machine.commit(vec![Change::ConfigChanged { resource, key, value }]).expect("it is in memory");
+    world.machine.commit(vec![Change::ConfigChanged { resource, key, value }]).expect("in-memory writes succeed");
     assert_eq!(world.produce(0, &batch(now, &["a"])).log_append_time_ms, now);
 }
 
@@ -129,11 +129,11 @@ fn transactional_batches_need_a_transactional_id() {
 }
 
 #[test]
-fn internal_topics_are_not_for_clients() {
+fn clients_cannot_produce_to_internal_topics() {
     let mut world = World::new();
     let (id, name) = (uuid::Uuid::from_u128(8), "__consumer_offsets".to_owned());
     let created = Change::TopicCreated { id, name: name.clone(), partitions: vec![vec![1]] };
-    world.machine.commit(vec![created]).expect("it is in memory");
+    world.machine.commit(vec![created]).expect("in-memory writes succeed");
     let mut request = produce_request(-1, 0, &batch(world.now, &["a"]));
     request.topic_data[0].name = topic(&name);
     let response = world.produced(1, 12, request);

@@ -103,22 +103,22 @@ fn agrees(world: &mut World, client: &mut Client) -> Result<(), proptest::test_r
 
 proptest! {
     #[test]
-    fn a_session_says_what_a_full_fetch_says(steps in steps()) {
+    fn incremental_fetches_match_full_fetches(steps in steps()) {
         let mut world = World::new();
         let mut client = Client::default();
         for step in steps {
             let now = world.now;
             match step {
                 Step::Append(partition) => {
-                    world.machine.logs.get_mut(key(partition)).expect("there").append(&batch(now, &["a"]), 0).expect("memory");
+                    world.machine.logs.get_mut(key(partition)).expect("the partition exists").append(&batch(now, &["a"]), 0).expect("in-memory writes succeed");
                 }
                 Step::Trim(partition) => {
                     // Delete only records that the client has read, so that it never needs an offset reset.
                     let to = client.positions.get(&partition).copied().unwrap_or(0);
-                    world.machine.logs.get_mut(key(partition)).expect("there").delete_before(to).expect("memory");
+                    world.machine.logs.get_mut(key(partition)).expect("the partition exists").delete_before(to).expect("in-memory writes succeed");
                 }
                 Step::Add(partition) => {
-                    let start = world.machine.logs.get(key(partition)).expect("there").start_offset();
+                    let start = world.machine.logs.get(key(partition)).expect("the partition exists").start_offset();
                     client.positions.entry(partition).or_insert(start);
                     client.forgotten.retain(|removed| *removed != partition);
                 }
@@ -134,7 +134,7 @@ proptest! {
 }
 
 #[test]
-fn a_session_ends_with_its_last_partition() {
+fn session_closes_when_its_last_partition_is_removed() {
     let mut world = World::new();
     let mut client = Client { positions: BTreeMap::from([(0, 0)]), ..Client::default() };
     client.fetch(&mut world);
@@ -148,19 +148,19 @@ fn a_session_ends_with_its_last_partition() {
 }
 
 #[test]
-fn a_session_is_used_in_order_and_by_name_or_by_id() {
+fn session_checks_the_epoch_and_the_use_of_topic_ids() {
     let mut world = World::new();
     let mut client = Client { positions: BTreeMap::from([(0, 0)]), ..Client::default() };
     client.fetch(&mut world);
-    let ask = |epoch| fetch_request(Vec::new()).with_session_id(client.session).with_session_epoch(epoch);
-    assert_eq!(world.fetched(1, 12, ask(5)).error_code, E::InvalidFetchSessionEpoch.code());
-    assert_eq!(world.fetched(1, 13, ask(1)).error_code, E::FetchSessionTopicIdError.code());
-    assert_eq!(world.fetched(2, 12, ask(1)).error_code, E::FetchSessionIdNotFound.code(), "each broker has its own");
-    assert_eq!(world.fetched(1, 12, ask(1)).error_code, 0);
+    let request_for = |epoch| fetch_request(Vec::new()).with_session_id(client.session).with_session_epoch(epoch);
+    assert_eq!(world.fetched(1, 12, request_for(5)).error_code, E::InvalidFetchSessionEpoch.code());
+    assert_eq!(world.fetched(1, 13, request_for(1)).error_code, E::FetchSessionTopicIdError.code());
+    assert_eq!(world.fetched(2, 12, request_for(1)).error_code, E::FetchSessionIdNotFound.code(), "sessions are per broker");
+    assert_eq!(world.fetched(1, 12, request_for(1)).error_code, 0);
 }
 
 #[test]
-fn sessions_are_bounded_and_idle_ones_give_way() {
+fn session_cache_is_bounded_and_evicts_idle_sessions() {
     let mut world = World::with(&[("max.incremental.fetch.session.cache.slots", "2")], &[]);
     let begin = |world: &mut World| {
         let mut client = Client { positions: BTreeMap::from([(0, 0)]), ..Client::default() };
@@ -169,7 +169,7 @@ fn sessions_are_bounded_and_idle_ones_give_way() {
     };
     assert_ne!(begin(&mut world), 0);
     assert_ne!(begin(&mut world), 0);
-    assert_eq!(begin(&mut world), 0, "no place");
+    assert_eq!(begin(&mut world), 0, "the session cache is full");
     world.pass(120_001);
     assert_ne!(begin(&mut world), 0);
 }

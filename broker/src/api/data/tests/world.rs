@@ -55,7 +55,7 @@ impl World {
         let settings = Settings { configs, ..Settings::default() };
         let mut machine = Machine::new(settings, Metadata::default(), Journal::default(), Logs::default(), now);
         for id in 1..=3 {
-            let port = 9000 + u16::try_from(id).expect("it is small");
+            let port = 9000 + u16::try_from(id).expect("the number fits");
             let endpoints = BTreeMap::from([("PLAINTEXT".to_owned(), ("localhost".to_owned(), port))]);
             machine.metadata.brokers.insert(id, Broker { id, rack: Some(format!("az-{id}")), endpoints, alive: true });
         }
@@ -66,7 +66,7 @@ impl World {
             key: (*key).to_owned(),
             value: Some((*value).to_owned()),
         }));
-        machine.commit(changes).expect("it is in memory");
+        machine.commit(changes).expect("in-memory writes succeed");
         Self { machine, now, last_request_id: 0 }
     }
 
@@ -82,7 +82,7 @@ impl World {
     pub(super) fn call(&mut self, broker: i32, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
         match self.send(broker, version, body) {
             Outcome::Reply(reply) => *reply,
-            other => panic!("no reply but {other:?}"),
+            other => panic!("expected a response: {other:?}"),
         }
     }
 
@@ -117,7 +117,7 @@ impl World {
     ) -> PartitionProduceResponse {
         let ResponseKind::Produce(mut response) = self.call(broker, version, produce_request(acks, partition, batch))
         else {
-            panic!("another kind of reply")
+            panic!("wrong response type")
         };
         response.responses.remove(0).partition_responses.remove(0)
     }
@@ -125,7 +125,7 @@ impl World {
     pub(super) fn produced(&mut self, broker: i32, version: i16, request: ProduceRequest) -> ProduceResponse {
         match self.call(broker, version, request) {
             ResponseKind::Produce(response) => response,
-            other => panic!("another kind of reply: {other:?}"),
+            other => panic!("wrong response type: {other:?}"),
         }
     }
 
@@ -143,7 +143,7 @@ impl World {
 pub(super) fn fetch_response(response: ResponseKind) -> FetchResponse {
     match response {
         ResponseKind::Fetch(response) => response,
-        other => panic!("another kind of reply: {other:?}"),
+        other => panic!("wrong response type: {other:?}"),
     }
 }
 

@@ -30,7 +30,7 @@ fn sizes(assignment: &BTreeMap<String, Partitions>) -> Vec<usize> {
 }
 
 #[test]
-fn range_gives_runs_of_each_topic_and_the_first_members_the_rest() {
+fn range_assigns_contiguous_partitions_and_the_remainder_to_the_first_members() {
     let out = Assignor::Range.assign(&input(&[("a", &[1, 2]), ("b", &[1, 2]), ("c", &[1])], &[(1, 4), (2, 3)]));
     assert_eq!(out["a"], Partitions::from([key(1, 0), key(1, 1), key(2, 0), key(2, 1)]));
     assert_eq!(out["b"], Partitions::from([key(1, 2), key(2, 2)]));
@@ -38,20 +38,20 @@ fn range_gives_runs_of_each_topic_and_the_first_members_the_rest() {
 }
 
 #[test]
-fn range_sorts_static_members_by_their_instance() {
+fn range_sorts_static_members_by_instance_id() {
     let mut input = input(&[("a", &[1]), ("b", &[1])], &[(1, 2)]);
     input.instances = BTreeMap::from([("a".to_owned(), "z".to_owned()), ("b".to_owned(), "y".to_owned())]);
     assert_eq!(Assignor::Range.assign(&input)["b"], Partitions::from([key(1, 0)]));
 }
 
 #[test]
-fn uniform_spreads_over_topics() {
+fn uniform_balances_across_topics() {
     let out = Assignor::Uniform.assign(&input(&[("a", &[1, 2]), ("b", &[1, 2]), ("c", &[1, 2])], &[(1, 2), (2, 2)]));
     assert_eq!(sizes(&out), [2, 1, 1]);
 }
 
 #[test]
-fn a_member_whose_topics_do_not_exist_gets_nothing() {
+fn member_subscribed_to_unknown_topics_gets_no_partitions() {
     for assignor in [Assignor::Uniform, Assignor::Range] {
         let out = assignor.assign(&input(&[("a", &[9]), ("b", &[1])], &[(1, 2)]));
         assert_eq!((out["a"].len(), out["b"].len()), (0, 2));
@@ -59,14 +59,14 @@ fn a_member_whose_topics_do_not_exist_gets_nothing() {
 }
 
 #[test]
-fn uniform_moves_no_more_than_a_newcomers_share() {
+fn uniform_moves_at_most_the_share_of_a_new_member() {
     let mut input = input(&[("a", &[1]), ("b", &[1])], &[(1, 9)]);
     input.last = Assignor::Uniform.assign(&input);
     input.subscriptions.insert("c".to_owned(), BTreeSet::from([topic(1)]));
     let next = Assignor::Uniform.assign(&input);
     assert_eq!(sizes(&next), [3, 3, 3]);
     for member in ["a", "b"] {
-        assert!(next[member].is_subset(&input.last[member]), "who was there only gives away");
+        assert!(next[member].is_subset(&input.last[member]), "existing members only lose partitions");
     }
 }
 
@@ -95,7 +95,7 @@ fn is_complete(input: &Input, out: &BTreeMap<String, Partitions>) -> bool {
 
 proptest! {
     #[test]
-    fn every_partition_has_one_owner_that_reads_it(first in groups(), second in groups()) {
+    fn every_partition_has_one_subscribed_owner(first in groups(), second in groups()) {
         for assignor in [Assignor::Uniform, Assignor::Range] {
             let out = assignor.assign(&first);
             prop_assert!(is_complete(&first, &out));
@@ -105,7 +105,7 @@ proptest! {
     }
 
     #[test]
-    fn uniform_is_within_one_where_all_read_the_same(members in 1..8_usize, counts in prop::collection::vec(0..12_i32, 1..4)) {
+    fn uniform_is_balanced_within_one_for_homogeneous_subscriptions(members in 1..8_usize, counts in prop::collection::vec(0..12_i32, 1..4)) {
         let topics: Vec<(u8, i32)> = (1..).zip(counts).collect();
         let all: Vec<u8> = topics.iter().map(|(number, _)| *number).collect();
         let names: Vec<String> = (0..members).map(|index| format!("m{index}")).collect();
@@ -115,7 +115,7 @@ proptest! {
     }
 
     #[test]
-    fn uniform_moves_the_least_that_balance_asks_for(before in 1..7_usize, after in 1..7_usize, count in 0..20_i32) {
+    fn uniform_moves_the_fewest_partitions_needed_for_balance(before in 1..7_usize, after in 1..7_usize, count in 0..20_i32) {
         let named = |count: usize| (0..count).map(|index| format!("m{index}")).collect::<Vec<_>>();
         let of = |names: &[String]| {
             let members: Vec<(&str, &[u8])> = names.iter().map(|name| (name.as_str(), &[1_u8][..])).collect();
@@ -138,7 +138,7 @@ proptest! {
     }
 
     #[test]
-    fn nothing_moves_when_nothing_changes(group in groups()) {
+    fn assignment_is_stable_for_unchanged_input(group in groups()) {
         for assignor in [Assignor::Uniform, Assignor::Range] {
             let last = assignor.assign(&group);
             let again = assignor.assign(&Input { last: last.clone(), ..group.clone() });

@@ -15,14 +15,14 @@ pub(crate) fn assign(input: &Input) -> BTreeMap<String, Partitions> {
             subscribers.entry(*topic).or_default().push(member);
         }
     }
-    let (mut out, free) = keep(input);
+    let (mut out, free) = retain_current(input);
     give(&mut out, free, &subscribers);
     balance(&mut out, &subscribers);
     out
 }
 
 /// Returns the previous assignments that are still valid, and the unassigned partitions.
-fn keep(input: &Input) -> (BTreeMap<String, Partitions>, Vec<TopicPartition>) {
+fn retain_current(input: &Input) -> (BTreeMap<String, Partitions>, Vec<TopicPartition>) {
     let mut taken = Partitions::new();
     let mut out = BTreeMap::new();
     for (member, topics) in &input.subscriptions {

@@ -94,14 +94,14 @@ impl World {
     fn joined(&mut self, request_id: RequestId) -> JoinGroupResponse {
         match self.respond(request_id) {
             Some(ResponseKind::JoinGroup(response)) => response,
-            other => panic!("no answer to a join: {other:?}"),
+            other => panic!("expected a join response: {other:?}"),
         }
     }
 
     fn synced(&mut self, request_id: RequestId) -> SyncGroupResponse {
         match self.respond(request_id) {
             Some(ResponseKind::SyncGroup(response)) => response,
-            other => panic!("no answer to a sync: {other:?}"),
+            other => panic!("expected a sync response: {other:?}"),
         }
     }
 
@@ -158,7 +158,7 @@ fn code(error: ResponseError) -> i16 {
 }
 
 #[test]
-fn a_newcomer_must_come_back_with_the_id_that_it_was_given() {
+fn new_member_must_rejoin_with_its_assigned_member_id() {
     let mut world = World::new();
     let request_id = world.join("");
     let response = world.joined(request_id);
@@ -172,7 +172,7 @@ fn a_newcomer_must_come_back_with_the_id_that_it_was_given() {
 }
 
 #[test]
-fn an_old_client_joins_at_once() {
+fn old_client_joins_without_member_id_required() {
     let mut world = World::new();
     let mut join = world.joining("");
     join.waiter.version = 3;
@@ -181,7 +181,7 @@ fn an_old_client_joins_at_once() {
 }
 
 #[test]
-fn an_id_that_was_never_used_is_forgotten_after_a_session() {
+fn pending_member_id_expires_after_the_session_timeout() {
     let mut world = World::new();
     world.join("");
     assert_eq!(world.group.pending.len(), 1);
@@ -192,21 +192,21 @@ fn an_id_that_was_never_used_is_forgotten_after_a_session() {
 }
 
 #[test]
-fn the_first_rebalance_waits_for_company_as_long_as_it_comes() {
+fn initial_rebalance_delay_is_extended_while_members_join() {
     let mut world = World::new();
     world.delay = 3000;
     let (_, first) = world.enter();
     world.pass(2999);
     let (_, second) = world.enter();
     world.pass(2999);
-    assert!(world.responses.is_empty(), "a newcomer prolongs the wait by another delay");
+    assert!(world.responses.is_empty(), "a new member extends the initial delay");
     world.pass(2);
     assert_eq!(world.joined(first).members.len(), 2);
     assert_eq!(world.joined(second).generation_id, 1);
 }
 
 #[test]
-fn a_second_member_makes_the_first_join_again() {
+fn second_member_triggers_a_rebalance() {
     let (mut world, leader, follower) = World::two();
     assert_eq!(world.heartbeat(&leader), Ok(()));
     let (_, third) = world.enter();
@@ -219,7 +219,7 @@ fn a_second_member_makes_the_first_join_again() {
 }
 
 #[test]
-fn who_does_not_join_again_in_time_is_left_behind() {
+fn member_that_misses_the_rebalance_timeout_is_removed() {
     let (mut world, leader, follower) = World::two();
     let again = world.joining(&leader);
     let again = Join { protocols: vec![("range".to_owned(), Bytes::from_static(b"other"))], ..again };
@@ -236,7 +236,7 @@ fn who_does_not_join_again_in_time_is_left_behind() {
 }
 
 #[test]
-fn a_silent_member_is_expelled_exactly_when_its_session_ends() {
+fn member_is_removed_exactly_at_its_session_timeout() {
     let (mut world, leader, follower) = World::two();
     world.pass(SESSION - 1);
     assert_eq!(world.heartbeat(&leader), Ok(()));
@@ -247,7 +247,7 @@ fn a_silent_member_is_expelled_exactly_when_its_session_ends() {
 }
 
 #[test]
-fn a_member_that_waits_for_the_others_needs_no_heartbeat() {
+fn member_awaiting_the_join_needs_no_heartbeat() {
     let (mut world, leader, follower) = World::two();
     let again = Join { protocols: vec![("range".to_owned(), Bytes::from_static(b"o"))], ..world.joining(&leader) };
     let request_id = world.join_with(&again);
@@ -261,7 +261,7 @@ fn a_member_that_waits_for_the_others_needs_no_heartbeat() {
 }
 
 #[test]
-fn a_newcomers_parked_join_keeps_its_place_for_five_minutes_only() {
+fn parked_join_of_a_new_member_expires_after_five_minutes() {
     let mut world = World::new();
     world.delay = 1_000_000;
     let (id, request_id) = world.enter();
@@ -272,7 +272,7 @@ fn a_newcomers_parked_join_keeps_its_place_for_five_minutes_only() {
 }
 
 #[test]
-fn members_that_never_ask_for_their_assignment_are_expelled() {
+fn members_that_never_sync_are_removed() {
     let mut world = World::new();
     let (id, request_id) = world.enter();
     world.joined(request_id);
@@ -285,7 +285,7 @@ fn members_that_never_ask_for_their_assignment_are_expelled() {
 }
 
 #[test]
-fn a_leader_that_joins_again_makes_everyone_join_again_but_a_follower_does_not() {
+fn rejoining_leader_triggers_a_rebalance_but_rejoining_follower_does_not() {
     let (mut world, leader, follower) = World::two();
     let request_id = world.join(&follower);
     let same = world.joined(request_id);
@@ -296,7 +296,7 @@ fn a_leader_that_joins_again_makes_everyone_join_again_but_a_follower_does_not()
 }
 
 #[test]
-fn a_wrong_generation_or_an_unknown_member_is_refused_everywhere() {
+fn illegal_generation_and_unknown_member_are_rejected_by_every_request() {
     let (mut world, leader, _) = World::two();
     let stale = world.step(|group, step| group.heartbeat(&leader, None, 1, step));
     assert_eq!(stale, Err(ResponseError::IllegalGeneration));
@@ -310,7 +310,7 @@ fn a_wrong_generation_or_an_unknown_member_is_refused_everywhere() {
 }
 
 #[test]
-fn a_sync_with_another_protocol_is_refused() {
+fn sync_with_an_inconsistent_protocol_is_rejected() {
     let (mut world, leader, _) = World::two();
     let waiter = world.waiter(5);
     let sync = Sync {
@@ -327,7 +327,7 @@ fn a_sync_with_another_protocol_is_refused() {
 }
 
 #[test]
-fn a_member_without_a_common_protocol_is_refused() {
+fn member_without_a_common_protocol_is_rejected() {
     let (mut world, _, _) = World::two();
     let join = Join { protocols: vec![("sticky".to_owned(), Bytes::new())], ..world.joining("") };
     let request_id = world.join_with(&join);
@@ -338,7 +338,7 @@ fn a_member_without_a_common_protocol_is_refused() {
 }
 
 #[test]
-fn the_protocol_that_most_like_best_is_chosen_among_those_that_all_know() {
+fn common_protocol_with_the_most_votes_is_selected() {
     let mut world = World::new();
     world.delay = 10;
     let likes = |names: &[&str]| names.iter().map(|name| ((*name).to_owned(), Bytes::new())).collect::<Vec<_>>();
@@ -352,7 +352,7 @@ fn the_protocol_that_most_like_best_is_chosen_among_those_that_all_know() {
 }
 
 #[test]
-fn a_full_group_takes_nobody_else() {
+fn full_group_rejects_new_members() {
     let (mut world, leader, follower) = World::two();
     world.max_size = 2;
     let request_id = world.join("");
@@ -363,7 +363,7 @@ fn a_full_group_takes_nobody_else() {
 }
 
 #[test]
-fn who_leaves_makes_the_others_join_again_and_the_last_one_leaves_the_group_empty() {
+fn leaving_triggers_a_rebalance_and_the_last_member_leaves_the_group_empty() {
     let (mut world, leader, follower) = World::two();
     let leave = |group: &mut ClassicGroup, step: &mut Step, id: &str| {
         let left = group.leave(id, None, step);
@@ -377,7 +377,7 @@ fn who_leaves_makes_the_others_join_again_and_the_last_one_leaves_the_group_empt
     let persisted = world.persisted;
     assert!(world.step(|group, step| leave(group, step, &follower)));
     assert_eq!(world.group.state, State::Empty);
-    assert_eq!(world.persisted, persisted + 1, "an empty group is written down");
+    assert_eq!(world.persisted, persisted + 1, "an empty group is persisted");
     assert_eq!(world.group.protocol, None);
 }
 
@@ -392,12 +392,12 @@ fn settled(instance: &str) -> (World, String) {
 }
 
 #[test]
-fn a_static_member_that_comes_back_takes_its_place_without_a_rebalance() {
+fn static_member_rejoins_without_a_rebalance() {
     let (mut world, old) = settled("one");
     let request_id = world.join_static("", "one");
     let back = world.joined(request_id);
     assert_eq!((back.error_code, back.generation_id), (0, 1));
-    assert!(back.skip_assignment, "it led and still does, but there is nothing to assign");
+    assert!(back.skip_assignment, "the static leader skips the assignment");
     assert_eq!(back.members.len(), 1);
     assert_ne!(back.member_id.as_str(), old);
     assert_eq!(world.group.state, State::Stable);
@@ -408,7 +408,7 @@ fn a_static_member_that_comes_back_takes_its_place_without_a_rebalance() {
 }
 
 #[test]
-fn an_old_client_that_comes_back_as_leader_is_told_that_its_former_self_leads() {
+fn old_static_leader_that_rejoins_gets_its_former_member_id_as_leader() {
     let (mut world, old) = settled("one");
     let mut join = Join { instance: Some("one".to_owned()), ..world.joining("") };
     join.waiter.version = 8;
@@ -419,7 +419,7 @@ fn an_old_client_that_comes_back_as_leader_is_told_that_its_former_self_leads() 
 }
 
 #[test]
-fn a_static_member_that_comes_back_with_other_protocols_makes_all_join_again() {
+fn static_member_that_rejoins_with_other_protocols_triggers_a_rebalance() {
     let (mut world, _) = settled("one");
     let protocols = vec![("sticky".to_owned(), Bytes::new()), ("range".to_owned(), Bytes::new())];
     let join = Join { instance: Some("one".to_owned()), protocols, ..world.joining("") };
@@ -428,7 +428,7 @@ fn a_static_member_that_comes_back_with_other_protocols_makes_all_join_again() {
 }
 
 #[test]
-fn a_static_member_leaves_by_its_instance_id_alone() {
+fn static_member_can_leave_by_instance_id_alone() {
     let (mut world, _) = settled("one");
     let unknown = world.step(|group, step| group.leave("", Some("two"), step));
     assert_eq!(unknown, Err(ResponseError::UnknownMemberId));
@@ -437,7 +437,7 @@ fn a_static_member_leaves_by_its_instance_id_alone() {
 }
 
 #[test]
-fn a_static_member_that_did_not_join_again_keeps_its_place_until_its_session_ends() {
+fn static_member_that_misses_a_rebalance_stays_until_its_session_expires() {
     let (mut world, old) = settled("one");
     let (other, request_id) = world.enter();
     world.pass(SESSION - 1);
@@ -448,7 +448,7 @@ fn a_static_member_that_did_not_join_again_keeps_its_place_until_its_session_end
 }
 
 #[test]
-fn only_members_of_this_generation_commit_while_there_are_members() {
+fn non_empty_group_accepts_commits_only_from_the_current_generation() {
     let (mut world, leader, _) = World::two();
     let check =
         |world: &World, member: &str, generation| world.group.check_commit(World::committer(member, generation));
@@ -459,12 +459,12 @@ fn only_members_of_this_generation_commit_while_there_are_members() {
     let in_transaction = Committer { transactional: true, ..World::committer("", -1) };
     assert_eq!(world.group.check_commit(in_transaction), Ok(()));
     world.enter();
-    assert_eq!(check(&world, &leader, 2), Ok(()), "the last offsets of a generation are still taken");
+    assert_eq!(check(&world, &leader, 2), Ok(()), "the last commits of a generation are still accepted");
     assert_eq!(World::new().group.check_commit(World::committer("", -1)), Ok(()));
 }
 
 #[test]
-fn nobody_commits_between_joining_and_syncing() {
+fn commits_are_rejected_between_join_and_sync() {
     let mut world = World::new();
     let (id, _) = world.enter();
     let commit = world.group.check_commit(World::committer(&id, 1));
@@ -472,7 +472,7 @@ fn nobody_commits_between_joining_and_syncing() {
 }
 
 #[test]
-fn a_group_is_written_when_it_has_an_assignment() {
+fn group_is_persisted_when_it_has_an_assignment() {
     let mut world = World::new();
     let (id, _) = world.enter();
     assert_eq!(world.persisted, 0);

@@ -67,7 +67,7 @@ impl World {
         let before = self.group.clone();
         let out = act(&mut self.group, &context);
         for entry in record::changes("g", &before, &self.group) {
-            let (_, change) = record::read(&entry.key, entry.value.as_deref()).expect("what is written can be read");
+            let (_, change) = record::read(&entry.key, entry.value.as_deref()).expect("the record decodes");
             record::apply(&mut self.replayed, change);
         }
         out
@@ -89,7 +89,7 @@ impl World {
     }
 
     fn join(&mut self, member: &str) -> HeartbeatResult {
-        self.beat(&Self::joining(member)).expect("it may join")
+        self.beat(&Self::joining(member)).expect("the join succeeds")
     }
 
     /// Builds a minimal heartbeat, optionally with the owned partitions.
@@ -97,8 +97,8 @@ impl World {
         Heartbeat { group: "g".to_owned(), member: member.to_owned(), epoch, owned, ..Heartbeat::default() }
     }
 
-    fn keep(&mut self, member: &str, epoch: i32) -> HeartbeatResult {
-        self.beat(&Self::alive(member, epoch, None)).expect("it is a member")
+    fn keep_alive(&mut self, member: &str, epoch: i32) -> HeartbeatResult {
+        self.beat(&Self::alive(member, epoch, None)).expect("the member is known")
     }
 
     fn leave(&mut self, beat: &Heartbeat) -> Result<HeartbeatResult, ApiError> {
@@ -124,52 +124,52 @@ fn error<T>(response: Result<T, ApiError>) -> Option<ResponseError> {
 }
 
 #[test]
-fn the_first_member_gets_everything() {
+fn first_member_gets_all_partitions() {
     let mut world = World::new(3);
     let beat = world.join("a");
     assert_eq!((beat.epoch, beat.assignment), (2, Some(partitions(&[0, 1, 2]))));
     assert_eq!(world.group.state(), State::Stable);
-    assert_eq!(world.keep("a", 2).assignment, None, "it knows");
+    assert_eq!(world.keep_alive("a", 2).assignment, None, "an unchanged assignment is not resent");
 }
 
 #[test]
-fn a_partition_is_given_up_before_it_is_given_away() {
+fn partition_is_revoked_before_it_is_reassigned() {
     let mut world = World::new(2);
     world.join("a");
     let beat = world.join("b");
     assert_eq!((beat.epoch, beat.assignment), (3, Some(Partitions::new())));
     assert_eq!(world.group.state(), State::Reconciling);
-    let response = world.keep("a", 2);
+    let response = world.keep_alive("a", 2);
     assert_eq!((response.epoch, response.assignment), (2, Some(partitions(&[0]))));
-    assert_eq!(world.keep("b", 3).assignment, None, "`a` has not said that it gave anything up");
-    assert_eq!(world.keep("a", 2).epoch, 2);
-    let done = world.beat(&World::alive("a", 2, Some(partitions(&[0])))).expect("it is a member");
+    assert_eq!(world.keep_alive("b", 3).assignment, None, "`a` has not acknowledged the revocation");
+    assert_eq!(world.keep_alive("a", 2).epoch, 2);
+    let done = world.beat(&World::alive("a", 2, Some(partitions(&[0])))).expect("the member is known");
     assert_eq!(done.epoch, 3);
-    assert_eq!(world.keep("b", 3).assignment, Some(partitions(&[1])));
+    assert_eq!(world.keep_alive("b", 3).assignment, Some(partitions(&[1])));
     assert_eq!(world.group.state(), State::Stable);
 }
 
 #[test]
-fn who_does_not_give_up_in_time_is_fenced() {
+fn member_that_does_not_revoke_in_time_is_fenced() {
     let mut world = World::new(2);
     world.join("a");
     world.join("b");
-    world.keep("a", 2);
+    world.keep_alive("a", 2);
     for _ in 0..3 {
         world.pass(REBALANCE / 4);
-        world.keep("a", 2);
-        world.keep("b", 3);
+        world.keep_alive("a", 2);
+        world.keep_alive("b", 3);
     }
     world.pass(REBALANCE / 4 - 1);
     assert!(world.group.members.contains_key("a"));
     world.pass(1);
     assert!(!world.group.members.contains_key("a"));
     assert_eq!(error(world.beat(&World::alive("a", 2, None))), Some(ResponseError::UnknownMemberId));
-    assert_eq!(world.keep("b", 3).assignment, Some(partitions(&[0, 1])));
+    assert_eq!(world.keep_alive("b", 3).assignment, Some(partitions(&[0, 1])));
 }
 
 #[test]
-fn a_silent_member_is_fenced_exactly_when_its_session_ends() {
+fn member_is_fenced_exactly_at_its_session_timeout() {
     let mut world = World::new(2);
     world.join("a");
     world.pass(SESSION - 1);
@@ -179,10 +179,10 @@ fn a_silent_member_is_fenced_exactly_when_its_session_ends() {
 }
 
 #[test]
-fn an_epoch_that_is_not_the_members_is_fenced() {
+fn wrong_member_epoch_is_fenced() {
     let mut world = World::new(2);
     world.join("a");
-    let greater = world.beat(&World::alive("a", 3, None)).expect_err("it is too great");
+    let greater = world.beat(&World::alive("a", 3, None)).expect_err("the epoch is too high");
     assert_eq!(greater.error, ResponseError::FencedMemberEpoch);
     assert_eq!(
         greater.message,
@@ -190,47 +190,47 @@ fn an_epoch_that_is_not_the_members_is_fenced() {
          The member must abandon all its partitions and rejoin."
     );
     world.join("b");
-    world.beat(&World::alive("a", 2, Some(partitions(&[0])))).expect("it gives up and moves on");
+    world.beat(&World::alive("a", 2, Some(partitions(&[0])))).expect("the member acknowledges the revocation");
     let lost = world.beat(&World::alive("a", 2, Some(partitions(&[0]))));
-    assert_eq!(lost.map(|beat| beat.epoch), Ok(3), "the answer was lost");
+    assert_eq!(lost.map(|beat| beat.epoch), Ok(3), "the response was lost");
     let more = world.beat(&World::alive("a", 2, Some(partitions(&[0, 1]))));
     assert_eq!(error(more), Some(ResponseError::FencedMemberEpoch));
-    assert_eq!(world.join("a").epoch, 3, "who begins anew is let in");
+    assert_eq!(world.join("a").epoch, 3, "a member can rejoin with epoch 0");
 }
 
 #[test]
-fn an_unknown_member_is_told_so() {
+fn unknown_member_is_rejected() {
     let mut world = World::new(2);
-    let api_error = world.beat(&World::alive("x", 4, None)).expect_err("nobody knows it");
+    let api_error = world.beat(&World::alive("x", 4, None)).expect_err("the member is unknown");
     assert_eq!(api_error.error, ResponseError::UnknownMemberId);
     assert_eq!(api_error.message, "Member x is not a member of group g.");
     assert_eq!(error(world.leave(&World::alive("x", LEAVE, None))), Some(ResponseError::UnknownMemberId));
 }
 
 #[test]
-fn who_leaves_leaves_its_partitions_to_the_others() {
+fn partitions_of_a_leaving_member_are_reassigned() {
     let mut world = World::new(2);
     world.join("a");
     world.join("b");
-    let left = world.leave(&World::alive("a", LEAVE, None)).expect("it is a member");
+    let left = world.leave(&World::alive("a", LEAVE, None)).expect("the member is known");
     assert_eq!((left.epoch, left.assignment), (LEAVE, None));
-    assert_eq!(world.keep("b", 3).assignment, Some(partitions(&[0, 1])));
+    assert_eq!(world.keep_alive("b", 3).assignment, Some(partitions(&[0, 1])));
 }
 
 #[test]
-fn new_partitions_and_topics_begin_an_epoch() {
+fn new_partitions_and_topics_bump_the_epoch() {
     let mut world = World::new(1);
     world.join("a");
     let id = Uuid::from_u128(1);
     world.metadata.apply(&Change::PartitionsAdded { id, first: 1, partitions: vec![vec![1]] });
-    let beat = world.keep("a", 2);
+    let beat = world.keep_alive("a", 2);
     assert_eq!((beat.epoch, beat.assignment), (3, Some(partitions(&[0, 1]))));
     world.metadata.apply(&Change::TopicDeleted { id, name: "t".to_owned() });
-    assert_eq!(world.keep("a", 3).assignment, Some(Partitions::new()));
+    assert_eq!(world.keep_alive("a", 3).assignment, Some(Partitions::new()));
 }
 
 #[test]
-fn a_change_of_subscription_begins_an_epoch_and_its_repetition_does_not() {
+fn only_a_changed_subscription_bumps_the_epoch() {
     let mut world = World::new(1);
     world.create("u", 2, 1);
     world.join("a");
@@ -242,26 +242,26 @@ fn a_change_of_subscription_begins_an_epoch_and_its_repetition_does_not() {
 }
 
 #[test]
-fn most_members_decide_about_the_assignor() {
+fn assignor_is_selected_by_majority() {
     let mut world = World::new(4);
     world.join("a");
     assert_eq!(world.group.assignor(&world.assignors), Assignor::Uniform);
-    world.beat(&Heartbeat { assignor: Some("range".to_owned()), ..World::joining("b") }).expect("it may join");
+    world.beat(&Heartbeat { assignor: Some("range".to_owned()), ..World::joining("b") }).expect("the join succeeds");
     assert_eq!(world.group.assignor(&world.assignors), Assignor::Range);
 }
 
 #[test]
-fn a_full_group_takes_nobody_else() {
+fn full_group_rejects_new_members() {
     let mut world = World::new(1);
     world.max_size = 1;
     world.join("a");
-    let error = world.beat(&World::joining("b")).expect_err("it is full");
+    let error = world.beat(&World::joining("b")).expect_err("the group is full");
     assert_eq!(error.error, ResponseError::GroupMaxSizeReached);
     assert_eq!(error.message, "The consumer group has reached its maximum capacity of 1 members.");
 }
 
 #[test]
-fn a_target_is_made_again_only_after_the_interval() {
+fn target_assignment_is_recomputed_only_after_the_interval() {
     let mut world = World::new(2);
     world.interval = 1000;
     world.join("a");
@@ -271,7 +271,7 @@ fn a_target_is_made_again_only_after_the_interval() {
     assert_eq!(world.group.assignment_epoch, 2);
     world.pass(1);
     assert_eq!(world.group.assignment_epoch, 3);
-    assert_eq!(world.keep("a", 2).assignment, Some(partitions(&[0])));
+    assert_eq!(world.keep_alive("a", 2).assignment, Some(partitions(&[0])));
 }
 
 fn of_instance(beat: Heartbeat) -> Heartbeat {
@@ -279,15 +279,15 @@ fn of_instance(beat: Heartbeat) -> Heartbeat {
 }
 
 #[test]
-fn a_static_member_finds_its_partitions_again() {
+fn rejoining_static_member_gets_its_partitions_back() {
     let mut world = World::new(2);
-    world.beat(&of_instance(World::joining("a"))).expect("it may join");
-    let taken = world.beat(&of_instance(World::joining("b"))).expect_err("the instance is there");
+    world.beat(&of_instance(World::joining("a"))).expect("the join succeeds");
+    let taken = world.beat(&of_instance(World::joining("b"))).expect_err("the instance id is in use");
     assert_eq!(taken.error, ResponseError::UnreleasedInstanceId);
-    let left = world.leave(&of_instance(World::alive("a", STATIC_LEAVE, None))).expect("it is a member");
+    let left = world.leave(&of_instance(World::alive("a", STATIC_LEAVE, None))).expect("the member is known");
     assert_eq!((left.epoch, world.group.epoch), (STATIC_LEAVE, 2));
     world.join("c");
-    let back = world.beat(&of_instance(World::joining("b"))).expect("its place is free");
+    let back = world.beat(&of_instance(World::joining("b"))).expect("the instance id was released");
     assert_eq!(back.assignment.as_ref().map(Partitions::len), Some(1));
     let fenced = world.beat(&of_instance(World::alive("a", 2, None)));
     assert_eq!(error(fenced), Some(ResponseError::FencedInstanceId));
@@ -296,16 +296,16 @@ fn a_static_member_finds_its_partitions_again() {
 }
 
 #[test]
-fn a_static_member_that_stays_away_is_fenced_when_its_session_ends() {
+fn absent_static_member_is_fenced_when_its_session_expires() {
     let mut world = World::new(2);
-    world.beat(&of_instance(World::joining("a"))).expect("it may join");
-    world.leave(&of_instance(World::alive("a", STATIC_LEAVE, None))).expect("it is a member");
+    world.beat(&of_instance(World::joining("a"))).expect("the join succeeds");
+    world.leave(&of_instance(World::alive("a", STATIC_LEAVE, None))).expect("the member is known");
     world.pass(SESSION);
     assert!(world.group.members.is_empty());
 }
 
 #[test]
-fn only_the_members_own_epoch_commits_and_fetches() {
+fn offset_commit_and_fetch_need_the_current_member_epoch() {
     let mut world = World::new(1);
     let committer =
         |member, generation, version| Committer { member, instance: None, generation, transactional: false, version };
@@ -339,10 +339,10 @@ fn classic(member: &str) -> Join {
 }
 
 #[test]
-fn a_classic_member_keeps_its_own_session_and_commits_in_its_generation() {
+fn classic_member_has_its_own_session_timeout_and_commits_with_its_generation() {
     let mut world = World::new(2);
     world.join("a");
-    let joined = world.step(|group, context| group.join_classic(&classic(""), context)).expect("it may join");
+    let joined = world.step(|group, context| group.join_classic(&classic(""), context)).expect("the join succeeds");
     assert_eq!((joined.member.as_str(), joined.epoch), ("fresh", 3));
     let committer =
         |generation, version| Committer { member: "fresh", instance: None, generation, transactional: false, version };
@@ -360,28 +360,28 @@ fn a_classic_member_keeps_its_own_session_and_commits_in_its_generation() {
 }
 
 #[test]
-fn a_classic_member_that_does_not_join_again_in_time_is_fenced() {
+fn classic_member_that_does_not_rejoin_in_time_is_fenced() {
     let mut world = World::new(2);
-    world.step(|group, context| group.join_classic(&classic("old"), context)).expect("it may join");
+    world.step(|group, context| group.join_classic(&classic("old"), context)).expect("the join succeeds");
     world.join("a");
     for _ in 0..12 {
         let alive = world.step(|group, context| group.heartbeat_classic("old", None, 2, context));
         assert_eq!(alive, Err(ResponseError::RebalanceInProgress));
-        world.keep("a", 3);
+        world.keep_alive("a", 3);
         world.pass(REBALANCE / 12);
     }
     assert!(!world.group.members.contains_key("old"));
-    assert_eq!(world.keep("a", 3).assignment, Some(partitions(&[0, 1])));
+    assert_eq!(world.keep_alive("a", 3).assignment, Some(partitions(&[0, 1])));
 }
 
 #[test]
-fn what_is_written_is_the_group() {
+fn persisted_records_restore_the_group() {
     let mut world = World::new(5);
     world.join("a");
     world
         .beat(&Heartbeat { regex: Some("t.*".to_owned()), rack: Some("az-1".to_owned()), ..World::joining("b") })
-        .expect("it may join");
-    world.keep("a", 2);
+        .expect("the join succeeds");
+    world.keep_alive("a", 2);
     assert_eq!(world.group.members["a"].state, MemberState::Unrevoked);
     let same = |world: &World| {
         let retained =
@@ -389,8 +389,8 @@ fn what_is_written_is_the_group() {
         retained(&world.group) == retained(&world.replayed)
     };
     assert!(same(&world));
-    world.leave(&World::alive("a", LEAVE, None)).expect("it is a member");
-    world.keep("b", 3);
+    world.leave(&World::alive("a", LEAVE, None)).expect("the member is known");
+    world.keep_alive("b", 3);
     assert!(same(&world));
     let now = world.now;
     world.replayed.timers.clear();

@@ -26,7 +26,7 @@ impl Simulation {
 }
 
 #[test]
-fn a_live_group_moves_to_the_new_protocol_and_back_one_member_after_the_other() {
+fn live_group_upgrades_and_downgrades_one_member_at_a_time() {
     for classic in CLASSIC {
         for instances in [[None; 3], [Some("a"), Some("b"), Some("c")]] {
             let mut simulation = Simulation::new(&[]);
@@ -40,7 +40,7 @@ fn a_live_group_moves_to_the_new_protocol_and_back_one_member_after_the_other() 
             assert_eq!(simulation.kind(), "consumer");
             simulation.roll(classic, &instances);
             assert_eq!(simulation.kind(), "classic");
-            assert_eq!(simulation.world.fetch("g", 0, false), (5, 0), "offsets stay");
+            assert_eq!(simulation.world.fetch("g", 0, false), (5, 0), "offsets survive the migration");
         }
     }
 }
@@ -61,7 +61,7 @@ fn members_of_both_protocols_share_the_partitions() {
 }
 
 #[test]
-fn a_member_that_is_killed_during_the_move_leaves_its_partitions_to_the_others() {
+fn partitions_of_a_member_killed_during_migration_are_reassigned() {
     for victim in 0..3 {
         let mut simulation = Simulation::new(&[]);
         simulation.enter_all(&[ClientProtocol::Eager, ClientProtocol::Eager, ClientProtocol::Consumer]);
@@ -74,7 +74,7 @@ fn a_member_that_is_killed_during_the_move_leaves_its_partitions_to_the_others()
 }
 
 #[test]
-fn a_group_that_moves_there_and_back_and_there_again_gives_nobody_what_another_still_reads() {
+fn repeated_migration_never_assigns_a_partition_that_is_still_owned() {
     for restarts in [false, true] {
         let mut simulation = Simulation::new(&[]);
         simulation.enter(ClientProtocol::Eager, None);
@@ -82,7 +82,7 @@ fn a_group_that_moves_there_and_back_and_there_again_gives_nobody_what_another_s
         simulation.enter_all(&[ClientProtocol::Consumer, ClientProtocol::Consumer]);
         simulation.act(1);
         simulation.leave(1);
-        assert_eq!(simulation.kind(), "classic", "the first has not heard of anything yet");
+        assert_eq!(simulation.kind(), "classic", "the group is classic until a member upgrades");
         if restarts {
             simulation.restart();
         }
@@ -93,7 +93,7 @@ fn a_group_that_moves_there_and_back_and_there_again_gives_nobody_what_another_s
 }
 
 #[test]
-fn a_cluster_that_is_killed_during_the_move_goes_on_where_it_was() {
+fn migration_resumes_after_a_cluster_crash() {
     for protocols in
         [[ClientProtocol::Eager, ClientProtocol::Consumer], [ClientProtocol::Consumer, ClientProtocol::Cooperative]]
     {
@@ -126,7 +126,7 @@ fn tried(policy: &str, first: ClientProtocol, second: ClientProtocol) -> (&'stat
 }
 
 #[test]
-fn the_policy_says_which_way_a_live_group_may_go() {
+fn migration_policy_controls_upgrade_and_downgrade() {
     let (missing, inconsistent) =
         (ResponseError::GroupIdNotFound.code(), ResponseError::InconsistentGroupProtocol.code());
     for (policy, up, down) in [
@@ -141,7 +141,7 @@ fn the_policy_says_which_way_a_live_group_may_go() {
 }
 
 #[test]
-fn a_group_stays_of_the_new_protocol_where_it_may_not_go_back() {
+fn group_keeps_the_consumer_protocol_if_downgrade_is_disabled() {
     let mut simulation = Simulation::new(&[("group.consumer.migration.policy", "upgrade")]);
     simulation.enter_all(&[ClientProtocol::Consumer, ClientProtocol::Eager, ClientProtocol::Eager]);
     simulation.settle();
@@ -161,14 +161,14 @@ fn upgrade_error(subscription: &'static [u8]) -> String {
         .with_rebalance_timeout_ms(1000)
         .with_subscribed_topic_names(Some(vec![TopicName(text("t"))]))
         .with_topic_partitions(Some(vec![]));
-    let ResponseKind::ConsumerGroupHeartbeat(response) = world.call("g", 1, request.into()) else { panic!("another") };
+    let ResponseKind::ConsumerGroupHeartbeat(response) = world.call("g", 1, request.into()) else { panic!("wrong response type") };
     assert_eq!(response.error_code, ResponseError::GroupIdNotFound.code());
-    assert_eq!(world.heartbeat("g", &member, 1), 0, "the group is as it was");
+    assert_eq!(world.heartbeat("g", &member, 1), 0, "the group is unchanged");
     response.error_message.unwrap_or_default().to_string()
 }
 
 #[test]
-fn a_group_whose_members_cannot_be_understood_stays_as_it_is_and_says_why() {
+fn upgrade_fails_with_a_reason_if_member_metadata_is_malformed() {
     let why = "Cannot upgrade classic group g to consumer group because the embedded consumer protocol is malformed.";
     assert_eq!(upgrade_error(b"x"), why);
     // As in Kafka, the upgrade also fails if only the fields after version 0 are missing.
@@ -202,7 +202,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_partition_has_two_readers_whatever_members_speak(events in events(), classic in 0..2_usize) {
+    fn no_partition_has_two_owners_with_any_mix_of_protocols(events in events(), classic in 0..2_usize) {
         let mut simulation = Simulation::new(&[]);
         for event in &events {
             let count = simulation.clients.len();

@@ -69,9 +69,9 @@ pub(super) struct Simulation {
 impl Simulation {
     pub(super) fn new(configs: &[(&str, &str)]) -> Self {
         let mut world = World::with(configs);
-        let partitions = vec![vec![1]; usize::try_from(PARTITIONS).expect("they are few")];
+        let partitions = vec![vec![1]; usize::try_from(PARTITIONS).expect("the number fits")];
         let created = Change::TopicCreated { id: ORDERS, name: "orders".to_owned(), partitions };
-        world.machine.commit(vec![created]).expect("it is in memory");
+        world.machine.commit(vec![created]).expect("in-memory writes succeed");
         Self { world, clients: Vec::new(), entered: 0 }
     }
 
@@ -122,7 +122,7 @@ impl Simulation {
         match self.world.outcome(broker, version, request) {
             Outcome::Reply(response) => self.clients[index].receive(*response),
             Outcome::Parked => self.clients[index].waits = Some(RequestId(self.world.request_ids)),
-            other => panic!("no reply but {other:?}"),
+            other => panic!("expected a response: {other:?}"),
         }
         self.receive();
     }
@@ -183,7 +183,7 @@ impl Simulation {
                 return;
             }
         }
-        panic!("the partitions are not shared out: {:?}\n{:?}", self.clients, self.world.machine.groups.kind("g"));
+        panic!("the partitions are not fully assigned: {:?}\n{:?}", self.clients, self.world.machine.groups.kind("g"));
     }
 }
 
@@ -293,7 +293,7 @@ impl Client {
                 let members = if leads { response.members.as_slice() } else { &[] };
                 let declared = members.iter().map(|member| {
                     let declared =
-                        Subscription::read(&member.metadata).and_then(|read| read.details).expect("it is whole");
+                        Subscription::read(&member.metadata).and_then(|read| read.details).expect("the subscription is complete");
                     (member.member_id.to_string(), declared.owned.into_iter().map(|(_, partition)| partition).collect())
                 });
                 self.stage = Stage::Syncing(round_robin(&declared.collect()));

@@ -64,14 +64,14 @@ fn throttle_of(machine: &mut Machine, cx: &Context, mut body: RequestKind, reply
 }
 
 #[test]
-fn without_a_quota_nothing_is_counted() {
+fn usage_is_not_recorded_without_a_quota() {
     let mut machine = Machine::new(Settings::default(), Metadata::default(), Journal::default(), Logs::default(), 0);
     assert!(begin(&mut machine, &cx("c", 9), &mut produce(1), 0).is_none());
     assert_eq!(mutate(&mut machine, &cx("c", 7), 6, 1000), Ok(()));
 }
 
 #[test]
-fn who_produces_too_much_is_told_to_wait_and_others_are_not() {
+fn only_the_client_over_its_produce_quota_is_throttled() {
     let mut machine = machine(&[("client-id", "c")], "producer_byte_rate", 1000.0);
     assert_eq!(throttle_of(&mut machine, &cx("c", 9), produce(10_000), ProduceResponse::default()), 0);
     assert_eq!(throttle_of(&mut machine, &cx("d", 9), produce(90_000), ProduceResponse::default()), 0);
@@ -81,7 +81,7 @@ fn who_produces_too_much_is_told_to_wait_and_others_are_not() {
 }
 
 #[test]
-fn a_produce_without_a_reply_mutes_its_connection() {
+fn throttled_produce_without_a_response_mutes_the_connection() {
     let mut machine = machine(&[("user", "ANONYMOUS")], "producer_byte_rate", 1000.0);
     let pending = begin(&mut machine, &cx("c", 9), &mut produce(12_000), 0).unwrap();
     assert_eq!(end(&mut machine, RequestId(1), pending, &mut Outcome::NoResponse), 2000);
@@ -94,7 +94,7 @@ fn fetched(bytes: usize) -> FetchResponse {
 }
 
 #[test]
-fn a_fetch_over_its_quota_gets_nothing_and_counts_for_nothing() {
+fn throttled_fetch_is_empty_and_not_recorded() {
     let mut machine = machine(&[("client-id", "c")], "consumer_byte_rate", 1000.0);
     let mut body: RequestKind = FetchRequest::default().with_max_bytes(1 << 20).into();
     let pending = begin(&mut machine, &cx("c", 12), &mut body, 0).unwrap();
@@ -102,13 +102,13 @@ fn a_fetch_over_its_quota_gets_nothing_and_counts_for_nothing() {
     assert_eq!(end(&mut machine, RequestId(1), pending.clone(), &mut Outcome::Parked), 0);
     let mut response = fetched(15_000).into();
     end_parked(&mut machine, RequestId(1), &mut response);
-    let ResponseKind::Fetch(response) = response else { panic!("another kind") };
+    let ResponseKind::Fetch(response) = response else { panic!("wrong response type") };
     assert_eq!((response.throttle_time_ms, response.session_id, response.responses.len()), (5000, 7, 0));
     assert_eq!(throttle_of(&mut machine, &cx("c", 12), body, fetched(10_000)), 0);
 }
 
 #[test]
-fn who_takes_too_much_time_waits_at_most_a_window() {
+fn request_quota_throttles_for_at_most_one_window() {
     let mut machine = machine(&[("user", "ANONYMOUS")], "request_percentage", 1.0);
     let heartbeat = || RequestKind::from(HeartbeatRequest::default());
     begin(&mut machine, &cx("c", 4), &mut heartbeat(), 80_000_000);
@@ -118,7 +118,7 @@ fn who_takes_too_much_time_waits_at_most_a_window() {
 }
 
 #[test]
-fn new_clients_are_refused_mutations_and_old_ones_wait() {
+fn mutation_quota_rejects_new_clients_and_throttles_old_clients() {
     let mut machine = machine(&[("user", "ANONYMOUS")], "controller_mutation_rate", 1.0);
     assert_eq!(mutate(&mut machine, &cx("c", 7), 6, 20), Ok(()));
     assert_eq!(mutate(&mut machine, &cx("c", 7), 6, 1), Err(ResponseError::ThrottlingQuotaExceeded));
@@ -130,7 +130,7 @@ fn new_clients_are_refused_mutations_and_old_ones_wait() {
 }
 
 #[test]
-fn an_address_that_connects_too_often_hangs() {
+fn address_over_its_connection_rate_is_delayed() {
     let mut machine = machine(&[("ip", "127.0.0.1")], "connection_creation_rate", 1.0);
     for _ in 0..10 {
         assert_eq!(connection_delay(&mut machine, 1, HERE), None);

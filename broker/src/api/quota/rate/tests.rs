@@ -11,7 +11,7 @@ fn windows() -> Windows {
 }
 
 #[test]
-fn a_client_may_save_up_ten_seconds_and_then_waits_for_the_excess() {
+fn client_can_burst_for_ten_seconds_and_is_throttled_for_the_excess() {
     let mut rate = Rate::default();
     rate.record(windows(), 0, 10_000.0);
     assert_eq!(rate.throttle(windows(), 0, 1000.0), 0);
@@ -20,7 +20,7 @@ fn a_client_may_save_up_ten_seconds_and_then_waits_for_the_excess() {
 }
 
 #[test]
-fn a_steady_client_at_its_limit_is_let_be() {
+fn steady_client_at_its_limit_is_not_throttled() {
     let mut rate = Rate::default();
     for now in (0..60_000).step_by(100) {
         rate.record(windows(), now, 99.0);
@@ -29,7 +29,7 @@ fn a_steady_client_at_its_limit_is_let_be() {
 }
 
 #[test]
-fn use_is_forgotten_with_its_window() {
+fn usage_expires_with_its_window() {
     let mut rate = Rate::default();
     rate.record(windows(), 0, 1e6);
     assert!(!rate.is_empty(windows(), 10_999));
@@ -37,7 +37,7 @@ fn use_is_forgotten_with_its_window() {
 }
 
 #[test]
-fn what_is_taken_back_was_not_used() {
+fn unrecorded_usage_does_not_count() {
     let mut rate = Rate::default();
     rate.record(windows(), 0, 20_000.0);
     rate.record(windows(), 0, -20_000.0);
@@ -45,7 +45,7 @@ fn what_is_taken_back_was_not_used() {
 }
 
 #[test]
-fn a_bucket_lends_once_and_is_paid_back_over_time() {
+fn token_bucket_can_go_negative_once_and_refills_over_time() {
     let mut bucket = Bucket::new(windows(), 0, 2.0);
     assert_eq!(bucket.throttle(windows(), 0, 2.0), 0);
     bucket.take(22.0);
@@ -63,7 +63,7 @@ proptest! {
     /// A client that obeys its throttle times uses about its limit in the long run, plus the initial burst and one
     /// request. Large requests can use somewhat more, because samples expire in whole windows.
     #[test]
-    fn who_waits_as_told_keeps_near_the_limit(amounts in prop::collection::vec(1.0f64..5_000.0, 50..200)) {
+    fn client_that_honors_the_throttle_time_stays_near_the_limit(amounts in prop::collection::vec(1.0f64..5_000.0, 50..200)) {
         let (mut rate, mut now, mut used) = (Rate::default(), 0, 0.0);
         for amount in amounts {
             rate.record(windows(), now, amount);

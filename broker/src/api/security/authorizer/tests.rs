@@ -43,13 +43,13 @@ fn allowed(authorizer: &Authorizer, acls: &Acls, user: &str, operation: Operatio
 }
 
 #[test]
-fn without_an_authorizer_everybody_may_everything() {
+fn everything_is_allowed_without_an_authorizer() {
     let denied = acls(&[acl(LITERAL, "t", "User:*", Operation::All, DENY)]);
     assert!(allowed(&Authorizer::new(&BTreeMap::new()), &denied, "alice", Operation::Read, "t"));
 }
 
 #[test]
-fn a_super_user_may_what_is_denied() {
+fn super_user_overrides_deny_acls() {
     let authorizer = authorizer(&[("super.users", "User:admin; User:root")]);
     let denied = acls(&[acl(LITERAL, "t", "User:*", Operation::All, DENY)]);
     assert!(allowed(&authorizer, &denied, "root", Operation::Read, "t"));
@@ -57,7 +57,7 @@ fn a_super_user_may_what_is_denied() {
 }
 
 #[test]
-fn without_an_acl_about_the_resource_the_setting_decides() {
+fn allow_everyone_setting_applies_to_resources_without_acls() {
     let lenient = authorizer(&[("allow.everyone.if.no.acl.found", "true")]);
     let known = acls(&[acl(LITERAL, "t", "User:bob", Operation::Read, ALLOW)]);
     assert!(allowed(&lenient, &known, "alice", Operation::Read, "other"));
@@ -66,7 +66,7 @@ fn without_an_acl_about_the_resource_the_setting_decides() {
 }
 
 #[test]
-fn what_denies_outweighs_what_allows() {
+fn deny_overrides_allow() {
     let both = acls(&[
         acl(LITERAL, "orders", "User:alice", Operation::Read, ALLOW),
         acl(PREFIXED, "ord", "User:*", Operation::Read, DENY),
@@ -75,7 +75,7 @@ fn what_denies_outweighs_what_allows() {
 }
 
 #[test]
-fn to_read_is_to_describe_but_not_to_read_is_not_not_to_describe() {
+fn allowed_read_implies_describe_but_denied_read_does_not_deny_describe() {
     let (strict, lenient) = (authorizer(&[]), authorizer(&[("allow.everyone.if.no.acl.found", "true")]));
     let read = acls(&[acl(LITERAL, "t", "User:alice", Operation::Read, ALLOW)]);
     assert!(allowed(&strict, &read, "alice", Operation::Describe, "t"));
@@ -91,7 +91,7 @@ fn to_read_is_to_describe_but_not_to_read_is_not_not_to_describe() {
 }
 
 #[test]
-fn an_acl_of_another_host_says_nothing() {
+fn acl_for_another_host_does_not_apply() {
     let mut there = acl(LITERAL, "t", "User:alice", Operation::Read, ALLOW);
     there.host = "10.0.0.1".to_owned();
     assert!(!allowed(&authorizer(&[]), &acls(&[there.clone()]), "alice", Operation::Read, "t"));
@@ -100,7 +100,7 @@ fn an_acl_of_another_host_says_nothing() {
 }
 
 #[test]
-fn any_topic_is_found_unless_all_that_allows_is_outweighed() {
+fn authorization_by_resource_type_fails_only_if_every_allow_is_denied() {
     let strict = authorizer(&[]);
     let any = |bindings: &[AclBinding]| {
         let client = Client { principal: &Principal::user("alice"), peer: HERE };
@@ -155,7 +155,7 @@ fn any_acl() -> impl Strategy<Value = AclBinding> {
 
 proptest! {
     #[test]
-    fn the_index_decides_as_a_look_at_every_acl_does(
+    fn index_agrees_with_a_scan_of_all_acls(
         bindings in prop::collection::vec(any_acl(), 0..12),
         removed in prop::collection::vec(any::<prop::sample::Index>(), 0..4),
         operation in prop::sample::select(Operation::ALL.to_vec()),

@@ -130,7 +130,7 @@ fn claims(token: &str) -> Option<Map<String, Value>> {
 fn millis(claim: Option<&Value>) -> Result<Option<Timestamp>, TokenError> {
     let Some(claim) = claim else { return Ok(None) };
     let seconds = claim.as_f64().ok_or(TokenError::Token)?;
-    #[expect(clippy::cast_possible_truncation, reason = "a time beyond any calendar saturates")]
+    #[expect(clippy::cast_possible_truncation, reason = "an out-of-range timestamp saturates")]
     let millis = (seconds * 1000.0).round() as i64;
     Ok(Some(millis))
 }

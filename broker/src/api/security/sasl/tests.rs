@@ -76,7 +76,7 @@ fn unwrap_reply(outcome: Outcome) -> (ResponseKind, Delay) {
     match outcome {
         Outcome::Reply(response) => (*response, None),
         Outcome::ReplyThenClose { response, after } => (*response, Some(after)),
-        other => panic!("no answer: {other:?}"),
+        other => panic!("expected a response: {other:?}"),
     }
 }
 
@@ -85,7 +85,7 @@ fn message(response: &SaslAuthenticateResponse) -> &str {
 }
 
 #[test]
-fn nothing_else_is_answered_before_a_client_has_said_who_it_is() {
+fn other_requests_are_rejected_before_authentication() {
     let mut client = Client::new(&[]);
     assert!(matches!(client.send(12, MetadataRequest::default()), Outcome::Close));
     let mut client = Client::new(&[]);
@@ -97,7 +97,7 @@ fn nothing_else_is_answered_before_a_client_has_said_who_it_is() {
 }
 
 #[test]
-fn an_unknown_mechanism_is_refused_with_those_that_there_are() {
+fn unknown_mechanism_is_rejected_with_the_enabled_mechanisms() {
     let mut client = Client::new(&[("sasl.enabled.mechanisms", "SCRAM-SHA-256,PLAIN")]);
     let (response, after) = client.handshake(1, "GSSAPI");
     assert_eq!(response.error_code, ResponseError::UnsupportedSaslMechanism.code());
@@ -107,7 +107,7 @@ fn an_unknown_mechanism_is_refused_with_those_that_there_are() {
 }
 
 #[test]
-fn plain_lets_in_who_knows_the_password() {
+fn plain_accepts_the_correct_password() {
     let mut client = Client::new(&[]);
     client.handshake(1, "PLAIN");
     let response = client.token("\0alice\0secret");
@@ -120,7 +120,7 @@ fn plain_lets_in_who_knows_the_password() {
 }
 
 #[test]
-fn plain_says_what_kafka_says() {
+fn plain_fails_with_kafkas_messages() {
     let other = "Authentication failed: Client requested an authorization id that is different from username";
     for (token, why) in [
         ("\0alice\0wrong", "Authentication failed: Invalid username or password"),
@@ -137,7 +137,7 @@ fn plain_says_what_kafka_says() {
 }
 
 #[test]
-fn tokens_without_a_header_follow_the_first_version_of_the_handshake() {
+fn raw_tokens_follow_a_version_0_handshake() {
     let mut client = Client::new(&[]);
     client.handshake(0, "PLAIN");
     assert!(client.connection.sasl.takes_raw_tokens());
@@ -148,7 +148,7 @@ fn tokens_without_a_header_follow_the_first_version_of_the_handshake() {
 }
 
 #[test]
-fn a_session_that_has_ended_must_be_renewed_by_the_same_user() {
+fn expired_session_needs_reauthentication_by_the_same_user() {
     let mut client = Client::new(&[("connections.max.reauth.ms", "5000")]);
     client.handshake(1, "PLAIN");
     assert_eq!(client.token("\0alice\0secret").session_lifetime_ms, 5000);
@@ -162,7 +162,7 @@ fn a_session_that_has_ended_must_be_renewed_by_the_same_user() {
 }
 
 #[test]
-fn another_mechanism_cannot_renew_a_session() {
+fn reauthentication_cannot_change_the_mechanism() {
     let mut client = Client::new(&[("connections.max.reauth.ms", "5000")]);
     client.handshake(1, "PLAIN");
     client.token("\0alice\0secret");
@@ -177,7 +177,7 @@ fn bearer(claims: &str) -> String {
 }
 
 #[test]
-fn an_unsecured_token_is_believed_until_it_expires() {
+fn unsecured_token_is_accepted_until_it_expires() {
     let mut client = Client::new(&[]);
     client.handshake(1, "OAUTHBEARER");
     let response = client.token(bearer(r#"{"sub":"alice","iat":999.5,"exp":1003}"#));
@@ -186,7 +186,7 @@ fn an_unsecured_token_is_believed_until_it_expires() {
 }
 
 #[test]
-fn a_token_that_will_not_do_is_refused_after_the_client_has_heard_of_it() {
+fn invalid_token_fails_after_the_client_acknowledges_the_error() {
     let expired = r#"{"sub":"alice","exp":1000}"#;
     let from_later = r#"{"sub":"alice","iat":1001,"exp":2000}"#;
     for claims in [expired, from_later, r#"{"sub":"alice"}"#, r#"{"exp":2000}"#, r#"{"sub":1,"exp":2000}"#, "{"] {
@@ -200,7 +200,7 @@ fn a_token_that_will_not_do_is_refused_after_the_client_has_heard_of_it() {
 }
 
 #[test]
-fn a_required_scope_and_another_claim_for_the_name_can_be_asked_for() {
+fn required_scope_and_principal_claim_are_configurable() {
     let jaas = "x required unsecuredValidatorPrincipalClaimName=\"name\" unsecuredValidatorRequiredScope=\"a b\";";
     let configs = [("listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config", jaas)];
     let mut client = Client::new(&configs);

@@ -13,7 +13,7 @@ fn ack(first: i64, last: i64, kinds: &[i8]) -> AckBatch {
 }
 
 #[test]
-fn two_members_never_hold_the_same_record() {
+fn two_members_never_acquire_the_same_record() {
     let mut queue = Queue::new(0);
     assert_eq!(queue.acquire(&member("a"), 10, 0..3), [Acquired { first: 0, last: 2, deliveries: 1 }]);
     assert_eq!(queue.acquire(&member("b"), 10, 0..5), [Acquired { first: 3, last: 4, deliveries: 1 }]);
@@ -21,7 +21,7 @@ fn two_members_never_hold_the_same_record() {
 }
 
 #[test]
-fn the_start_moves_over_what_is_dealt_with() {
+fn start_offset_advances_over_finished_records() {
     let mut queue = Queue::new(0);
     queue.acquire(&member("a"), 10, 0..4);
     assert_eq!(queue.acknowledge("a", &[ack(1, 2, &[1, 3])], LIMIT, 99), Ok(()));
@@ -31,7 +31,7 @@ fn the_start_moves_over_what_is_dealt_with() {
 }
 
 #[test]
-fn a_released_record_comes_again_until_its_last_delivery() {
+fn released_record_is_redelivered_up_to_the_delivery_limit() {
     let mut queue = Queue::new(0);
     queue.acquire(&member("a"), 10, 0..1);
     assert_eq!(queue.acknowledge("a", &[ack(0, 0, &[2])], LIMIT, 99), Ok(()));
@@ -41,21 +41,21 @@ fn a_released_record_comes_again_until_its_last_delivery() {
 }
 
 #[test]
-fn a_hold_ends_with_its_time_or_with_its_members_session_and_counts_as_a_delivery() {
+fn lock_released_by_timeout_or_session_close_counts_as_a_delivery() {
     for ends in [|queue: &mut Queue| queue.expire(10, LIMIT), |queue: &mut Queue| queue.release("a", LIMIT)] {
         let mut queue = Queue::new(0);
         queue.acquire(&member("a"), 10, 0..1);
         assert!(!queue.expire(9, LIMIT));
         assert!(ends(&mut queue));
-        assert!(!ends(&mut queue), "it comes back once");
+        assert!(!ends(&mut queue), "the record is released only once");
         assert_eq!(queue.acquire(&member("b"), 20, 0..1), [Acquired { first: 0, last: 0, deliveries: 2 }]);
         assert!(queue.release("b", LIMIT));
-        assert_eq!(queue.start(), 1, "that was its last delivery");
+        assert_eq!(queue.start(), 1, "the delivery limit is reached");
     }
 }
 
 #[test]
-fn what_is_withdrawn_was_not_delivered() {
+fn withdrawn_records_do_not_count_as_delivered() {
     let mut queue = Queue::new(0);
     let acquired = queue.acquire(&member("a"), 10, 0..3);
     queue.withdraw(&acquired);
@@ -63,7 +63,7 @@ fn what_is_withdrawn_was_not_delivered() {
 }
 
 #[test]
-fn it_comes_back_from_what_is_kept_of_it() {
+fn queue_is_restored_from_its_persisted_state() {
     let mut queue = Queue::new(5);
     queue.acquire(&member("a"), 10, 5..10);
     assert_eq!(queue.acknowledge("a", &[ack(6, 7, &[1]), ack(8, 8, &[2])], LIMIT, 99), Ok(()));
@@ -73,7 +73,7 @@ fn it_comes_back_from_what_is_kept_of_it() {
 }
 
 #[test]
-fn no_more_than_so_many_are_in_flight() {
+fn in_flight_records_are_limited() {
     let mut queue = Queue::new(0);
     queue.acquire(&member("a"), 10, 0..3);
     assert_eq!(queue.next(3), None);
@@ -81,7 +81,7 @@ fn no_more_than_so_many_are_in_flight() {
 }
 
 #[test]
-fn a_renewed_hold_lasts_longer_and_is_no_delivery() {
+fn renewal_extends_the_lock_without_counting_as_a_delivery() {
     let mut queue = Queue::new(0);
     queue.acquire(&member("a"), 10, 0..2);
     assert_eq!(queue.acknowledge("a", &[ack(0, 1, &[RENEW, 1])], LIMIT, 20), Ok(()));
@@ -92,7 +92,7 @@ fn a_renewed_hold_lasts_longer_and_is_no_delivery() {
 }
 
 #[test]
-fn lag_is_what_is_not_dealt_with() {
+fn lag_counts_unfinished_records() {
     let mut queue = Queue::new(2);
     queue.acquire(&member("a"), 10, 2..6);
     assert_eq!(queue.acknowledge("a", &[ack(3, 4, &[1, 3])], LIMIT, 99), Ok(()));

@@ -14,14 +14,14 @@ fn transaction() -> Transaction {
 }
 
 #[test]
-fn a_key_names_its_transactional_id() {
+fn key_contains_the_transactional_id() {
     assert_eq!(key("id"), [0, 0, 0, 2, b'i', b'd']);
     assert_eq!(read_key(&key("id")).as_deref(), Some("id"));
     assert_eq!(read_key(&[0, 1, 0, 0]), None);
 }
 
 #[test]
-fn a_value_comes_back_in_both_versions() {
+fn value_round_trips_in_both_versions() {
     let whole = transaction();
     assert_eq!(read_value(&value(&whole, 2)), Some(whole.clone()));
     let plain = Transaction { version: 0, previous_id: -1, ..whole };
@@ -32,7 +32,7 @@ fn a_value_comes_back_in_both_versions() {
 }
 
 #[test]
-fn a_value_that_is_cut_off_is_none() {
+fn truncated_value_is_rejected() {
     let bytes = value(&transaction(), 2);
     for length in 0..bytes.len() {
         assert_eq!(read_value(&bytes[..length]), None, "{length} bytes");

@@ -23,7 +23,7 @@ fn end(transaction: &Transaction, epoch: i16, commit: bool, bumps: bool) -> Resu
 }
 
 #[test]
-fn with_version_2_a_retry_is_told_by_its_epoch() {
+fn transaction_version_2_detects_a_retry_by_its_epoch() {
     let (fenced, invalid) = (Err(ResponseError::ProducerFenced), Err(ResponseError::InvalidTxnState));
     let table = [
         (State::Empty, [fenced, Ok(Some(6)), fenced, invalid]),
@@ -40,7 +40,7 @@ fn with_version_2_a_retry_is_told_by_its_epoch() {
 }
 
 #[test]
-fn before_version_2_a_retry_is_told_by_the_state() {
+fn older_transaction_versions_detect_a_retry_by_the_state() {
     assert_eq!(end(&transaction_in(State::Ongoing, 5), 5, true, false), Ok(Some(5)));
     assert_eq!(end(&transaction_in(State::CompleteCommit, 5), 5, true, false), Ok(None));
     assert_eq!(end(&transaction_in(State::CompleteCommit, 5), 5, false, false), Err(ResponseError::InvalidTxnState));
@@ -49,10 +49,10 @@ fn before_version_2_a_retry_is_told_by_the_state() {
 }
 
 #[test]
-fn epochs_that_are_used_up_give_a_new_producer_id_and_a_retry_finds_it() {
+fn epoch_exhaustion_rotates_the_producer_id_and_a_retry_returns_it() {
     let open = transaction_in(State::Ongoing, i16::MAX - 1);
     let end_request = EndRequest { producer: open.producer, commit: true, bumps: true };
-    let Ok(End::Prepared(prepared)) = open.end(end_request, NOW, || Ok(90)) else { panic!("it is open") };
+    let Ok(End::Prepared(prepared)) = open.end(end_request, NOW, || Ok(90)) else { panic!("the transaction was not prepared") };
     assert_eq!(prepared.producer, Producer { id: 7, epoch: i16::MAX });
     let complete = prepared.complete(NOW);
     assert_eq!(complete.producer, Producer { id: 90, epoch: 0 });
@@ -60,11 +60,11 @@ fn epochs_that_are_used_up_give_a_new_producer_id_and_a_retry_finds_it() {
 }
 
 #[test]
-fn an_init_bumps_the_epoch_and_repeats_itself_for_a_retry() {
+fn init_bumps_the_epoch_and_is_idempotent_on_retry() {
     let inactive = transaction_in(State::CompleteCommit, 5);
     assert_eq!(inactive.init(None, 1, NOW, no_id).map(|next| next.producer.epoch), Ok(6));
     let expected = Some(Producer { id: 7, epoch: 5 });
-    let bumped = inactive.init(expected, 1, NOW, no_id).expect("it is the current one");
+    let bumped = inactive.init(expected, 1, NOW, no_id).expect("the epoch is current");
     assert_eq!((bumped.producer.epoch, bumped.last_epoch), (6, 5));
     assert_eq!(bumped.init(expected, 1, NOW, no_id).map(|next| next.producer.epoch), Ok(6));
     let stale = Some(Producer { id: 7, epoch: 4 });
@@ -72,16 +72,16 @@ fn an_init_bumps_the_epoch_and_repeats_itself_for_a_retry() {
 }
 
 #[test]
-fn an_init_after_the_last_epoch_rotates_the_producer_id() {
+fn init_after_the_last_epoch_rotates_the_producer_id() {
     let inactive = transaction_in(State::CompleteCommit, i16::MAX - 1);
-    let next = inactive.init(None, 1, NOW, || Ok(90)).expect("an id is there");
+    let next = inactive.init(None, 1, NOW, || Ok(90)).expect("a producer id is available");
     assert_eq!((next.producer, next.previous_id), (Producer { id: 90, epoch: 0 }, 7));
     assert!(next.expects(Producer { id: 7, epoch: i16::MAX - 1 }));
     assert!(!next.expects(Producer { id: 7, epoch: 3 }));
 }
 
 #[test]
-fn a_fence_bumps_once_in_every_version() {
+fn fencing_bumps_the_epoch_once_in_every_version() {
     let open = transaction_in(State::Ongoing, 5);
     assert_eq!(open.fence(true, NOW, no_id).map(|next| next.producer.epoch), Ok(6));
     assert_eq!(open.fence(false, NOW, no_id).map(|next| next.producer.epoch), Ok(6));

@@ -26,7 +26,7 @@ impl Rng {
     }
 
     fn partition(&mut self) -> i32 {
-        i32::try_from(self.below(u64::try_from(PARTITIONS).expect("it is positive"))).expect("it is small")
+        i32::try_from(self.below(u64::try_from(PARTITIONS).expect("the number fits"))).expect("the number fits")
     }
 }
 
@@ -60,14 +60,14 @@ impl Run {
     }
 
     fn step(&mut self) {
-        let client = usize::try_from(self.rng.below(6)).expect("it is small");
+        let client = usize::try_from(self.rng.below(6)).expect("the number fits");
         let id = IDS[client % IDS.len()];
         match self.rng.below(100) {
             0..=9 => self.init(client, id),
             10..=64 => self.produce(client, id),
             65..=84 => self.end(client, id),
             85..=89 => self.crash(client, id),
-            90..=96 => self.world.pass(i64::try_from(self.rng.below(5_000)).expect("it is small")),
+            90..=96 => self.world.pass(i64::try_from(self.rng.below(5_000)).expect("the number fits")),
             97 => self.world.pass(TIMEOUT_MS + 20_000),
             _ => self.world.restart(),
         }
@@ -100,7 +100,7 @@ impl Run {
                 self.open.entry(id).or_default().push((partition, offset, value));
             }
             Err(error) => {
-                assert!(!is_current, "seed {}: the producer of {id} was refused: {error}", self.seed);
+                assert!(!is_current, "seed {}: the producer of {id} was rejected: {error}", self.seed);
                 self.clients[client].producer = None;
             }
         }
@@ -125,7 +125,7 @@ impl Run {
     fn crash(&mut self, client: usize, id: &'static str) {
         let Some(producer) = self.clients[client].producer else { return };
         let (commit, writes) = (self.rng.below(2) == 0, self.rng.below(5));
-        let writes = usize::try_from(writes).expect("it is small");
+        let writes = usize::try_from(writes).expect("the number fits");
         if self.world.crash_in_end(id, producer, commit, writes) {
             self.ended(id, commit);
         }
@@ -174,7 +174,7 @@ impl Run {
 }
 
 #[test]
-fn read_committed_shows_exactly_what_was_committed() {
+fn read_committed_returns_exactly_the_committed_records() {
     let one = std::env::var("TRANSACTION_SEED").ok().and_then(|seed| seed.parse().ok());
     for seed in one.map_or(0..150, |seed: u64| seed..seed + 1) {
         let mut run = Run::new(seed);

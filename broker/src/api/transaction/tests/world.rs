@@ -61,8 +61,8 @@ impl World {
         let partitions = (1..=PARTITIONS).map(|id| vec![id]).collect();
         let version = Change::FeatureChanged { name: "transaction.version".to_owned(), level: 2 };
         let topic = Change::TopicCreated { id: TOPIC, name: "t".to_owned(), partitions };
-        machine.commit(vec![version, topic]).expect("it is in memory");
-        partition_of(&mut machine, CoordinatorKind::Transaction, "any").expect("it is in memory");
+        machine.commit(vec![version, topic]).expect("in-memory writes succeed");
+        partition_of(&mut machine, CoordinatorKind::Transaction, "any").expect("in-memory writes succeed");
         machine.recover();
         Self { machine, now }
     }
@@ -73,23 +73,23 @@ impl World {
         let request = Request { request_id: RequestId(1), version, client_id: String::new(), body };
         match self.machine.handle(self.now, &mut connection, request) {
             Outcome::Reply(reply) => *reply,
-            other => panic!("no reply but {other:?}"),
+            other => panic!("expected a response: {other:?}"),
         }
     }
 
     pub(super) fn coordinator(&self, id: &str) -> i32 {
-        let key = known_partition(&self.machine, CoordinatorKind::Transaction, id).expect("the topic is there");
-        self.machine.metadata.partition(key).expect("the topic is there").leader
+        let key = known_partition(&self.machine, CoordinatorKind::Transaction, id).expect("the topic exists");
+        self.machine.metadata.partition(key).expect("the topic exists").leader
     }
 
     pub(super) fn init(&mut self, id: &str) -> Result<Producer, ResponseError> {
-        let timeout = i32::try_from(TIMEOUT_MS).expect("it is small");
+        let timeout = i32::try_from(TIMEOUT_MS).expect("the number fits");
         let request = InitProducerIdRequest::default()
             .with_transactional_id(Some(transactional(id)))
             .with_transaction_timeout_ms(timeout);
         let broker = self.coordinator(id);
         let ResponseKind::InitProducerId(response) = self.call(broker, 5, RequestKind::InitProducerId(request)) else {
-            panic!("another kind of reply")
+            panic!("wrong response type")
         };
         let producer = Producer { id: response.producer_id.0, epoch: response.producer_epoch };
         response.error_code.err().map_or(Ok(producer), Err)
@@ -103,7 +103,7 @@ impl World {
             .with_committed(commit);
         let broker = self.coordinator(id);
         let ResponseKind::EndTxn(response) = self.call(broker, 5, RequestKind::EndTxn(request)) else {
-            panic!("another kind of reply")
+            panic!("wrong response type")
         };
         let producer = Producer { id: response.producer_id.0, epoch: response.producer_epoch };
         response.error_code.err().map_or(Ok(producer), Err)
@@ -123,7 +123,7 @@ impl World {
         let mut batch = batch.finish();
         batch[53..57].copy_from_slice(&sequence.to_be_bytes());
         update_checksum(&mut batch);
-        let header = Header::parse(&batch).expect("it was built");
+        let header = Header::parse(&batch).expect("the batch is valid");
         let writer = Writer {
             transactional_id: id,
             producer_id: producer.id,
@@ -131,10 +131,10 @@ impl World {
             first_sequence: sequence,
         };
         admit(&mut self.machine, key(partition), writer, Support::Add)?;
-        let log = self.machine.logs.get_mut(key(partition)).expect("the topic is there");
+        let log = self.machine.logs.get_mut(key(partition)).expect("the topic exists");
         match log.producers().check(&header, self.now)? {
             Check::Duplicate { first_offset, .. } => Ok(first_offset),
-            Check::Append => Ok(log.append(&batch, 0).expect("it is in memory")),
+            Check::Append => Ok(log.append(&batch, 0).expect("in-memory writes succeed")),
         }
     }
 
@@ -153,33 +153,33 @@ impl World {
     }
 
     pub(super) fn lead(&mut self, partition: i32, leader: i32) {
-        let transaction = self.machine.metadata.partition(key(partition)).expect("the topic is there");
+        let transaction = self.machine.metadata.partition(key(partition)).expect("the topic exists");
         let to =
             PartitionState { leader, leader_epoch: transaction.leader_epoch + 1, ..PartitionState::from(transaction) };
-        self.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition, to }]).expect("it is in memory");
+        self.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition, to }]).expect("in-memory writes succeed");
     }
 
     pub(super) fn end_offset(&self, partition: i32) -> i64 {
-        self.machine.logs.get(key(partition)).expect("the topic is there").end_offset()
+        self.machine.logs.get(key(partition)).expect("the topic exists").end_offset()
     }
 
     pub(super) fn stable(&self, partition: i32) -> i64 {
-        self.machine.logs.get(key(partition)).expect("the topic is there").last_stable_offset()
+        self.machine.logs.get(key(partition)).expect("the topic exists").last_stable_offset()
     }
 
     /// Returns the values that a `read_committed` consumer sees, using the client's algorithm.
     pub(super) fn visible(&self, partition: i32) -> Vec<String> {
-        let log = self.machine.logs.get(key(partition)).expect("the topic is there");
+        let log = self.machine.logs.get(key(partition)).expect("the topic exists");
         let stable = log.last_stable_offset();
         let mut aborted = log.producers().aborted(0, stable);
         aborted.sort_by_key(|aborted| aborted.first_offset);
         let (mut aborting, mut seen) = (Vec::new(), Vec::new());
         for batch in batches(log, stable) {
-            let header = Header::parse(&batch).expect("it was stored");
+            let header = Header::parse(&batch).expect("stored batches are valid");
             while aborted.first().is_some_and(|aborted| aborted.first_offset <= header.base_offset) {
                 aborting.push(aborted.remove(0).producer_id);
             }
-            let records = read::records(&batch).expect("it was stored");
+            let records = read::records(&batch).expect("stored batches are valid");
             if header.is_control() {
                 aborting.retain(|id| *id != header.producer_id);
             } else if !aborting.contains(&header.producer_id) {
@@ -192,10 +192,10 @@ impl World {
 
     /// Returns every state that was persisted for an id.
     pub(super) fn history(&self, id: &str) -> Vec<Transaction> {
-        let key = known_partition(&self.machine, CoordinatorKind::Transaction, id).expect("the topic is there");
-        let log = self.machine.logs.get(key).expect("the topic is there");
+        let key = known_partition(&self.machine, CoordinatorKind::Transaction, id).expect("the topic exists");
+        let log = self.machine.logs.get(key).expect("the topic exists");
         let batches = batches(log, log.end_offset());
-        let records = batches.iter().flat_map(|batch| read::records(batch).expect("it was stored"));
+        let records = batches.iter().flat_map(|batch| read::records(batch).expect("stored batches are valid"));
         let own = records.filter(|found| found.key.as_deref().and_then(record::read_key).as_deref() == Some(id));
         own.filter_map(|found| record::read_value(found.value.as_deref()?)).collect()
     }
@@ -216,7 +216,7 @@ impl World {
             let transaction = before.get(&partition).map_or(0, Vec::len);
             added.extend(batches.into_iter().skip(transaction).map(|batch| (partition, batch)));
         }
-        let log = known_partition(&self.machine, CoordinatorKind::Transaction, id).expect("the topic is there");
+        let log = known_partition(&self.machine, CoordinatorKind::Transaction, id).expect("the topic exists");
         let (own, markers): (Vec<_>, Vec<_>) = added.into_iter().partition(|(partition, _)| *partition == log);
         let (decision, completion) = own.split_at(own.len().min(1));
         let mut contents = before;
@@ -237,11 +237,11 @@ impl World {
     fn contents(&self) -> Contents {
         let topics = self.machine.metadata.topics();
         let keys = topics.flat_map(|topic| {
-            let count = i32::try_from(topic.partitions.len()).expect("they are few");
+            let count = i32::try_from(topic.partitions.len()).expect("the number fits");
             (0..count).map(|partition| TopicPartition { topic: topic.id, partition })
         });
         let read = |key: TopicPartition| {
-            let log = self.machine.logs.get(key).expect("the topic is there");
+            let log = self.machine.logs.get(key).expect("the topic exists");
             batches(log, log.end_offset())
         };
         keys.map(|key| (key, read(key))).collect()
@@ -250,11 +250,11 @@ impl World {
     fn rebuild(&mut self, contents: &Contents) {
         let mut logs = Logs::default();
         for (key, batches) in contents {
-            let name = self.machine.metadata.topic_by_id(key.topic).expect("the topic is there").name.clone();
-            logs.create(key.topic, &name, key.partition).expect("it is in memory");
-            let log = logs.get_mut(*key).expect("it was made");
+            let name = self.machine.metadata.topic_by_id(key.topic).expect("the topic exists").name.clone();
+            logs.create(key.topic, &name, key.partition).expect("in-memory writes succeed");
+            let log = logs.get_mut(*key).expect("the log exists");
             for batch in batches {
-                log.append(batch, 0).expect("it is in memory");
+                log.append(batch, 0).expect("in-memory writes succeed");
             }
         }
         let metadata = std::mem::take(&mut self.machine.metadata);
@@ -267,7 +267,7 @@ impl World {
 fn batches(log: &Log, end: i64) -> Vec<Bytes> {
     let (mut all, mut at) = (Vec::new(), log.start_offset());
     while at < end {
-        let mut bytes = log.read(at, end, usize::MAX).expect("it is in memory");
+        let mut bytes = log.read(at, end, usize::MAX).expect("in-memory writes succeed");
         while let Ok(header) = Header::parse(&bytes) {
             at = header.next_offset();
             all.push(bytes.split_to(header.size));

@@ -21,7 +21,7 @@ use crate::protocol::supported_apis::SUPPORTED_APIS;
 const ROUNDS: i64 = 30;
 
 #[test]
-fn no_request_in_a_storm_makes_the_machine_panic() {
+fn random_requests_do_not_panic_the_state_machine() {
     let seconds = std::env::var("TOPOLOGY_STORM_SECONDS").ok().and_then(|seconds| seconds.parse().ok());
     let end = Instant::now() + Duration::from_secs(seconds.unwrap_or(0));
     for seed in 2.. {

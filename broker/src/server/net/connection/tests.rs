@@ -41,7 +41,7 @@ async fn read_response(client: &mut DuplexStream) -> Vec<u8> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn requests_sent_ahead_are_answered_in_order() {
+async fn pipelined_requests_get_responses_in_order() {
     let (mut client, _server) = connect(&[], 1 << 20);
     let requests: Vec<u8> = (1..=5).flat_map(api_versions).collect();
     client.write_all(&requests).await.unwrap();
@@ -65,7 +65,7 @@ async fn a_malformed_frame_closes_the_connection() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_never_speaks_is_closed_when_idle_for_too_long() {
+async fn idle_connection_is_closed() {
     let (_client, server) = connect(&[("connections.max.idle.ms", "5000")], 1 << 20);
     let before = tokio::time::Instant::now();
     assert!(matches!(server.await.unwrap(), Err(ConnectionError::Idle)));
@@ -73,7 +73,7 @@ async fn who_never_speaks_is_closed_when_idle_for_too_long() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_does_not_read_is_not_read_from() {
+async fn client_that_does_not_read_responses_gets_backpressure() {
     let (mut client, server) = connect(&[("connections.max.idle.ms", "60000")], 1024);
     // Each 14-byte request has a response of several hundred bytes. The client reads none, so the pipe fills in both
     // directions.
@@ -82,6 +82,6 @@ async fn who_does_not_read_is_not_read_from() {
             client.write_all(&api_versions(1)).await.unwrap();
         }
     };
-    assert!(tokio::time::timeout(Duration::from_secs(30), flood).await.is_err(), "requests are read without end");
+    assert!(tokio::time::timeout(Duration::from_secs(30), flood).await.is_err(), "the server reads requests without backpressure");
     assert!(matches!(server.await.unwrap(), Err(ConnectionError::Idle)));
 }

@@ -45,7 +45,7 @@ async fn connect(server: &Tls, trusted: &str, client: Option<&(String, String)>)
 }
 
 #[tokio::test]
-async fn a_client_that_knows_the_authority_gets_in() {
+async fn client_that_trusts_the_ca_connects() {
     let tls = Tls::development().unwrap();
     assert_eq!(connect(&tls, &tls.authority().unwrap(), None).await.unwrap(), None);
     let other = Tls::development().unwrap();
@@ -53,7 +53,7 @@ async fn a_client_that_knows_the_authority_gets_in() {
 }
 
 #[tokio::test]
-async fn a_client_is_who_its_certificate_says() {
+async fn principal_comes_from_the_client_certificate() {
     let tls = Tls::development().unwrap();
     let authority = tls.authority().unwrap();
     let alice = tls.client_certificate("alice").unwrap();
@@ -68,7 +68,7 @@ async fn a_client_is_who_its_certificate_says() {
 }
 
 #[test]
-fn what_is_not_pem_is_named() {
+fn invalid_pem_is_reported() {
     assert!(matches!(Tls::from_pem("", "").acceptor(), Err(TlsError::Pem { what: "key", .. })));
     assert!(matches!(Tls::from_pem("", "").client_certificate("alice"), Err(TlsError::NoAuthority)));
 }

@@ -28,7 +28,7 @@ fn end(producers: &mut Producers, epoch: i16, at: i64, commit: bool) {
 }
 
 #[test]
-fn a_gap_is_out_of_order_and_the_last_five_batches_are_duplicates() {
+fn sequence_gap_is_out_of_order_and_the_last_five_batches_are_duplicates() {
     let mut producers = Producers::default();
     for index in 0..6 {
         let header = batch(0, index * 2, 2, i64::from(index) * 2, 0);
@@ -64,7 +64,7 @@ fn a_new_epoch_begins_at_sequence_zero_and_fences_the_old_one() {
 }
 
 #[test]
-fn a_producer_that_is_not_known_may_begin_anywhere() {
+fn unknown_producer_can_start_at_any_sequence() {
     let mut producers = Producers::default();
     assert_eq!(producers.check(&batch(0, 40, 1, 0, 0), 0), Ok(Check::Append));
     producers.observe(&batch(0, 40, 1, 0, 0), None, 0, 0);
@@ -73,7 +73,7 @@ fn a_producer_that_is_not_known_may_begin_anywhere() {
 }
 
 #[test]
-fn an_open_transaction_holds_back_what_is_stable_until_its_marker() {
+fn open_transaction_holds_back_the_last_stable_offset_until_its_marker() {
     let mut producers = Producers::default();
     producers.observe(&batch(0, 0, 3, 10, TRANSACTIONAL), None, 10, 0);
     producers.observe(&batch(0, 3, 3, 13, TRANSACTIONAL), None, 13, 0);
@@ -88,7 +88,7 @@ fn an_open_transaction_holds_back_what_is_stable_until_its_marker() {
 }
 
 #[test]
-fn aborted_transactions_are_found_by_the_offsets_that_they_touch() {
+fn aborted_transactions_are_found_by_offset_range() {
     let mut producers = Producers::default();
     for first in [0, 10, 20] {
         producers.observe(&batch(0, 0, 3, first, TRANSACTIONAL), None, first, 0);
@@ -104,7 +104,7 @@ fn aborted_transactions_are_found_by_the_offsets_that_they_touch() {
 }
 
 #[test]
-fn late_markers_and_old_coordinators_are_refused() {
+fn stale_markers_and_coordinator_epochs_are_rejected() {
     let mut producers = Producers::default();
     producers.observe(&batch(4, 0, 1, 0, TRANSACTIONAL), None, 0, 0);
     assert_eq!(producers.check_marker(7, 4, 0, 2), Err(ResponseError::InvalidProducerEpoch));

@@ -102,7 +102,7 @@ fn keeps_a_tombstone_until_delete_retention_has_passed_since_it_was_compacted() 
 }
 
 #[test]
-fn leaves_young_records_and_the_active_segment_alone() {
+fn does_not_compact_recent_records_or_the_active_segment() {
     both(|log| {
         small(log);
         for time in [100, 200, 300] {
@@ -143,7 +143,7 @@ fn markers(log: &Log) -> usize {
 }
 
 #[test]
-fn drops_aborted_records_first_and_their_marker_when_nobody_can_need_it() {
+fn removes_aborted_records_first_and_their_marker_later() {
     let mut logs = in_memory();
     let log = logs.get_mut(KEY).unwrap();
     log.append(&transactional(1, 0, "kept"), 0).unwrap();
@@ -164,7 +164,7 @@ fn drops_aborted_records_first_and_their_marker_when_nobody_can_need_it() {
 }
 
 #[test]
-fn leaves_an_open_transaction_alone() {
+fn does_not_compact_an_open_transaction() {
     let mut logs = in_memory();
     let log = logs.get_mut(KEY).unwrap();
     small(log);
@@ -176,7 +176,7 @@ fn leaves_an_open_transaction_alone() {
 }
 
 #[test]
-fn remembers_a_producers_sequence_through_compaction_and_a_restart() {
+fn producer_sequence_survives_compaction_and_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let (mut logs, _) = opened(folder.path(), Shutdown::Clean);
     let log = logs.get_mut(KEY).unwrap();
@@ -193,7 +193,7 @@ fn remembers_a_producers_sequence_through_compaction_and_a_restart() {
 }
 
 #[test]
-fn drops_what_is_too_old_or_too_much() {
+fn retention_deletes_segments_by_time_and_by_size() {
     both(|log| {
         small(log);
         for time in [100, 200, 300, 400] {

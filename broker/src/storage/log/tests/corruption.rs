@@ -25,7 +25,7 @@ fn five(folder: &Path) -> Vec<usize> {
 }
 
 #[test]
-fn loses_only_the_batch_that_was_cut_off_at_any_of_its_bytes() {
+fn truncation_at_any_byte_loses_only_the_incomplete_batch() {
     let folder = tempfile::tempdir().unwrap();
     let ends = five(folder.path());
     let whole = fs::read(segment(folder.path(), 0)).unwrap();
@@ -44,7 +44,7 @@ fn loses_only_the_batch_that_was_cut_off_at_any_of_its_bytes() {
 }
 
 #[test]
-fn goes_on_behind_the_last_whole_batch() {
+fn appends_continue_after_the_last_complete_batch() {
     let folder = tempfile::tempdir().unwrap();
     let ends = five(folder.path());
     let path = segment(folder.path(), 0);
@@ -87,7 +87,7 @@ proptest! {
     }
 
     #[test]
-    fn opens_a_folder_whose_segment_is_noise(noise in prop::collection::vec(any::<u8>(), 0..400)) {
+    fn opens_a_directory_whose_segment_is_garbage(noise in prop::collection::vec(any::<u8>(), 0..400)) {
         let folder = tempfile::tempdir().unwrap();
         five(folder.path());
         fs::write(segment(folder.path(), 0), &noise).unwrap();

@@ -84,7 +84,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_log_in_memory_is_a_list_of_batches(steps in prop::collection::vec(step(), 1..60)) {
+    fn in_memory_log_matches_the_model(steps in prop::collection::vec(step(), 1..60)) {
         let mut logs = in_memory();
         let log = logs.get_mut(KEY).unwrap();
         log.set_roll_config(ROLLING);
@@ -95,7 +95,7 @@ proptest! {
     }
 
     #[test]
-    fn a_log_on_disk_is_a_list_of_batches(steps in prop::collection::vec(step(), 1..60)) {
+    fn on_disk_log_matches_the_model(steps in prop::collection::vec(step(), 1..60)) {
         let folder = tempfile::tempdir().unwrap();
         let mut logs = opened(folder.path(), Shutdown::Clean).0;
         let mut model = Model::default();

@@ -13,7 +13,7 @@ fn created(number: u128) -> Change {
 }
 
 #[test]
-fn finds_every_unit_again_in_order() {
+fn replays_every_entry_in_order() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("metadata.log");
     let (mut journal, found) = Journal::open(&path).unwrap();
@@ -25,7 +25,7 @@ fn finds_every_unit_again_in_order() {
 }
 
 #[test]
-fn cuts_off_a_torn_unit_wherever_it_was_torn() {
+fn truncates_an_entry_torn_at_any_byte() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("metadata.log");
     let (mut journal, _) = Journal::open(&path).unwrap();
@@ -44,7 +44,7 @@ fn cuts_off_a_torn_unit_wherever_it_was_torn() {
 }
 
 #[test]
-fn keeps_what_it_had_to_cut_off() {
+fn keeps_a_backup_of_the_truncated_bytes() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("metadata.log");
     let (mut journal, _) = Journal::open(&path).unwrap();
@@ -59,7 +59,7 @@ fn keeps_what_it_had_to_cut_off() {
 }
 
 #[test]
-fn comes_to_the_same_metadata_from_a_rewritten_file() {
+fn rewritten_journal_restores_the_same_metadata() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("metadata.log");
     let (mut journal, _) = Journal::open(&path).unwrap();

@@ -165,7 +165,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     #[test]
-    fn every_partition_has_one_owner_once_members_are_at_rest(events in events(), delay in 0..5000_i64) {
+    fn every_partition_has_one_owner_once_the_group_is_stable(events in events(), delay in 0..5000_i64) {
         let mut simulation = Simulation { world: World::new(), clients: Vec::new() };
         simulation.world.delay = delay;
         for event in &events {

@@ -145,7 +145,7 @@ impl Simulation {
     }
 
     fn add_partitions(&mut self, count: usize) {
-        let first = i32::try_from(self.partitions).expect("they are few");
+        let first = i32::try_from(self.partitions).expect("the number fits");
         let (id, partitions) = (uuid::Uuid::from_u128(1), vec![vec![1]; count]);
         self.world.metadata.apply(&Change::PartitionsAdded { id, first, partitions });
         self.partitions += count;
@@ -190,7 +190,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 100, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_partition_ever_has_two_owners_and_in_the_end_each_has_one(
+    fn no_partition_ever_has_two_owners_and_each_eventually_has_one(
         events in events(),
         partitions in 1..8_usize,
         interval in prop_oneof![Just(0_i64), Just(1000)],
@@ -212,6 +212,6 @@ proptest! {
             prop_assert!(sizes.iter().max().unwrap_or(&0) - sizes.iter().min().unwrap_or(&0) <= 1);
         }
         let encoded = record::changes("g", &simulation.world.replayed, group);
-        prop_assert!(encoded.is_empty(), "what was written is the group: {encoded:?}");
+        prop_assert!(encoded.is_empty(), "the records restore the group: {encoded:?}");
     }
 }

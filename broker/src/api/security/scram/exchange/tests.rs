@@ -22,8 +22,8 @@ fn challenge(step: Result<Step, AuthFailure>) -> String {
     }
 }
 
-fn refused(step: Result<Step, AuthFailure>) -> AuthFailure {
-    step.expect_err("it is refused")
+fn failure(step: Result<Step, AuthFailure>) -> AuthFailure {
+    step.expect_err("authentication fails")
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn proof(hash: Hash, password: &str, bare: &str, challenge: &str) -> String {
 }
 
 #[test]
-fn lets_in_who_knows_the_password_and_nobody_else() {
+fn accepts_only_the_correct_password() {
     let users = users(Hash::Sha512, "a,b=c", "secret", b"some salt");
     for (password, known) in [("secret", true), ("Secret", false)] {
         let mut server = ScramServer::new(Mechanism::Scram512);
@@ -71,9 +71,9 @@ fn lets_in_who_knows_the_password_and_nobody_else() {
 }
 
 #[test]
-fn tells_why_only_as_kafka_does() {
+fn reveals_only_the_failure_reasons_that_kafka_reveals() {
     let users = users(Hash::Sha256, "alice", "secret", b"some salt");
-    let first = |message: &str| refused(ScramServer::new(Mechanism::Scram256).evaluate(&users, message.as_bytes()));
+    let first = |message: &str| failure(ScramServer::new(Mechanism::Scram256).evaluate(&users, message.as_bytes()));
     let response = |why: &str| AuthFailure::Reported(format!("Authentication failed: {why}"));
     assert_eq!(first("n,,n=bob,r=abc"), AuthFailure::InvalidCredentials);
     let other = "Client requested an authorization id that is different from username";
@@ -85,10 +85,10 @@ fn tells_why_only_as_kafka_does() {
 }
 
 #[test]
-fn wants_its_own_nonce_back() {
+fn requires_the_server_nonce() {
     let users = users(Hash::Sha256, "alice", "secret", b"some salt");
     let mut server = ScramServer::new(Mechanism::Scram256);
     let challenge = challenge(server.evaluate(&users, b"n,,n=alice,r=abc"));
     let last = proof(Hash::Sha256, "secret", "n=alice,r=abc", &challenge).replacen("r=abc", "r=abd", 1);
-    assert_eq!(refused(server.evaluate(&users, last.as_bytes())), AuthFailure::InvalidCredentials);
+    assert_eq!(failure(server.evaluate(&users, last.as_bytes())), AuthFailure::InvalidCredentials);
 }

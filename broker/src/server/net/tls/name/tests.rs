@@ -22,7 +22,7 @@ fn utf8(text: &str) -> DnValue {
 }
 
 #[test]
-fn the_most_specific_part_is_first() {
+fn most_specific_attribute_comes_first() {
     let printable = DnValue::PrintableString("DE".try_into().unwrap());
     let parts = vec![
         (DnType::CountryName, printable),
@@ -34,12 +34,12 @@ fn the_most_specific_part_is_first() {
 }
 
 #[test]
-fn what_has_a_meaning_is_escaped() {
+fn special_characters_are_escaped() {
     assert_eq!(name(vec![(DnType::CommonName, utf8(" a,b=c#d\\ "))]), "User:CN=\\ a\\,b\\=c\\#d\\\\\\ ");
 }
 
 #[test]
-fn a_part_without_a_keyword_is_shown_by_its_number() {
+fn attribute_without_a_keyword_is_shown_by_its_oid() {
     let number = DnType::CustomDnType(vec![2, 5, 4, 5]);
     let printable = DnValue::PrintableString("5".try_into().unwrap());
     assert_eq!(name(vec![(number, printable)]), "User:2.5.4.5=#130135");
@@ -47,7 +47,7 @@ fn a_part_without_a_keyword_is_shown_by_its_number() {
 }
 
 #[test]
-fn hostile_bytes_have_no_name() {
+fn malformed_certificates_have_no_name() {
     let tls = Tls::development().unwrap();
     let (pem, _) = tls.client_certificate("alice").unwrap();
     let certificate = CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
