@@ -32,8 +32,8 @@ pub(crate) struct Data {
 
 /// Returns a topic's effective configs, from the cache if possible.
 pub(crate) fn topic_config(machine: &mut Machine, id: Uuid, name: &str) -> TopicConfig {
-    if let Some(known) = machine.data.configs.get(&id) {
-        return *known;
+    if let Some(cached) = machine.data.configs.get(&id) {
+        return *cached;
     }
     let config = machine.config().topic(name);
     machine.data.configs.insert(id, config);

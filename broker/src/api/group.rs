@@ -80,7 +80,7 @@ impl Groups {
 
     /// Replaces a group's membership state, and retains its offsets.
     pub(crate) fn replace(&mut self, id: &str, kind: Kind) {
-        let offsets = self.all.remove(id).map(|known| known.offsets).unwrap_or_default();
+        let offsets = self.all.remove(id).map(|current| current.offsets).unwrap_or_default();
         self.all.insert(id.to_owned(), Group { kind, offsets });
     }
 
@@ -118,7 +118,7 @@ pub(crate) fn recover(machine: &mut Machine) {
 
 /// Schedules a tick of the groups no later than `at`.
 pub(crate) fn due(machine: &mut Machine, at: Timestamp) {
-    machine.groups.due = Some(machine.groups.due.map_or(at, |known| known.min(at)));
+    machine.groups.due = Some(machine.groups.due.map_or(at, |current| current.min(at)));
     machine.wake_at(at);
 }
 
@@ -193,8 +193,8 @@ pub(crate) fn transaction_ended(machine: &mut Machine, producer_id: i64, partiti
         return;
     }
     for ((group, key), offset) in pending {
-        let known = machine.groups.offsets(&group).and_then(|offsets| offsets.get(&key));
-        if known.is_none_or(|known| known.record_offset < offset.record_offset) {
+        let current = machine.groups.offsets(&group).and_then(|offsets| offsets.get(&key));
+        if current.is_none_or(|current| current.record_offset < offset.record_offset) {
             machine.groups.open_classic(&group, machine.now());
             machine.groups.commit(&group, key, offset);
         }

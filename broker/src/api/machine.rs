@@ -11,6 +11,8 @@ pub(crate) mod commit;
 pub(crate) mod context;
 pub(crate) mod dispatch;
 pub(crate) mod outcome;
+#[cfg(test)]
+mod fixtures;
 
 use std::net::IpAddr;
 
@@ -152,7 +154,7 @@ impl Machine {
     /// Requests a tick no later than `at`. Every tick clears the deadline, so a component's `tick` must request it
     /// again.
     pub(crate) fn wake_at(&mut self, at: Timestamp) {
-        self.deadline = Some(self.deadline.map_or(at, |known| known.min(at)));
+        self.deadline = Some(self.deadline.map_or(at, |current| current.min(at)));
     }
 
     /// Responds to a parked request. The server discards the response if the connection has closed.

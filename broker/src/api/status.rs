@@ -102,9 +102,9 @@ pub(crate) fn of(machine: &Machine) -> Status {
         topics: metadata.topics().count() - internal_topics,
         internal_topics,
         partitions: all().count(),
-        under_replicated: all().filter(|known| known.isr.len() < known.replicas.len() - known.adding.len()).count(),
-        leaderless: all().filter(|known| known.leader < 0).count(),
-        reassigning: all().filter(|known| !known.adding.is_empty() || !known.removing.is_empty()).count(),
+        under_replicated: all().filter(|state| state.isr.len() < state.replicas.len() - state.adding.len()).count(),
+        leaderless: all().filter(|state| state.leader < 0).count(),
+        reassigning: all().filter(|state| !state.adding.is_empty() || !state.removing.is_empty()).count(),
         groups: machine.groups.all.len(),
         clock_ms: machine.now(),
         clock_shift_ms: machine.clock_shift(),
@@ -131,8 +131,8 @@ fn brokers(machine: &Machine) -> Vec<BrokerStatus> {
             .map(|(name, (host, port))| (name.clone(), format!("{host}:{port}")))
             .collect(),
         state: response(broker.id, broker.alive),
-        leaders: all().filter(|known| known.leader == broker.id).count(),
-        replicas: all().filter(|known| known.replicas.contains(&broker.id)).count(),
+        leaders: all().filter(|current| current.leader == broker.id).count(),
+        replicas: all().filter(|current| current.replicas.contains(&broker.id)).count(),
     };
     machine.metadata.brokers.values().map(status).collect()
 }

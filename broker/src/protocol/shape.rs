@@ -75,7 +75,8 @@ static SHAPES: LazyLock<HashMap<i16, Vec<Versions>>> = LazyLock::new(|| {
     let mut all: HashMap<i16, Vec<Versions>> = HashMap::new();
     for line in include_str!("shapes.txt").lines().filter(|line| !line.starts_with('#')) {
         let mut message = line.split(' ');
-        let mut number = || message.next().and_then(|word| word.parse().ok()).expect("shapes.txt: expected a key and two versions");
+        let mut number =
+            || message.next().and_then(|word| word.parse().ok()).expect("shapes.txt: expected a key and two versions");
         let (key, from, to) = (number(), number(), number());
         let text = message.next().expect("shapes.txt: every line has a shape");
         all.entry(key).or_default().push((from, to, parse(&mut text.as_bytes())));

@@ -124,7 +124,7 @@ pub(crate) struct Metadata {
     /// The number of changes to feature levels.
     pub(crate) features_epoch: i64,
     pub(crate) next_producer_id: i64,
-    /// The number of changes applied since startup, which stands in for the end offset of the KRaft metadata log.
+    /// The number of changes applied since startup, which stands in for the `KRaft` log end offset.
     pub(crate) applied: i64,
 }
 
@@ -201,8 +201,8 @@ impl Metadata {
             Change::PartitionCounted { id, partition, epoch } => {
                 let partitions = self.topics.get_mut(id).map(|topic| &mut topic.partitions);
                 let index = usize::try_from(*partition).unwrap_or(usize::MAX);
-                if let Some(known) = partitions.and_then(|partitions| partitions.get_mut(index)) {
-                    known.partition_epoch = *epoch;
+                if let Some(state) = partitions.and_then(|partitions| partitions.get_mut(index)) {
+                    state.partition_epoch = *epoch;
                 }
             }
             Change::ProducerIdsTaken { next } => self.next_producer_id = *next,
@@ -211,15 +211,15 @@ impl Metadata {
 
     fn change_partition(&mut self, id: Uuid, partition: i32, to: &change::PartitionState) {
         let Some(topic) = self.topics.get_mut(&id) else { return };
-        let Some(known) = usize::try_from(partition).ok().and_then(|index| topic.partitions.get_mut(index)) else {
+        let Some(state) = usize::try_from(partition).ok().and_then(|index| topic.partitions.get_mut(index)) else {
             return;
         };
-        *known = Partition {
+        *state = Partition {
             replicas: to.replicas.clone(),
             isr: to.isr.clone(),
             leader: to.leader,
             leader_epoch: to.leader_epoch,
-            partition_epoch: known.partition_epoch + 1,
+            partition_epoch: state.partition_epoch + 1,
             adding: to.adding.clone(),
             removing: to.removing.clone(),
         };

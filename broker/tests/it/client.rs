@@ -59,7 +59,8 @@ impl Client {
         let mut frame = vec![0; usize::try_from(u32::from_be_bytes(length)).expect("the number fits")];
         self.stream.read_exact(&mut frame)?;
         let mut frame = Bytes::from(frame);
-        let header = ResponseHeader::decode(&mut frame, R::Response::header_version(version)).expect("the header is valid");
+        let header =
+            ResponseHeader::decode(&mut frame, R::Response::header_version(version)).expect("the header is valid");
         assert_eq!(header.correlation_id, self.correlation, "responses arrive in order");
         let response = R::Response::decode(&mut frame, version).expect("the response decodes");
         assert!(!frame.has_remaining(), "no bytes follow the response");

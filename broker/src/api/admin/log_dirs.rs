@@ -90,7 +90,7 @@ fn check(machine: &Machine, cx: &Context, name: &str, partition: i32, here: bool
         return Err(ResponseError::LogDirNotFound);
     }
     let topic = machine.metadata.topic(name).ok_or(ResponseError::UnknownTopicOrPartition)?;
-    let known = machine.metadata.partition(TopicPartition { topic: topic.id, partition });
-    let known = known.ok_or(ResponseError::UnknownTopicOrPartition)?;
-    if known.replicas.contains(&cx.broker) { Ok(()) } else { Err(ResponseError::ReplicaNotAvailable) }
+    let state = machine.metadata.partition(TopicPartition { topic: topic.id, partition });
+    let state = state.ok_or(ResponseError::UnknownTopicOrPartition)?;
+    if state.replicas.contains(&cx.broker) { Ok(()) } else { Err(ResponseError::ReplicaNotAvailable) }
 }

@@ -132,14 +132,14 @@ fn check_size(current: &Partition, size: usize) -> Result<(), ApiError> {
 }
 
 /// Returns the intermediate state of a reassignment, which lists the target replicas before those being removed.
-fn moved(current: &Partition, wanted: Vec<i32>) -> PartitionState {
+fn moved(current: &Partition, target: Vec<i32>) -> PartitionState {
     let less = |all: &[i32], taken: &[i32]| -> Vec<i32> {
         let rest: BTreeSet<i32> = all.iter().copied().filter(|broker| !taken.contains(broker)).collect();
         rest.into_iter().collect()
     };
-    let removing = less(&current.replicas, &wanted);
-    let adding = less(&wanted, &current.replicas);
-    let replicas = wanted.into_iter().chain(removing.iter().copied()).collect();
+    let removing = less(&current.replicas, &target);
+    let adding = less(&target, &current.replicas);
+    let replicas = target.into_iter().chain(removing.iter().copied()).collect();
     PartitionState { replicas, adding, removing, ..PartitionState::from(current) }
 }
 

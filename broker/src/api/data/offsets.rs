@@ -32,20 +32,20 @@ const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// Handles `ListOffsets`.
 pub(crate) fn list_offsets(machine: &mut Machine, cx: &Context, request: &ListOffsetsRequest) -> Outcome {
-    let twice = duplicates(&request.topics);
+    let duplicated = duplicates(&request.topics);
     let mut topics = Vec::new();
     for topic in &request.topics {
         let id = machine.metadata.topic(&topic.name).map(|topic| topic.id);
         let allowed = cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, &topic.name);
         let mut partitions: Vec<ListOffsetsPartitionResponse> = Vec::new();
         for requested in &topic.partitions {
-            let again = twice.contains(&(topic.name.as_str(), requested.partition_index));
-            if again && partitions.iter().any(|known| known.partition_index == requested.partition_index) {
+            let is_duplicate = duplicated.contains(&(topic.name.as_str(), requested.partition_index));
+            if is_duplicate && partitions.iter().any(|known| known.partition_index == requested.partition_index) {
                 continue;
             }
             let found = if !allowed {
                 Err(ResponseError::TopicAuthorizationFailed)
-            } else if again {
+            } else if is_duplicate {
                 Err(ResponseError::InvalidRequest)
             } else if !is_supported(requested.timestamp, cx.version) {
                 Err(ResponseError::UnsupportedVersion)

@@ -256,8 +256,8 @@ fn verification_error(error: ResponseError, version: i16) -> AppendError {
 
 /// Whether the ISR satisfies `min.insync.replicas`, which is capped at the replication factor.
 fn has_enough_replicas(partition: &Partition, config: &TopicConfig) -> bool {
-    let wanted = usize::try_from(config.min_insync_replicas).unwrap_or(0).min(partition.replicas.len());
-    partition.isr.len() >= wanted
+    let min_isr = usize::try_from(config.min_insync_replicas).unwrap_or(0).min(partition.replicas.len());
+    partition.isr.len() >= min_isr
 }
 
 fn rules<'a>(cx: &Context, target: &'a Target, partition: i32) -> Rules<'a> {

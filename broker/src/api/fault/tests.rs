@@ -18,16 +18,9 @@ use crate::api::machine::Machine;
 use crate::protocol::frame;
 use crate::protocol::supported_apis::SUPPORTED_APIS;
 use crate::storage::config::Settings;
-use crate::storage::log::Logs;
-use crate::storage::metadata::journal::Journal;
-use crate::storage::metadata::{Broker, Metadata};
 
 fn machine() -> Machine {
-    let mut machine = Machine::new(Settings::default(), Metadata::default(), Journal::default(), Logs::default(), 0);
-    for id in 1..=2 {
-        machine.metadata.brokers.insert(id, Broker { id, rack: None, endpoints: [].into(), alive: true });
-    }
-    machine
+    Machine::in_memory(Settings::default(), 2, 0)
 }
 
 fn send(machine: &mut Machine, broker: i32, client_id: &str, body: &RequestKind) -> Gate {
@@ -105,8 +98,8 @@ fn error_responses_encode_in_every_supported_version() {
         let of = |(key, min, max): (i16, i16, i16)| (key == api as i16).then_some(min..=max);
         for version in SUPPORTED_APIS.iter().copied().filter_map(of).flatten() {
             let version = if api == ApiKey::Produce { version.max(3) } else { version };
-            let response =
-                error_response::build(&request, version, ResponseError::NotController).expect("the API has an error response");
+            let response = error_response::build(&request, version, ResponseError::NotController)
+                .expect("the API has an error response");
             let mut bytes = BytesMut::new();
             frame::write(&mut bytes, api, version, 1, &response)
                 .unwrap_or_else(|error| panic!("{api:?} {version}: {error:#}"));

@@ -11,11 +11,11 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use super::classic::group::{ClassicGroup, State};
-use super::classic::response::text;
 use super::records::{Entry, classic as record, consumer as consumer_record};
 use super::{Kind, access, offsets, store};
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::api::security::authorizer::authorized_operations;
+use crate::protocol::text;
 use crate::storage::metadata::TopicPartition;
 use crate::storage::metadata::acl::{CLUSTER, Operation, ResourceType};
 
@@ -25,13 +25,13 @@ pub(crate) const OPERATIONS_OMITTED: i32 = i32::MIN;
 /// Handles `ListGroups`: lists the groups that the receiving broker coordinates.
 pub(crate) fn list_groups(machine: &mut Machine, cx: &Context, request: &ListGroupsRequest) -> Outcome {
     let everything = cx.is_authorized(machine, Operation::Describe, ResourceType::Cluster, CLUSTER);
-    let wanted = |filter: &[StrBytes], value: &str| {
-        filter.is_empty() || filter.iter().any(|wanted| wanted.eq_ignore_ascii_case(value))
+    let matches = |filter: &[StrBytes], value: &str| {
+        filter.is_empty() || filter.iter().any(|matches| matches.eq_ignore_ascii_case(value))
     };
     let groups = machine.groups.all.iter().filter(|(id, group)| {
         access::coordinated(machine, cx, id).is_ok()
-            && wanted(&request.states_filter, group.kind.state())
-            && wanted(&request.types_filter, group.kind.name())
+            && matches(&request.states_filter, group.kind.state())
+            && matches(&request.types_filter, group.kind.name())
             && (everything || access::allowed(machine, cx, id, Operation::Describe).is_ok())
     });
     let listed = groups.map(|(id, group)| {
@@ -43,8 +43,8 @@ pub(crate) fn list_groups(machine: &mut Machine, cx: &Context, request: &ListGro
     });
     let shares = machine.shares.listed().filter(|(id, state)| {
         access::coordinated(machine, cx, id).is_ok()
-            && wanted(&request.states_filter, state)
-            && wanted(&request.types_filter, "share")
+            && matches(&request.states_filter, state)
+            && matches(&request.types_filter, "share")
             && (everything || access::allowed(machine, cx, id, Operation::Describe).is_ok())
     });
     let shares = shares.map(|(id, state)| {
@@ -139,7 +139,7 @@ pub(crate) fn delete_groups(machine: &mut Machine, cx: &Context, request: &Delet
 
 /// Deletes a group and its offsets, and writes their tombstones.
 pub(crate) fn remove(machine: &mut Machine, key: TopicPartition, id: &str) -> Result<(), ResponseError> {
-    let partitions = machine.groups.offsets(id).map(|known| known.keys().cloned().collect()).unwrap_or_default();
+    let partitions = machine.groups.offsets(id).map(|current| current.keys().cloned().collect()).unwrap_or_default();
     offsets::delete::delete_offsets(machine, key, id, partitions)?;
     let tombstones = match machine.groups.kind(id) {
         Some(Kind::Classic(_)) => vec![Entry { key: record::key(id), value: None }],

@@ -82,7 +82,7 @@ fn replay_classic(machine: &mut Machine, record: &Record) {
 fn remove_group(machine: &mut Machine, id: &str) {
     let now = machine.now();
     match machine.groups.all.get_mut(id) {
-        Some(known) if !known.offsets.is_empty() => known.kind = Kind::Classic(Box::new(super::ClassicGroup::new(now))),
+        Some(group) if !group.offsets.is_empty() => group.kind = Kind::Classic(Box::new(super::ClassicGroup::new(now))),
         _ => _ = machine.groups.all.remove(id),
     }
 }
@@ -103,8 +103,8 @@ fn replay_consumer(machine: &mut Machine, record: &Record) {
     if let Kind::Classic(_) = group.kind {
         group.kind = Kind::Consumer(Box::default());
     }
-    if let Kind::Consumer(known) = &mut group.kind {
-        consumer::apply(known, change);
+    if let Kind::Consumer(current) = &mut group.kind {
+        consumer::apply(current, change);
     }
 }
 

@@ -45,18 +45,18 @@ impl Policy {
 ///
 /// `GROUP_ID_NOT_FOUND` with Kafka's reason if the group cannot be converted. The group is then unchanged.
 pub(crate) fn upgrade(machine: &mut Machine, key: TopicPartition, id: &str) -> Result<(), ApiError> {
-    let Some(Kind::Classic(known)) = machine.groups.kind(id) else { return Ok(()) };
+    let Some(Kind::Classic(current)) = machine.groups.kind(id) else { return Ok(()) };
     let max_size = usize::try_from(machine.config().broker_i64("group.consumer.max.size")).unwrap_or(usize::MAX);
     let upgraded = if !matches!(Policy::of(machine), Policy::Bidirectional | Policy::Upgrade) {
         Err("online upgrade is disabled.")
-    } else if known.protocol_type.as_deref() != Some("consumer") {
+    } else if current.protocol_type.as_deref() != Some("consumer") {
         Err("the group does not use the consumer embedded protocol.")
-    } else if known.members.len() > max_size {
+    } else if current.members.len() > max_size {
         Err("the group size exceeds the consumer group maximum size.")
-    } else if known.members.len() == max_size {
+    } else if current.members.len() == max_size {
         return Err(full(max_size));
     } else {
-        upgraded(known, &machine.metadata, machine.now())
+        upgraded(current, &machine.metadata, machine.now())
     };
     let group = upgraded.map_err(|why| {
         let message = format!("Cannot upgrade classic group {id} to consumer group because {why}");
@@ -65,8 +65,8 @@ pub(crate) fn upgrade(machine: &mut Machine, key: TopicPartition, id: &str) -> R
     let mut entries = vec![Entry { key: classic_record::key(id), value: None }];
     entries.extend(consumer_record::whole(id, &group));
     store::append(machine, key, &entries).map_err(consumer::without_message)?;
-    let Some(known) = machine.groups.all.get_mut(id) else { return Ok(()) };
-    if let Kind::Classic(group) = std::mem::replace(&mut known.kind, Kind::Consumer(Box::new(group))) {
+    let Some(current) = machine.groups.all.get_mut(id) else { return Ok(()) };
+    if let Kind::Classic(group) = std::mem::replace(&mut current.kind, Kind::Consumer(Box::new(group))) {
         classic::fail_parked_requests(machine, &group, ResponseError::RebalanceInProgress);
     }
     tracing::info!(group = id, "upgraded a classic group to a consumer group");
@@ -81,13 +81,13 @@ fn upgraded(group: &ClassicGroup, metadata: &Metadata, now: Timestamp) -> Result
     let protocol = group.protocol.clone().or_else(|| group.select_protocol());
     let epoch = group.generation;
     let mut out = ConsumerGroup { epoch, assignment_epoch: epoch, ..ConsumerGroup::default() };
-    for known in group.members.values() {
-        let subscription = Subscription::read(&known.metadata(protocol.as_deref())).ok_or(MALFORMED)?;
+    for current in group.members.values() {
+        let subscription = Subscription::read(&current.metadata(protocol.as_deref())).ok_or(MALFORMED)?;
         let details = subscription.details.ok_or(MALFORMED)?;
-        let assignment = if known.assignment.is_empty() {
+        let assignment = if current.assignment.is_empty() {
             Assignment::default()
         } else {
-            Assignment::read(&known.assignment).ok_or(MALFORMED)?
+            Assignment::read(&current.assignment).ok_or(MALFORMED)?
         };
         if !assignment.user_data.is_empty() {
             return Err(CUSTOM);
@@ -96,23 +96,26 @@ fn upgraded(group: &ClassicGroup, metadata: &Metadata, now: Timestamp) -> Result
         let mut assigned = by_id(&assignment.partitions, metadata);
         assigned.extend(by_id(&details.owned, metadata));
         let member = Member {
-            id: known.id.clone(),
-            instance: known.instance.clone(),
+            id: current.id.clone(),
+            instance: current.instance.clone(),
             rack: details.rack,
-            client_id: known.client_id.clone(),
-            client_host: known.client_host.clone(),
+            client_id: current.client_id.clone(),
+            client_host: current.client_host.clone(),
             topics: subscription.topics,
             regex: Some(String::new()),
-            rebalance_timeout: known.rebalance_timeout,
+            rebalance_timeout: current.rebalance_timeout,
             epoch,
             previous_epoch: epoch,
             assigned: assigned.clone(),
-            classic: Some(ClassicMember { session_timeout: known.session_timeout, protocols: known.protocols.clone() }),
+            classic: Some(ClassicMember {
+                session_timeout: current.session_timeout,
+                protocols: current.protocols.clone(),
+            }),
             ..Member::default()
         };
-        out.target.insert(known.id.clone(), assigned);
-        out.timers.insert(known.id.clone(), Timers { session: now + known.session_timeout, ..Timers::default() });
-        out.members.insert(known.id.clone(), member);
+        out.target.insert(current.id.clone(), assigned);
+        out.timers.insert(current.id.clone(), Timers { session: now + current.session_timeout, ..Timers::default() });
+        out.members.insert(current.id.clone(), member);
     }
     out.topics = out.subscribed(metadata);
     Ok(out)
@@ -131,16 +134,16 @@ pub(crate) fn should_downgrade(machine: &Machine, before: &ConsumerGroup, after:
 /// Converts a consumer group with only classic members to a classic group. `before` is the group's persisted state. The
 /// members must rejoin unless the group was stable.
 pub(crate) fn downgrade(machine: &mut Machine, key: TopicPartition, id: &str, before: &ConsumerGroup) {
-    let Some(Kind::Consumer(known)) = machine.groups.kind(id) else { return };
-    let settled = known.state() == ConsumerState::Stable;
-    let group = downgraded(known, settled, &machine.metadata, machine.now());
+    let Some(Kind::Consumer(current)) = machine.groups.kind(id) else { return };
+    let settled = current.state() == ConsumerState::Stable;
+    let group = downgraded(current, settled, &machine.metadata, machine.now());
     let mut entries = consumer_record::tombstones(id, before);
     entries.push(Entry { key: classic_record::key(id), value: Some(classic_record::value(&group)) });
     if let Err(error) = store::append(machine, key, &entries) {
         tracing::warn!(group = id, %error, "cannot write the group's metadata records");
     }
-    if let Some(known) = machine.groups.all.get_mut(id) {
-        known.kind = Kind::Classic(Box::new(group));
+    if let Some(current) = machine.groups.all.get_mut(id) {
+        current.kind = Kind::Classic(Box::new(group));
     }
     classic::step(machine, key, id, None, ClassicGroup::resume);
     tracing::info!(group = id, "downgraded a consumer group to a classic group");
@@ -151,14 +154,14 @@ pub(crate) fn downgrade(machine: &mut Machine, key: TopicPartition, id: &str, be
 fn downgraded(group: &ConsumerGroup, settled: bool, metadata: &Metadata, now: Timestamp) -> ClassicGroup {
     let mut out = ClassicGroup::new(now);
     out.generation = group.assignment_epoch;
-    for known in group.members.values() {
-        let classic = known.classic.clone().unwrap_or_default();
+    for current in group.members.values() {
+        let classic = current.classic.clone().unwrap_or_default();
         let member = ClassicGroupMember {
-            id: known.id.clone(),
-            instance: known.instance.clone(),
-            client_id: known.client_id.clone(),
-            client_host: known.client_host.clone(),
-            rebalance_timeout: known.rebalance_timeout,
+            id: current.id.clone(),
+            instance: current.instance.clone(),
+            client_id: current.client_id.clone(),
+            client_host: current.client_host.clone(),
+            rebalance_timeout: current.rebalance_timeout,
             session_timeout: classic.session_timeout,
             protocols: classic.protocols,
             expires: Some(now + classic.session_timeout),
@@ -168,9 +171,9 @@ fn downgraded(group: &ConsumerGroup, settled: bool, metadata: &Metadata, now: Ti
     }
     out.protocol = out.select_protocol();
     out.enter(State::Stable, now);
-    for known in group.members.values() {
-        let Some(member) = out.members.get_mut(&known.id) else { continue };
-        let owned = known.assigned.union(&known.revoking).copied().collect();
+    for current in group.members.values() {
+        let Some(member) = out.members.get_mut(&current.id) else { continue };
+        let owned = current.assigned.union(&current.revoking).copied().collect();
         member.assignment = encode_assignment(&owned, &member.metadata(out.protocol.as_deref()), metadata);
     }
     if !settled {

@@ -1,7 +1,6 @@
 //! Encodes and decodes the records of `__consumer_offsets` in Kafka's formats. Each key starts with its record type,
 //! and each value with its version.
 
-pub(crate) mod bytes;
 pub(crate) mod classic;
 pub(crate) mod consumer;
 pub(crate) mod offset;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::records::bytes::{Reader, Writer};
+use crate::protocol::primitives::{Reader, Writer};
 
 /// The latest version. Each version only appends fields to the previous one.
 const LATEST_VERSION: i16 = 3;
@@ -107,7 +107,7 @@ fn partitions(subscriber: &mut Reader<'_>) -> Option<Vec<(String, i32)>> {
 #[cfg(test)]
 mod tests {
     use super::{Assignment, Subscription};
-    use crate::api::group::records::bytes::Writer;
+    use crate::protocol::primitives::Writer;
 
     /// Builds a subscription to `t` that declares `version`, but has only the fields of version 0.
     fn short(version: i16) -> Vec<u8> {

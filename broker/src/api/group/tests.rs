@@ -17,7 +17,6 @@ use kafka_protocol::messages::{
     HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, ListGroupsRequest, OffsetCommitRequest, OffsetFetchRequest,
     RequestKind, ResponseKind, SyncGroupRequest, TopicName,
 };
-use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use super::consumer::group::{ClassicMember, Member};
@@ -26,13 +25,11 @@ use super::{Group, Groups, Kind, offsets, store};
 use crate::api::controller::coordinator::{CoordinatorKind, known_partition, partition_of};
 use crate::api::machine::dispatch::Request;
 use crate::api::machine::{ConnectionId, Machine, Outcome, RequestId};
-use crate::protocol::Timestamp;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
+use crate::protocol::{Timestamp, text};
 use crate::storage::config::Settings;
-use crate::storage::log::Logs;
+use crate::storage::metadata::TopicPartition;
 use crate::storage::metadata::change::Change;
-use crate::storage::metadata::journal::Journal;
-use crate::storage::metadata::{Broker, Metadata, TopicPartition};
 
 const TOPIC: Uuid = Uuid::from_u128(7);
 const DAY: i64 = 86_400_000;
@@ -42,10 +39,6 @@ struct World {
     machine: Machine,
     now: Timestamp,
     request_ids: u64,
-}
-
-fn text(value: &str) -> StrBytes {
-    StrBytes::from_string(value.to_owned())
 }
 
 fn group(id: &str) -> GroupId {
@@ -62,11 +55,7 @@ impl World {
         let configs = [("group.initial.rebalance.delay.ms", "0")].iter().chain(configs);
         let configs = configs.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         let settings = Settings { configs, ..Settings::default() };
-        let mut machine = Machine::new(settings, Metadata::default(), Journal::default(), Logs::default(), now);
-        for id in 1..=3 {
-            let broker = Broker { id, rack: None, endpoints: BTreeMap::new(), alive: true };
-            machine.metadata.brokers.insert(id, broker);
-        }
+        let mut machine = Machine::in_memory(settings, 3, now);
         let created = Change::TopicCreated { id: TOPIC, name: "t".to_owned(), partitions: vec![vec![1], vec![2]] };
         machine.commit(vec![created]).expect("in-memory writes succeed");
         partition_of(&mut machine, CoordinatorKind::Group, "any").expect("in-memory writes succeed");
@@ -86,16 +75,12 @@ impl World {
         self.request_ids += 1;
         let mut connection =
             self.machine.connected(ConnectionId(1), broker, "PLAINTEXT", IpAddr::V4(Ipv4Addr::LOCALHOST));
-        let request =
-            Request { request_id: RequestId(self.request_ids), version, client_id: "client".to_owned(), body };
+        let request = Request { id: RequestId(self.request_ids), version, client_id: "client".to_owned(), body };
         self.machine.handle(self.now, &mut connection, request)
     }
 
     fn call(&mut self, id: &str, version: i16, body: RequestKind) -> ResponseKind {
-        match self.outcome(self.coordinator(id), version, body) {
-            Outcome::Reply(reply) => *reply,
-            other => panic!("expected a response: {other:?}"),
-        }
+        self.outcome(self.coordinator(id), version, body).unwrap_reply()
     }
 
     fn commit(&mut self, id: &str, partition: i32, offset: i64) -> i16 {
@@ -332,7 +317,10 @@ fn later_offset_commit_wins_over_an_older_pending_transactional_offset() {
 fn offsets_of_a_deleted_topic_are_deleted_permanently() {
     let mut world = World::new();
     world.commit("g", 0, 5);
-    world.machine.commit(vec![Change::TopicDeleted { id: TOPIC, name: "t".to_owned() }]).expect("in-memory writes succeed");
+    world
+        .machine
+        .commit(vec![Change::TopicDeleted { id: TOPIC, name: "t".to_owned() }])
+        .expect("in-memory writes succeed");
     assert_eq!(world.fetch("g", 0, false), (-1, 0));
     world.restart();
     assert_eq!(world.fetch("g", 0, false), (-1, 0));

@@ -10,7 +10,7 @@ use crate::protocol::Timestamp;
 /// A decoded request.
 #[derive(Debug)]
 pub(crate) struct Request {
-    pub(crate) request_id: RequestId,
+    pub(crate) id: RequestId,
     pub(crate) version: i16,
     pub(crate) client_id: String,
     pub(crate) body: RequestKind,
@@ -22,7 +22,7 @@ impl Machine {
         self.advance_time(wall);
         let cx = Context {
             now: self.now,
-            request_id: request.request_id,
+            request_id: request.id,
             connection: connection.id,
             broker: connection.broker,
             listener: connection.listener.clone(),

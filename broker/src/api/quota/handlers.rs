@@ -53,7 +53,7 @@ pub(crate) fn describe_client_quotas(
     let matches = |(entity, _): &(&QuotaEntity, _)| {
         (!request.strict || entity.len() == filter.len())
             && filter.iter().all(|(kind, component)| {
-                let part = entity.iter().find(|(known, _)| known == kind);
+                let part = entity.iter().find(|(current, _)| current == kind);
                 part.is_some_and(|(_, name)| match component {
                     Component::Is(wanted) => wanted == name,
                     Component::Any => true,
@@ -165,11 +165,11 @@ fn java_map(entity: &QuotaEntity) -> String {
 /// Validates an alteration, and returns its metadata changes.
 fn validate(machine: &Machine, entity: &QuotaEntity, entry: &Alteration) -> Result<Vec<Change>, ApiError> {
     let keys = keys(entity)?;
-    let known = machine.metadata.quotas.get(entity);
+    let current = machine.metadata.quotas.get(entity);
     let mut changes = Vec::new();
     for op in &entry.ops {
         let key = op.key.as_str();
-        let had = known.and_then(|known| known.get(key)).copied();
+        let had = current.and_then(|current| current.get(key)).copied();
         let value = if op.remove { None } else { Some(op.value) };
         if let Some(value) = value {
             check(keys, key, value)?;
@@ -225,7 +225,7 @@ fn keys(entity: &QuotaEntity) -> Result<&'static [(&'static str, Kind)], ApiErro
 const EPSILON: f64 = 1e-6;
 
 fn check(keys: &[(&str, Kind)], key: &str, value: f64) -> Result<(), ApiError> {
-    let Some((_, kind)) = keys.iter().find(|(known, _)| *known == key) else {
+    let Some((_, kind)) = keys.iter().find(|(current, _)| *current == key) else {
         return invalid(format!("Invalid configuration key {key}"));
     };
     if value <= 0.0 {

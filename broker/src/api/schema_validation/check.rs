@@ -54,14 +54,14 @@ impl SchemaValidator<'_> {
         if subjects.iter().any(|subject| strategy.accepts(topic, part, subject)) {
             return None;
         }
-        let wanted = strategy.describe(topic, part);
+        let expected = strategy.describe(topic, part);
         Some(match subjects {
             [] if !self.schemas.has_registry() => {
                 format!("The {name} has the schema {text}, but no schema registry stores its schemas in this cluster")
             }
-            [] => format!("The {name} has the schema {text}, which is not registered; expected a schema of {wanted}"),
+            [] => format!("The {name} has the schema {text}, which is not registered; expected a schema of {expected}"),
             [first, ..] => {
-                format!("The {name} has the schema {text} of subject '{first}'; expected a schema of {wanted}")
+                format!("The {name} has the schema {text} of subject '{first}'; expected a schema of {expected}")
             }
         })
     }
@@ -73,14 +73,14 @@ fn in_prefix(bytes: &[u8]) -> Option<SchemaRef> {
 }
 
 fn in_headers(part: Part, record: &RecordView<'_>) -> Option<SchemaRef> {
-    let wanted: &[u8] = match part {
+    let expected: &[u8] = match part {
         Part::Key => b"__key_schema_id",
         Part::Value => b"__value_schema_id",
     };
     let mut rest = record.headers;
     for _ in 0..record.header_count {
         let (name, value) = walk::header(&mut rest).ok()?;
-        if name == wanted {
+        if name == expected {
             return match value?.split_first()? {
                 (0, id) => Some(SchemaRef::Id(i32::from_be_bytes(id.try_into().ok()?))),
                 (1, guid) => Uuid::from_slice(guid).ok().map(SchemaRef::Guid),

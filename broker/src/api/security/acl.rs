@@ -11,11 +11,11 @@ use kafka_protocol::messages::{
     CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse, DescribeAclsRequest,
     DescribeAclsResponse,
 };
-use kafka_protocol::protocol::StrBytes;
 
 use super::acl::filter::Filter;
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::protocol::api_error::ApiError;
+use crate::protocol::text;
 use crate::storage::metadata::acl::{ALLOW, AclBinding, CLUSTER, DENY, LITERAL, Operation, PREFIXED, ResourceType};
 use crate::storage::metadata::change::Change;
 
@@ -126,10 +126,6 @@ fn deleted(acl: &AclBinding) -> DeleteAclsMatchingAcl {
         .with_host(text(&acl.host))
         .with_operation(acl.operation as i8)
         .with_permission_type(acl.permission)
-}
-
-fn text(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
 }
 
 /// Whether a creation has the code 0 (`UNKNOWN`), for which Kafka closes the connection.

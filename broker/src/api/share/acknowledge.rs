@@ -54,8 +54,8 @@ pub(crate) fn acknowledge(machine: &mut Machine, cx: &Context, request: &ShareAc
             partitions.push(match done {
                 Ok(()) => data,
                 Err(error) => {
-                    let known = machine.metadata.partition(tp);
-                    let (leader, epoch) = known.map_or((-1, -1), |known| (known.leader, known.leader_epoch));
+                    let state = machine.metadata.partition(tp);
+                    let (leader, epoch) = state.map_or((-1, -1), |state| (state.leader, state.leader_epoch));
                     let leader = acknowledge_response::LeaderIdAndEpoch::default()
                         .with_leader_id(BrokerId(leader).0)
                         .with_leader_epoch(epoch);

@@ -296,13 +296,13 @@ fn respond(machine: &mut Machine, parked: &Parked, mut found: Found) -> ShareFet
             }
             Some(Err(error)) => {
                 let data = data.with_error_code(error.code()).with_error_message(Some(error_message(error)));
-                let known =
+                let state =
                     machine.metadata.partition(partition).filter(|_| error == ResponseError::NotLeaderOrFollower);
                 let leader = |leader: i32, epoch: i32| {
                     LeaderIdAndEpoch::default().with_leader_id(leader).with_leader_epoch(epoch)
                 };
-                match known {
-                    Some(known) => data.with_current_leader(leader(known.leader, known.leader_epoch)),
+                match state {
+                    Some(state) => data.with_current_leader(leader(state.leader, state.leader_epoch)),
                     None => data,
                 }
             }

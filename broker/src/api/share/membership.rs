@@ -25,12 +25,9 @@ type GroupError = (ResponseError, String);
 pub(crate) fn heartbeat(machine: &mut Machine, cx: &Context, request: &ShareGroupHeartbeatRequest) -> Outcome {
     match beat(machine, cx, request) {
         Ok(response) => response.into(),
-        Err((error, error_message)) => {
-            let error_message = (!error_message.is_empty()).then(|| StrBytes::from_string(error_message));
-            ShareGroupHeartbeatResponse::default()
-                .with_error_code(error.code())
-                .with_error_message(error_message)
-                .into()
+        Err((error, message)) => {
+            let message = (!message.is_empty()).then(|| StrBytes::from_string(message));
+            ShareGroupHeartbeatResponse::default().with_error_code(error.code()).with_error_message(message).into()
         }
     }
 }
@@ -61,8 +58,8 @@ fn beat(
     let group = shares.groups.entry(id.clone()).or_default();
     let is_new = !group.members.contains_key(&member_id);
     if is_new && group.members.len() >= max {
-        let error_message = format!("The share group has reached its maximum capacity of {max} members.");
-        return Err((ResponseError::GroupMaxSizeReached, error_message));
+        let message = format!("The share group has reached its maximum capacity of {max} members.");
+        return Err((ResponseError::GroupMaxSizeReached, message));
     }
     let member = group.members.entry(member_id.clone()).or_insert_with(Member::default);
     let before = member.topics.clone();
@@ -107,7 +104,7 @@ fn assignment(partitions: &Partitions) -> heartbeat_response::Assignment {
 
 fn check(machine: &Machine, cx: &Context, request: &ShareGroupHeartbeatRequest) -> Result<(), GroupError> {
     let plain = |error: ResponseError| (error, String::new());
-    let invalid = |error_message: &str| Err((ResponseError::InvalidRequest, error_message.to_owned()));
+    let invalid = |message: &str| Err((ResponseError::InvalidRequest, message.to_owned()));
     if !settings::enabled(machine) {
         return Err(plain(ResponseError::UnsupportedVersion));
     }
@@ -139,28 +136,28 @@ fn check(machine: &Machine, cx: &Context, request: &ShareGroupHeartbeatRequest) 
 }
 
 fn check_epoch(member: &Member, epoch: i32) -> Result<(), GroupError> {
-    let known = member.epoch;
-    if epoch > known {
-        let error_message = format!(
+    let current = member.epoch;
+    if epoch > current {
+        let message = format!(
             "The share group member has a greater member epoch ({epoch}) than the one known by the group coordinator \
-             ({known}). The member must abandon all its partitions and rejoin."
+             ({current}). The member must abandon all its partitions and rejoin."
         );
-        return Err((ResponseError::FencedMemberEpoch, error_message));
+        return Err((ResponseError::FencedMemberEpoch, message));
     }
-    if epoch < known && epoch != member.previous_epoch {
-        let error_message = format!(
+    if epoch < current && epoch != member.previous_epoch {
+        let message = format!(
             "The share group member has a smaller member epoch ({epoch}) than the one known by the group coordinator \
-             ({known}). The member must abandon all its partitions and rejoin."
+             ({current}). The member must abandon all its partitions and rejoin."
         );
-        return Err((ResponseError::FencedMemberEpoch, error_message));
+        return Err((ResponseError::FencedMemberEpoch, message));
     }
     Ok(())
 }
 
 fn leave(machine: &mut Machine, id: &str, member: &str) -> Result<ShareGroupHeartbeatResponse, GroupError> {
-    let known = machine.shares.groups.get(id);
-    let known = known.ok_or_else(|| (ResponseError::GroupIdNotFound, format!("Group {id} not found.")))?;
-    if !known.members.contains_key(member) {
+    let current = machine.shares.groups.get(id);
+    let current = current.ok_or_else(|| (ResponseError::GroupIdNotFound, format!("Group {id} not found.")))?;
+    if !current.members.contains_key(member) {
         return Err((ResponseError::UnknownMemberId, format!("Member {member} is not a member of group {id}.")));
     }
     remove(machine, id, member);
@@ -222,10 +219,10 @@ fn described(machine: &Machine, cx: &Context, id: &str) -> described::DescribedG
     };
     let topics = group.members.values().flat_map(|member| &member.topics);
     if topics.into_iter().any(|name| !cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, name)) {
-        let error_message = "The group has described topic(s) that the client is not authorized to describe.";
+        let message = "The group has described topic(s) that the client is not authorized to describe.";
         return described::DescribedGroup::default()
             .with_error_code(ResponseError::TopicAuthorizationFailed.code())
-            .with_error_message(Some(StrBytes::from_static_str(error_message)));
+            .with_error_message(Some(StrBytes::from_static_str(message)));
     }
     let text = |text: &str| StrBytes::from_string(text.to_owned());
     let topic = |(id, partitions): (&Uuid, &Vec<i32>)| {

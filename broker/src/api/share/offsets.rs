@@ -48,49 +48,38 @@ fn topics(
     cx: &Context,
     requested: &DescribeShareGroupOffsetsRequestGroup,
 ) -> Vec<described::DescribeShareGroupOffsetsResponseTopic> {
-    let mut wanted: BTreeMap<String, Vec<i32>> = BTreeMap::new();
+    let mut by_topic: BTreeMap<String, Vec<i32>> = BTreeMap::new();
     match &requested.topics {
         Some(topics) => {
             for topic in topics {
-                wanted.entry(topic.topic_name.to_string()).or_default().extend(&topic.partitions);
+                by_topic.entry(topic.topic_name.to_string()).or_default().extend(&topic.partitions);
             }
         }
         None => {
             for (_, tp) in machine.shares.partitions.keys().filter(|(group, _)| *group == *requested.group_id.0) {
                 let Some(topic) = machine.metadata.topic_by_id(tp.topic) else { continue };
-                wanted.entry(topic.name.clone()).or_default().push(tp.partition);
+                by_topic.entry(topic.name.clone()).or_default().push(tp.partition);
             }
         }
     }
     let mut results = Vec::new();
-    for (name, mut partitions) in wanted {
+    for (name, mut partitions) in by_topic {
         partitions.sort_unstable();
         let allowed = cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, &name);
         let topic = machine.metadata.topic(&name).filter(|_| allowed).map(|topic| topic.id);
         let partition = |index: &i32| {
             let data = Partition::default().with_partition_index(*index).with_start_offset(-1);
             let Some(topic) = topic else {
-                let error = if allowed {
-                    ResponseError::UnknownTopicOrPartition
-                } else {
-                    ResponseError::TopicAuthorizationFailed
-                };
-                return with_lag(
-                    data.with_error_code(error.code()).with_error_message(Some(error_message(error))),
-                    -1,
-                    cx.version,
-                );
+                let error = topic_error(allowed);
+                let data = data.with_error_code(error.code()).with_error_message(Some(error_message(error)));
+                return with_lag(data, -1, cx.version);
             };
             let key: SharePartitionKey = (requested.group_id.to_string(), TopicPartition { topic, partition: *index });
-            let lag = |share_partition: &SharePartition| {
-                machine.logs.get(key.1).map_or(-1, |log| share_partition.queue.lag(log.end_offset()))
-            };
+            let lag =
+                |state: &SharePartition| machine.logs.get(key.1).map_or(-1, |log| state.queue.lag(log.end_offset()));
             let share_partition = machine.shares.partitions.get(&key);
-            with_lag(
-                data.with_start_offset(share_partition.map_or(-1, |partition| partition.queue.start())),
-                share_partition.map_or(-1, lag),
-                cx.version,
-            )
+            let data = data.with_start_offset(share_partition.map_or(-1, |state| state.queue.start()));
+            with_lag(data, share_partition.map_or(-1, lag), cx.version)
         };
         let response = described::DescribeShareGroupOffsetsResponseTopic::default()
             .with_topic_name(TopicName(StrBytes::from_string(name)))

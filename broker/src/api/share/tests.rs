@@ -1,6 +1,5 @@
 //! Tests share groups with requests to an in-memory state machine, in simulated time.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use kafka_protocol::error::ResponseError;
@@ -12,19 +11,16 @@ use kafka_protocol::messages::{
     GroupId, RequestKind, ResponseKind, ShareAcknowledgeRequest, ShareFetchRequest, ShareFetchResponse,
     ShareGroupHeartbeatRequest, TopicName,
 };
-use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use crate::api::controller::coordinator::{CoordinatorKind, partition_of};
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{ConnectionId, Machine, Outcome, RequestId};
-use crate::protocol::Timestamp;
+use crate::api::machine::{ConnectionId, Machine, RequestId};
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
+use crate::protocol::{Timestamp, text};
 use crate::storage::config::Settings;
-use crate::storage::log::Logs;
 use crate::storage::metadata::change::Change;
-use crate::storage::metadata::journal::Journal;
-use crate::storage::metadata::{Broker, ConfigResource, Metadata, TopicPartition};
+use crate::storage::metadata::{ConfigResource, TopicPartition};
 
 const TOPIC: Uuid = Uuid::from_u128(7);
 
@@ -35,10 +31,6 @@ struct World {
     request_ids: u64,
 }
 
-fn text(value: &str) -> StrBytes {
-    StrBytes::from_string(value.to_owned())
-}
-
 fn group() -> GroupId {
     GroupId(text("g"))
 }
@@ -46,9 +38,7 @@ fn group() -> GroupId {
 impl World {
     fn new() -> Self {
         let (now, settings) = (1_000_000, Settings::default());
-        let mut machine = Machine::new(settings, Metadata::default(), Journal::default(), Logs::default(), now);
-        let broker = Broker { id: 1, rack: None, endpoints: BTreeMap::new(), alive: true };
-        machine.metadata.brokers.insert(1, broker);
+        let mut machine = Machine::in_memory(settings, 1, now);
         machine.metadata.features.insert("share.version".to_owned(), 1);
         let earliest = Change::ConfigChanged {
             resource: ConfigResource { kind: ConfigResource::GROUP, name: "g".to_owned() },
@@ -72,12 +62,8 @@ impl World {
         self.request_ids += 1;
         let (id, here) = (ConnectionId(connection), IpAddr::V4(Ipv4Addr::LOCALHOST));
         let mut connection = self.machine.connected(id, 1, "PLAINTEXT", here);
-        let request =
-            Request { request_id: RequestId(self.request_ids), version: 1, client_id: "client".to_owned(), body };
-        match self.machine.handle(self.now, &mut connection, request) {
-            Outcome::Reply(reply) => *reply,
-            other => panic!("expected a response: {other:?}"),
-        }
+        let request = Request { id: RequestId(self.request_ids), version: 1, client_id: "client".to_owned(), body };
+        self.machine.handle(self.now, &mut connection, request).unwrap_reply()
     }
 
     /// Sends a heartbeat that joins (epoch 0) or leaves (epoch −1) the group, on a separate connection to the
@@ -88,7 +74,9 @@ impl World {
             .with_member_id(text(member))
             .with_member_epoch(epoch)
             .with_subscribed_topic_names((epoch == 0).then(|| vec![TopicName(text("t"))]));
-        let ResponseKind::ShareGroupHeartbeat(response) = self.call(9, request.into()) else { panic!("wrong response type") };
+        let ResponseKind::ShareGroupHeartbeat(response) = self.call(9, request.into()) else {
+            panic!("wrong response type")
+        };
         assert_eq!(response.error_code, 0);
     }
 
@@ -101,7 +89,9 @@ impl World {
             .with_max_bytes(1 << 20)
             .with_max_records(100)
             .with_topics(vec![topic]);
-        let ResponseKind::ShareFetch(response) = self.call(connection, request.into()) else { panic!("wrong response type") };
+        let ResponseKind::ShareFetch(response) = self.call(connection, request.into()) else {
+            panic!("wrong response type")
+        };
         assert_eq!(response.error_code, 0);
         response
     }
@@ -188,7 +178,10 @@ fn throttled_share_fetch_acquires_no_records() {
         assert!(response.throttle_time_ms > 15_000, "{response:?}");
         assert_eq!(response.responses, []);
         let Change::QuotaChanged { entity, key, .. } = quota else { return };
-        world.machine.commit(vec![Change::QuotaChanged { entity, key, value: None }]).expect("in-memory writes succeed");
+        world
+            .machine
+            .commit(vec![Change::QuotaChanged { entity, key, value: None }])
+            .expect("in-memory writes succeed");
         assert_eq!(world.take(2, "b"), [(0, 2, 1)]);
     }
 }

@@ -77,7 +77,10 @@ fn rejects_unsupported_apis_and_versions() {
     assert!(matches!(read(frame(-1, 0)), Err(FrameError::UnknownApi(-1))));
     assert!(matches!(read(frame(3, 99)), Err(FrameError::UnsupportedVersion { key: 3, version: 99 })));
     assert!(matches!(read(frame(0, 2)), Err(FrameError::UnsupportedVersion { key: 0, version: 2 })));
-    assert!(read(frame(18, 99)).is_ok_and(|request| request.body.is_none()), "`ApiVersions` handles unsupported versions itself");
+    assert!(
+        read(frame(18, 99)).is_ok_and(|request| request.body.is_none()),
+        "`ApiVersions` handles unsupported versions itself"
+    );
     assert!(matches!(read(Bytes::from_static(&[0, 3])), Err(FrameError::Malformed(_))));
 }
 

@@ -24,7 +24,8 @@ fn offset_commit_identifies_topics_by_id() {
     let id = Uuid::from_u128(7);
     let group = [2, b'g', 0, 0, 0, 5, 2, b'm', 0];
     let partition = [2, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 1, 0, 0];
-    let read = frame::read(frame(8, 10, &[&group, &[2], id.as_bytes(), &partition, &[0, 0]])).expect("the frame is valid");
+    let read =
+        frame::read(frame(8, 10, &[&group, &[2], id.as_bytes(), &partition, &[0, 0]])).expect("the frame is valid");
     let Some(RequestKind::OffsetCommit(body)) = read.body else { panic!("{read:?}") };
     let topic = &body.topics[0];
     assert_eq!((topic.topic_id, topic.name.as_str(), topic.unknown_tagged_fields.len()), (id, "", 0));
@@ -35,7 +36,9 @@ fn offset_commit_identifies_topics_by_id() {
 fn share_fetch_decodes_its_flags_and_keeps_tagged_fields() {
     let numbers = [0; 24];
     let read = frame::read(frame(78, 2, &[&[2, b'g', 2, b'm'], &numbers, &[1, 1], &[1, 1], &[1, 9, 1, 5]]));
-    let Some(RequestKind::ShareFetch(body)) = read.expect("the frame is valid").body else { panic!("wrong request type") };
+    let Some(RequestKind::ShareFetch(body)) = read.expect("the frame is valid").body else {
+        panic!("wrong request type")
+    };
     let tagged: Vec<(i32, &[u8])> = body.unknown_tagged_fields.iter().map(|(tag, value)| (*tag, &**value)).collect();
     assert_eq!(tagged, [(9, &[5][..]), (ACQUIRE_MODE, &[1]), (IS_RENEWAL, &[1])]);
 }

@@ -156,8 +156,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Server<S> {
             frame::write(&mut self.output, ApiKey::ApiVersions, 0, correlation, &response)?;
             return Ok(NextStep::Continue);
         };
-        let request =
-            Request { request_id: RequestId(self.shared.next_id()), version, client_id: request.client_id, body };
+        let request = Request { id: RequestId(self.shared.next_id()), version, client_id: request.client_id, body };
         let admission = self.shared.admit(&self.connection, api, &request).await;
         let drop_response = matches!(admission, Admission::HandleAndDropResponse);
         let action = match admission {

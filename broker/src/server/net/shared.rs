@@ -81,7 +81,7 @@ impl Shared {
     /// Handles one request. A panic in the handler closes only this connection, and the state machine keeps any changes
     /// that the handler had already made.
     pub(crate) fn handle(&self, connection: &mut Connection, request: Request) -> ResponseAction {
-        let request_id = request.request_id;
+        let request_id = request.id;
         let mut inner = self.lock();
         let before = inner.machine.deadline();
         let started = inner.machine.times_requests().then(Instant::now);

@@ -55,25 +55,25 @@ impl Log {
 fn record(
     segment: &Segment,
     located: &BatchPosition,
-    wanted: impl Fn(i64, Timestamp) -> bool,
+    matches: impl Fn(i64, Timestamp) -> bool,
 ) -> io::Result<Option<TimestampAndOffset>> {
     let header = &located.header;
     let leader_epoch = header.leader_epoch;
     if header.timestamp_type() == TimestampType::LogAppendTime {
         let timestamp = header.max_timestamp;
-        let offset = (header.base_offset..header.next_offset()).find(|offset| wanted(*offset, timestamp));
+        let offset = (header.base_offset..header.next_offset()).find(|offset| matches(*offset, timestamp));
         return Ok(offset.map(|offset| TimestampAndOffset { timestamp, offset, leader_epoch }));
     }
     let batch = segment.batch(located)?;
-    Ok(first(&batch, header, wanted).map(|(offset, timestamp)| TimestampAndOffset { timestamp, offset, leader_epoch }))
+    Ok(first(&batch, header, matches).map(|(offset, timestamp)| TimestampAndOffset { timestamp, offset, leader_epoch }))
 }
 
-fn first(batch: &Bytes, header: &Header, wanted: impl Fn(i64, Timestamp) -> bool) -> Option<(i64, Timestamp)> {
+fn first(batch: &Bytes, header: &Header, matches: impl Fn(i64, Timestamp) -> bool) -> Option<(i64, Timestamp)> {
     let section = read::section(batch, header).ok()?;
     let mut found = None;
     let walked = read::each(&section, header, |record| {
         let (offset, timestamp) = (record.offset(header), record.timestamp(header));
-        if found.is_none() && wanted(offset, timestamp) {
+        if found.is_none() && matches(offset, timestamp) {
             found = Some((offset, timestamp));
         }
     });

@@ -8,7 +8,7 @@ use crate::storage::metadata::QuotaEntity;
 use crate::storage::metadata::acl::AclBinding;
 use crate::storage::metadata::scram::ScramCredential;
 
-/// One change to the metadata, like a record of the KRaft metadata log.
+/// One change to the metadata, like a record of the `KRaft` metadata log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Change {

@@ -60,34 +60,34 @@ impl View<'_> {
             return Err(denied.into());
         }
         let keys = requested.configuration_keys.as_deref().filter(|keys| !keys.is_empty());
-        let wanted = |name: &str| keys.is_none_or(|keys| keys.iter().any(|key| key.as_str() == name));
+        let matches = |name: &str| keys.is_none_or(|keys| keys.iter().any(|key| key.as_str() == name));
         match kind {
-            ConfigResource::TOPIC => self.topic(name, &wanted),
-            ConfigResource::BROKER => self.broker(name, &wanted),
-            ConfigResource::BROKER_LOGGER => self.loggers(name, &wanted),
+            ConfigResource::TOPIC => self.topic(name, &matches),
+            ConfigResource::BROKER => self.broker(name, &matches),
+            ConfigResource::BROKER_LOGGER => self.loggers(name, &matches),
             ConfigResource::CLIENT_METRICS if name.is_empty() => {
                 Err(invalid("Client metrics subscription name must not be empty"))
             }
             ConfigResource::CLIENT_METRICS => {
-                Ok(self.with_overrides(kind, name, &entries::client_metrics(), Source::ClientMetrics, &wanted))
+                Ok(self.with_overrides(kind, name, &entries::client_metrics(), Source::ClientMetrics, &matches))
             }
             _ if name.is_empty() => Err(invalid("Group name must not be empty")),
             _ => {
                 let inherited = entries::inherited_by_groups(self.machine.config(), self.cx.broker);
-                Ok(self.with_overrides(kind, name, &inherited, Source::Group, &wanted))
+                Ok(self.with_overrides(kind, name, &inherited, Source::Group, &matches))
             }
         }
     }
 
-    fn topic(&self, name: &str, wanted: &Wanted<'_>) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
+    fn topic(&self, name: &str, matches: &KeyFilter<'_>) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
         topic_name::check(name)?;
         if self.machine.metadata.topic(name).is_none() {
             return Err(ApiError::new(ResponseError::UnknownTopicOrPartition, ""));
         }
         let inherited = self.topics.get_or_init(|| entries::inherited_by_topics(self.machine.config(), self.cx.broker));
-        let mut response = self.with_overrides(ConfigResource::TOPIC, name, inherited, Source::Topic, wanted);
+        let mut response = self.with_overrides(ConfigResource::TOPIC, name, inherited, Source::Topic, matches);
         let set = self.machine.metadata.configs.get(&ConfigResource::topic(name));
-        for (name, value) in set.into_iter().flatten().filter(|(name, _)| wanted(name)) {
+        for (name, value) in set.into_iter().flatten().filter(|(name, _)| matches(name)) {
             if let Some(hidden) = entries::internal_of_topic(name, value) {
                 response.push(self.describe_entry(hidden));
             }
@@ -101,19 +101,19 @@ impl View<'_> {
         name: &str,
         inherited: &[Entry],
         source: Source,
-        wanted: &Wanted<'_>,
+        matches: &KeyFilter<'_>,
     ) -> Vec<DescribeConfigsResourceResult> {
         let set = self.machine.metadata.configs.get(&ConfigResource { kind, name: name.to_owned() });
-        let shown = inherited.iter().filter(|entry| wanted(entry.definition.name));
+        let shown = inherited.iter().filter(|entry| matches(entry.definition.name));
         let entry = |entry: &Entry| entry.overridden(set.and_then(|set| set.get(entry.definition.name)), source);
         shown.map(|inherited| self.describe_entry(entry(inherited)).with_read_only(false)).collect()
     }
 
-    fn broker(&self, name: &str, wanted: &Wanted<'_>) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
+    fn broker(&self, name: &str, matches: &KeyFilter<'_>) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
         if name.is_empty() {
             let entries = entries::cluster_wide(self.machine.config()).into_iter();
             return Ok(entries
-                .filter(|entry| wanted(&entry.name))
+                .filter(|entry| matches(&entry.name))
                 .map(|unknown| self.describe_unlisted(unknown))
                 .collect());
         }
@@ -124,14 +124,14 @@ impl View<'_> {
         }
         let known = entries::of_broker(self.machine.config(), id).into_iter();
         let mut response: Vec<_> =
-            known.filter(|entry| wanted(entry.definition.name)).map(|e| self.describe_entry(e)).collect();
+            known.filter(|entry| matches(entry.definition.name)).map(|e| self.describe_entry(e)).collect();
         let others =
-            entries::unlisted_of_broker(self.machine.config(), id).into_iter().filter(|entry| wanted(&entry.name));
+            entries::unlisted_of_broker(self.machine.config(), id).into_iter().filter(|entry| matches(&entry.name));
         response.extend(others.map(|other| self.describe_unlisted(other)));
         Ok(response)
     }
 
-    fn loggers(&self, name: &str, wanted: &Wanted<'_>) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
+    fn loggers(&self, name: &str, matches: &KeyFilter<'_>) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
         let here = self.cx.broker;
         if name.is_empty() {
             return Err(invalid("Broker id must not be empty"));
@@ -140,7 +140,7 @@ impl View<'_> {
         if id != here {
             return Err(invalid(format!("Unexpected broker id, expected {here} but received {name}")));
         }
-        let levels = loggers::levels(self.machine, id).into_iter().filter(|(name, _)| wanted(name));
+        let levels = loggers::levels(self.machine, id).into_iter().filter(|(name, _)| matches(name));
         let response = levels.map(|(name, level)| {
             DescribeConfigsResourceResult::default()
                 .with_name(StrBytes::from_static_str(name))
@@ -180,4 +180,4 @@ impl View<'_> {
     }
 }
 
-type Wanted<'a> = dyn Fn(&str) -> bool + 'a;
+type KeyFilter<'a> = dyn Fn(&str) -> bool + 'a;

@@ -8,11 +8,12 @@ use kafka_protocol::messages::{
     ResponseKind, TopicName, UpdateFeaturesRequest,
 };
 
-use super::world::{World, reply, text, topic};
+use super::world::{World, topic};
 use crate::api::admin::features::update_features;
 use crate::api::admin::metadata::metadata;
 use crate::api::admin::telemetry::{get_subscriptions, push};
 use crate::api::admin::topic_partitions::describe_topic_partitions;
+use crate::protocol::text;
 use crate::storage::metadata::ConfigResource;
 use crate::storage::metadata::change::Change;
 
@@ -20,7 +21,7 @@ use crate::storage::metadata::change::Change;
 fn request_metadata(world: &mut World, name: &str) -> (i16, usize) {
     let requested = MetadataRequestTopic::default().with_name(Some(TopicName(text(name))));
     let request = MetadataRequest::default().with_topics(Some(vec![requested])).with_allow_auto_topic_creation(true);
-    match reply(metadata(&mut world.machine, &World::cx(13), &request)) {
+    match metadata(&mut world.machine, &World::cx(13), &request).unwrap_reply() {
         ResponseKind::Metadata(response) => (response.topics[0].error_code, response.topics[0].partitions.len()),
         other => panic!("{other:?}"),
     }
@@ -50,7 +51,9 @@ fn describe_topic_partitions_is_paginated() {
             .with_response_partition_limit(2)
             .with_cursor(cursor);
         let outcome = describe_topic_partitions(&mut world.machine, &World::cx(0), &request);
-        let ResponseKind::DescribeTopicPartitions(response) = reply(outcome) else { panic!("wrong response type") };
+        let ResponseKind::DescribeTopicPartitions(response) = outcome.unwrap_reply() else {
+            panic!("wrong response type")
+        };
         let result = |topic: &kafka_protocol::messages::describe_topic_partitions_response::DescribeTopicPartitionsResponseTopic| {
             let name = topic.name.as_ref().map(|name| name.to_string()).unwrap_or_default();
             (name, topic.partitions.iter().map(|partition| partition.partition_index).collect::<Vec<_>>())
@@ -74,7 +77,7 @@ fn feature_updates_follow_kafkas_rules() {
             .with_max_version_level(level)
             .with_upgrade_type(upgrade_type);
         let request = UpdateFeaturesRequest::default().with_feature_updates(vec![key]);
-        match reply(update_features(&mut world.machine, &World::cx(2), request)) {
+        match update_features(&mut world.machine, &World::cx(2), request).unwrap_reply() {
             ResponseKind::UpdateFeatures(response) => {
                 let message = response.error_message.as_deref().unwrap_or_default();
                 (response.error_code, message.rsplit(": ").next().unwrap_or_default().to_owned())
@@ -105,14 +108,14 @@ fn telemetry_pushes_follow_the_subscription_and_its_interval() {
     }
     let cx = |now| crate::api::machine::Context { now, ..World::cx(0) };
     let outcome = get_subscriptions(&mut world.machine, &cx(0), &GetTelemetrySubscriptionsRequest::default());
-    let ResponseKind::GetTelemetrySubscriptions(result) = reply(outcome) else { panic!("wrong response type") };
+    let ResponseKind::GetTelemetrySubscriptions(result) = outcome.unwrap_reply() else { panic!("wrong response type") };
     assert_eq!((result.push_interval_ms, result.requested_metrics.as_slice()), (100, [text("org.a")].as_slice()));
     let mut pushed = |now, subscription: i32, terminating| {
         let request = PushTelemetryRequest::default()
             .with_client_instance_id(result.client_instance_id)
             .with_subscription_id(subscription)
             .with_terminating(terminating);
-        match reply(push(&mut world.machine, &cx(now), &request)) {
+        match push(&mut world.machine, &cx(now), &request).unwrap_reply() {
             ResponseKind::PushTelemetry(response) => response.error_code,
             other => panic!("{other:?}"),
         }

@@ -5,9 +5,10 @@ use kafka_protocol::messages::describe_configs_response::DescribeConfigsResource
 use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::{DescribeConfigsRequest, IncrementalAlterConfigsRequest, ResponseKind};
 
-use super::world::{World, reply, text, topic};
+use super::world::{World, topic};
 use crate::api::admin::configs::alter::incremental_alter_configs;
 use crate::api::admin::configs::describe::describe_configs;
+use crate::protocol::text;
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -28,7 +29,7 @@ fn alter(world: &mut World, resource: (i8, &str), step: (&str, i8, Option<&str>)
         .with_resource_name(text(resource.1))
         .with_configs(vec![config]);
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![resource]);
-    match reply(incremental_alter_configs(&mut world.machine, &World::cx(1), request)) {
+    match incremental_alter_configs(&mut world.machine, &World::cx(1), request).unwrap_reply() {
         ResponseKind::IncrementalAlterConfigs(response) => {
             let result = &response.responses[0];
             (result.error_code, result.error_message.as_deref().unwrap_or_default().to_owned())
@@ -43,7 +44,7 @@ fn describe(world: &mut World, kind: i8, name: &str, key: &str) -> DescribeConfi
         .with_resource_name(text(name))
         .with_configuration_keys(Some(vec![text(key)]));
     let request = DescribeConfigsRequest::default().with_resources(vec![resource]).with_include_synonyms(true);
-    match reply(describe_configs(&mut world.machine, &World::cx(4), request)) {
+    match describe_configs(&mut world.machine, &World::cx(4), request).unwrap_reply() {
         ResponseKind::DescribeConfigs(mut response) => response.results.remove(0).configs.remove(0),
         other => panic!("{other:?}"),
     }

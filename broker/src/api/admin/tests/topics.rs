@@ -3,8 +3,9 @@
 use kafka_protocol::messages::delete_topics_request::DeleteTopicState;
 use kafka_protocol::messages::{DeleteTopicsRequest, ResponseKind, TopicName};
 
-use super::world::{World, assigned, reply, text, topic, with_config};
+use super::world::{World, assigned, topic, with_config};
 use crate::api::admin::delete::delete_topics;
+use crate::protocol::text;
 
 #[test]
 fn invalid_partition_count_or_replication_factor_fails_with_kafkas_message() {
@@ -151,7 +152,8 @@ fn topics_are_deleted_by_name_and_by_id() {
         named("twice"),
     ];
     let request = DeleteTopicsRequest::default().with_topics(topics);
-    let ResponseKind::DeleteTopics(response) = reply(delete_topics(&mut world.machine, &World::cx(6), request)) else {
+    let ResponseKind::DeleteTopics(response) = delete_topics(&mut world.machine, &World::cx(6), request).unwrap_reply()
+    else {
         panic!("wrong response type");
     };
     let mut result: Vec<(String, i16)> = (response.responses.iter())

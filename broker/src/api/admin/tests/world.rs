@@ -1,21 +1,17 @@
 //! An in-memory cluster for the tests of the admin APIs.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr};
 
 use kafka_protocol::messages::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };
 use kafka_protocol::messages::{BrokerId, CreateTopicsRequest, CreateTopicsResponse, ResponseKind, TopicName};
-use kafka_protocol::protocol::StrBytes;
 
 use crate::api::admin::create::create_topics;
-use crate::api::machine::{ConnectionId, Context, Machine, Outcome, RequestId};
-use crate::api::security::Principal;
+use crate::api::machine::{Context, Machine};
+use crate::protocol::text;
 use crate::storage::config::{Settings, embedded};
-use crate::storage::log::Logs;
-use crate::storage::metadata::journal::Journal;
-use crate::storage::metadata::{Broker, Metadata};
+use crate::storage::metadata::Broker;
 
 pub(super) struct World {
     pub(super) machine: Machine,
@@ -29,7 +25,7 @@ impl World {
 
     pub(super) fn with_racks(racks: &[&str]) -> Self {
         let settings = Settings { configs: embedded::configs(3, BTreeMap::new()), ..Settings::default() };
-        let mut machine = Machine::new(settings, Metadata::default(), Journal::default(), Logs::default(), 0);
+        let mut machine = Machine::in_memory(settings, 0, 0);
         for (id, rack) in (1..).zip(racks) {
             let endpoints = BTreeMap::from([("PLAINTEXT".to_owned(), ("127.0.0.1".to_owned(), 9092))]);
             let broker = Broker { id, rack: Some((*rack).to_owned()), endpoints, alive: true };
@@ -40,17 +36,7 @@ impl World {
 
     /// Returns the context of a request to broker 1.
     pub(super) fn cx(version: i16) -> Context {
-        Context {
-            now: 0,
-            request_id: RequestId(1),
-            connection: ConnectionId(1),
-            broker: 1,
-            listener: "PLAINTEXT".to_owned(),
-            peer: IpAddr::V4(Ipv4Addr::LOCALHOST),
-            principal: Principal::anonymous(),
-            client_id: "test".to_owned(),
-            version,
-        }
+        Context::anonymous("test", version)
     }
 
     /// Creates one topic, and returns the error code and message.
@@ -62,22 +48,11 @@ impl World {
 
     pub(super) fn create_all(&mut self, topics: Vec<CreatableTopic>) -> CreateTopicsResponse {
         let request = CreateTopicsRequest::default().with_topics(topics);
-        match reply(create_topics(&mut self.machine, &Self::cx(7), request)) {
+        match create_topics(&mut self.machine, &Self::cx(7), request).unwrap_reply() {
             ResponseKind::CreateTopics(response) => response,
             other => panic!("{other:?}"),
         }
     }
-}
-
-pub(super) fn reply(outcome: Outcome) -> ResponseKind {
-    match outcome {
-        Outcome::Reply(response) => *response,
-        other => panic!("{other:?}"),
-    }
-}
-
-pub(super) fn text(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
 }
 
 pub(super) fn topic(name: &str, partitions: i32, factor: i16) -> CreatableTopic {

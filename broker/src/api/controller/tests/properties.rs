@@ -74,12 +74,12 @@ fn check_invariants(world: &World, before: &Partition, after: &Partition) -> Res
     prop_assert!(after.leader_epoch >= before.leader_epoch && after.partition_epoch >= before.partition_epoch);
     prop_assert!(
         after.leader == before.leader || after.leader_epoch > before.leader_epoch,
-        "a new leader, a new epoch"
+        "a new leader bumps the leader epoch"
     );
     let same = Partition { partition_epoch: before.partition_epoch, ..after.clone() } == *before;
     prop_assert!(same || after.partition_epoch > before.partition_epoch, "every change bumps the partition epoch");
     let settled: Vec<&i32> = after.replicas.iter().filter(|broker| !after.removing.contains(broker)).collect();
-    prop_assert!(!settled.is_empty(), "at least one replica is not being added");
+    prop_assert!(!settled.is_empty(), "at least one replica is not being removed");
     Ok(())
 }
 

@@ -14,14 +14,12 @@ use uuid::Uuid;
 
 use crate::api::fault::{Action, Fault, inject};
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{ConnectionId, Machine, Outcome, RequestId};
+use crate::api::machine::{ConnectionId, Machine, RequestId};
 use crate::error::FaultError;
 use crate::protocol::Timestamp;
 use crate::storage::config::Settings;
-use crate::storage::log::Logs;
 use crate::storage::metadata::change::Change;
-use crate::storage::metadata::journal::Journal;
-use crate::storage::metadata::{Broker, ConfigResource, Metadata, Partition, TopicPartition};
+use crate::storage::metadata::{ConfigResource, Partition, TopicPartition};
 
 /// The time that a new replica needs to catch up.
 pub(super) const COPY_MS: Timestamp = 300;
@@ -42,11 +40,7 @@ impl World {
     /// Creates the topic with the given replicas for each partition.
     pub(super) fn new(partitions: &[&[i32]]) -> Self {
         let settings = Settings { copy_time: COPY_MS, ..Settings::default() };
-        let mut machine = Machine::new(settings, Metadata::default(), Journal::default(), Logs::default(), BEGIN);
-        for id in 1..=3 {
-            let broker = Broker { id, rack: None, endpoints: [].into(), alive: true };
-            machine.metadata.brokers.insert(id, broker);
-        }
+        let mut machine = Machine::in_memory(settings, 3, BEGIN);
         let topic = Uuid::from_u128(1);
         let partitions = partitions.iter().map(|replicas| replicas.to_vec()).collect();
         let created = Change::TopicCreated { id: topic, name: "t".to_owned(), partitions };
@@ -124,11 +118,8 @@ impl World {
     fn call(&mut self, broker: i32, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
         let peer = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let mut connection = self.machine.connected(ConnectionId(1), broker, "PLAINTEXT", peer);
-        let request = Request { request_id: RequestId(1), version, client_id: "test".to_owned(), body: body.into() };
-        match self.machine.handle(self.wall, &mut connection, request) {
-            Outcome::Reply(response) => *response,
-            other => panic!("expected a response: {other:?}"),
-        }
+        let request = Request { id: RequestId(1), version, client_id: "test".to_owned(), body: body.into() };
+        self.machine.handle(self.wall, &mut connection, request).unwrap_reply()
     }
 
     /// Returns the leader of partition 0 in a broker's `Metadata` response.

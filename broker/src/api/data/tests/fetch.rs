@@ -14,7 +14,10 @@ fn size(data: &kafka_protocol::messages::fetch_response::PartitionData) -> usize
 fn lead(world: &mut World, partition: i32, leader: i32, leader_epoch: i32) {
     let state = PartitionState::from(world.machine.metadata.partition(key(partition)).expect("the partition exists"));
     let to = PartitionState { leader, leader_epoch, ..state };
-    world.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition, to }]).expect("in-memory writes succeed");
+    world
+        .machine
+        .commit(vec![Change::PartitionChanged { id: TOPIC, partition, to }])
+        .expect("in-memory writes succeed");
 }
 
 #[test]
@@ -69,7 +72,10 @@ fn topic_deletion_completes_a_parked_fetch() {
     let mut world = World::new();
     let request = fetch_request(vec![from(0, 0)]).with_max_wait_ms(500);
     assert!(matches!(world.send(1, 13, request), Outcome::Parked));
-    world.machine.commit(vec![Change::TopicDeleted { id: TOPIC, name: NAME.to_owned() }]).expect("in-memory writes succeed");
+    world
+        .machine
+        .commit(vec![Change::TopicDeleted { id: TOPIC, name: NAME.to_owned() }])
+        .expect("in-memory writes succeed");
     let response = fetch_response(world.responses().remove(0));
     assert_eq!(response.responses[0].partitions[0].error_code, E::UnknownTopicId.code());
 }
@@ -90,7 +96,13 @@ fn first_batch_is_returned_even_if_it_exceeds_max_bytes() {
     let mut world = World::new();
     let now = world.now;
     for partition in 0..2 {
-        world.machine.logs.get_mut(key(partition)).expect("the partition exists").append(&batch(now, &["a", "b"]), 0).expect("in-memory writes succeed");
+        world
+            .machine
+            .logs
+            .get_mut(key(partition))
+            .expect("the partition exists")
+            .append(&batch(now, &["a", "b"]), 0)
+            .expect("in-memory writes succeed");
         lead(&mut world, partition, 1, 1);
     }
     let request = fetch_request(vec![from(0, 0).with_partition_max_bytes(1), from(1, 0)]).with_max_bytes(1);
@@ -154,8 +166,9 @@ fn rack_aware_leader_returns_a_preferred_read_replica() {
         let rack = kafka_protocol::protocol::StrBytes::from_string(rack.to_owned());
         fetch_request(vec![from(0, 0)]).with_rack_id(rack)
     };
-    let preferred =
-        |world: &mut World, rack| world.fetched(1, 12, request_for(rack)).responses[0].partitions[0].preferred_read_replica.0;
+    let preferred = |world: &mut World, rack| {
+        world.fetched(1, 12, request_for(rack)).responses[0].partitions[0].preferred_read_replica.0
+    };
     assert_eq!(preferred(&mut world, "az-3"), 3);
     assert_eq!(preferred(&mut world, "az-1"), -1);
     assert_eq!(preferred(&mut world, "az-9"), -1);
@@ -171,7 +184,13 @@ fn read_committed_stops_at_the_last_stable_offset() {
     let mut open = super::world::sequenced(now, 5, 0, 0);
     open[22] |= 0b1_0000;
     update_checksum(&mut open);
-    world.machine.logs.get_mut(key(0)).expect("the partition exists").append(&open, 0).expect("in-memory writes succeed");
+    world
+        .machine
+        .logs
+        .get_mut(key(0))
+        .expect("the partition exists")
+        .append(&open, 0)
+        .expect("in-memory writes succeed");
     let committed = |offset| fetch_request(vec![from(0, offset)]).with_isolation_level(1);
     let response = world.fetched(1, 12, committed(0));
     let data = &response.responses[0].partitions[0];

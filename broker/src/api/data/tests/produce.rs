@@ -68,7 +68,10 @@ fn min_insync_replicas_applies_only_to_acks_all() {
     let mut world = World::with(&[], &[("min.insync.replicas", "2")]);
     let mut to = PartitionState::from(world.machine.metadata.partition(key(0)).expect("the partition exists"));
     to.isr = vec![1];
-    world.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition: 0, to }]).expect("in-memory writes succeed");
+    world
+        .machine
+        .commit(vec![Change::PartitionChanged { id: TOPIC, partition: 0, to }])
+        .expect("in-memory writes succeed");
     let (now, few) = (world.now, E::NotEnoughReplicas.code());
     let rejected = world.produce(0, &batch(now, &["a"]));
     assert_eq!((rejected.error_code, rejected.base_offset, rejected.log_start_offset), (few, -1, 0));

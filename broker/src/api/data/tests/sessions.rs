@@ -155,7 +155,11 @@ fn session_checks_the_epoch_and_the_use_of_topic_ids() {
     let request_for = |epoch| fetch_request(Vec::new()).with_session_id(client.session).with_session_epoch(epoch);
     assert_eq!(world.fetched(1, 12, request_for(5)).error_code, E::InvalidFetchSessionEpoch.code());
     assert_eq!(world.fetched(1, 13, request_for(1)).error_code, E::FetchSessionTopicIdError.code());
-    assert_eq!(world.fetched(2, 12, request_for(1)).error_code, E::FetchSessionIdNotFound.code(), "sessions are per broker");
+    assert_eq!(
+        world.fetched(2, 12, request_for(1)).error_code,
+        E::FetchSessionIdNotFound.code(),
+        "sessions are per broker"
+    );
     assert_eq!(world.fetched(1, 12, request_for(1)).error_code, 0);
 }
 

@@ -20,10 +20,8 @@ use crate::protocol::Timestamp;
 use crate::protocol::records::build::{BatchBuilder, NewRecord};
 use crate::protocol::records::header::update_checksum;
 use crate::storage::config::Settings;
-use crate::storage::log::Logs;
 use crate::storage::metadata::change::Change;
-use crate::storage::metadata::journal::Journal;
-use crate::storage::metadata::{Broker, ConfigResource, Metadata, TopicPartition};
+use crate::storage::metadata::{Broker, ConfigResource, TopicPartition};
 
 pub(crate) const TOPIC: Uuid = Uuid::from_u128(7);
 pub(crate) const NAME: &str = "orders";
@@ -53,7 +51,7 @@ impl World {
         let now = 1_700_000_000_000;
         let configs = broker_configs.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
         let settings = Settings { configs, ..Settings::default() };
-        let mut machine = Machine::new(settings, Metadata::default(), Journal::default(), Logs::default(), now);
+        let mut machine = Machine::in_memory(settings, 0, now);
         for id in 1..=3 {
             let port = 9000 + u16::try_from(id).expect("the number fits");
             let endpoints = BTreeMap::from([("PLAINTEXT".to_owned(), ("localhost".to_owned(), port))]);
@@ -75,15 +73,12 @@ impl World {
         let mut connection = self.machine.connected(ConnectionId(1), broker, "PLAINTEXT", peer);
         self.last_request_id += 1;
         let request_id = RequestId(self.last_request_id);
-        let request = Request { request_id, version, client_id: "test".to_owned(), body: body.into() };
+        let request = Request { id: request_id, version, client_id: "test".to_owned(), body: body.into() };
         self.machine.handle(self.now, &mut connection, request)
     }
 
     pub(super) fn call(&mut self, broker: i32, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
-        match self.send(broker, version, body) {
-            Outcome::Reply(reply) => *reply,
-            other => panic!("expected a response: {other:?}"),
-        }
+        self.send(broker, version, body).unwrap_reply()
     }
 
     /// Advances the clock, and returns all new responses to parked requests.

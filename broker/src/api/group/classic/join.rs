@@ -5,7 +5,8 @@ use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 
 use super::group::{ClassicGroup, Member, State, Step, Waiter};
-use super::response::{Listing, join_error, joined, sync_error, text};
+use super::response::{Listing, join_error, joined, sync_error};
+use crate::protocol::text;
 
 /// How long a new member may stay parked in `JoinGroup`. As in Kafka it is five minutes, because the member cannot send
 /// heartbeats yet.
@@ -64,11 +65,13 @@ impl ClassicGroup {
     }
 
     fn has_room(&self, member: &str, max: usize) -> bool {
-        let known = self.members.get(member);
+        let current = self.members.get(member);
         match self.state {
             State::Empty => true,
-            State::PreparingRebalance => known.is_some_and(|known| known.joining.is_some()) || self.joined() < max,
-            State::CompletingRebalance | State::Stable => known.is_some() || self.members.len() < max,
+            State::PreparingRebalance => {
+                current.is_some_and(|current| current.joining.is_some()) || self.joined() < max
+            }
+            State::CompletingRebalance | State::Stable => current.is_some() || self.members.len() < max,
         }
     }
 
@@ -83,7 +86,7 @@ impl ClassicGroup {
             None => Err(ResponseError::UnknownMemberId),
             Some(instance) => match self.statics.get(instance) {
                 None => Err(ResponseError::UnknownMemberId),
-                Some(known) if known != id => Err(ResponseError::FencedInstanceId),
+                Some(current) if current != id => Err(ResponseError::FencedInstanceId),
                 Some(_) => Ok(()),
             },
         }

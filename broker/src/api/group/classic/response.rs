@@ -7,10 +7,7 @@ use kafka_protocol::messages::{JoinGroupResponse, SyncGroupResponse};
 use kafka_protocol::protocol::StrBytes;
 
 use super::group::{ClassicGroup, Waiter};
-
-pub(crate) fn text(value: &str) -> StrBytes {
-    StrBytes::from_string(value.to_owned())
-}
+use crate::protocol::text;
 
 /// Builds a `JoinGroup` error response.
 pub(crate) fn join_error(waiter: Waiter, member: &str, error: ResponseError) -> JoinGroupResponse {

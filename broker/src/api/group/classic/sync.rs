@@ -44,8 +44,8 @@ impl ClassicGroup {
     }
 
     fn check_sync(&self, sync: &Sync) -> Result<(), ResponseError> {
-        let differs = |declared: &Option<String>, known: &Option<String>| {
-            declared.is_some() && known.is_some() && declared != known
+        let differs = |declared: &Option<String>, current: &Option<String>| {
+            declared.is_some() && current.is_some() && declared != current
         };
         self.check_member(&sync.member_id, sync.instance.as_deref())?;
         if sync.generation != self.generation {

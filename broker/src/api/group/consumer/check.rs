@@ -88,14 +88,14 @@ fn shape(cx: &Context, request: &ConsumerGroupHeartbeatRequest) -> Result<(), Ap
 }
 
 fn assignor(machine: &Machine, request: &ConsumerGroupHeartbeatRequest) -> Result<(), ApiError> {
-    let Some(wanted) = &request.server_assignor else { return Ok(()) };
+    let Some(assignor) = &request.server_assignor else { return Ok(()) };
     let allowed: Vec<&str> =
         machine.config().broker_str("group.consumer.assignors").split(',').map(str::trim).collect();
-    if allowed.contains(&wanted.as_str()) {
+    if allowed.contains(&assignor.as_str()) {
         return Ok(());
     }
     let message =
-        format!("ServerAssignor {} is not supported. Supported assignors: {}.", wanted.as_str(), allowed.join(", "));
+        format!("ServerAssignor {} is not supported. Supported assignors: {}.", assignor.as_str(), allowed.join(", "));
     Err(ApiError::new(ResponseError::UnsupportedAssignor, message))
 }
 
@@ -106,11 +106,11 @@ fn assignor(machine: &Machine, request: &ConsumerGroupHeartbeatRequest) -> Resul
 ///
 /// Fails if the regex is invalid.
 pub(super) fn subscription(machine: &Machine, cx: &Context, beat: Heartbeat) -> Result<Heartbeat, ApiError> {
-    let known = match machine.groups.kind(&beat.group) {
+    let current = match machine.groups.kind(&beat.group) {
         Some(Kind::Consumer(group)) => group.members.get(&beat.member).and_then(|member| member.regex.as_deref()),
         _ => None,
     };
-    let Some(text) = beat.regex.as_deref().or(known).filter(|text| !text.is_empty()) else { return Ok(beat) };
+    let Some(text) = beat.regex.as_deref().or(current).filter(|text| !text.is_empty()) else { return Ok(beat) };
     let regex = compile(text).map_err(|error| {
         let error = error.to_string();
         let why = re2j_message(&error);
@@ -168,11 +168,11 @@ impl ConsumerGroup {
         if (generation < 0 && self.members.is_empty()) || (transactional && anonymous) {
             return Ok(());
         }
-        let known = self.members.get(member).ok_or(ResponseError::UnknownMemberId)?;
-        if !transactional && known.classic.is_none() && version < 9 {
+        let current = self.members.get(member).ok_or(ResponseError::UnknownMemberId)?;
+        if !transactional && current.classic.is_none() && version < 9 {
             return Err(ResponseError::UnsupportedVersion);
         }
-        match check_epoch(known, generation) {
+        match check_epoch(current, generation) {
             Err(_) if transactional => Err(ResponseError::IllegalGeneration),
             checked => checked,
         }
@@ -187,8 +187,8 @@ impl ConsumerGroup {
         if member.is_none() && epoch < 0 {
             return Ok(());
         }
-        let known = self.members.get(member.unwrap_or_default()).ok_or(ResponseError::UnknownMemberId)?;
-        check_epoch(known, epoch)
+        let current = self.members.get(member.unwrap_or_default()).ok_or(ResponseError::UnknownMemberId)?;
+        check_epoch(current, epoch)
     }
 }
 

@@ -55,7 +55,8 @@ impl ConsumerGroup {
     /// Returns the joining member's first protocol, provided that all classic members support one of its protocols.
     fn common_protocol<'a>(&self, join: &'a Join) -> Option<&'a (String, Bytes)> {
         let classic = self.members.values().filter_map(|member| member.classic.as_ref());
-        let common = |name: &str| classic.clone().all(|member| member.protocols.iter().any(|(known, _)| known == name));
+        let common =
+            |name: &str| classic.clone().all(|member| member.protocols.iter().any(|(current, _)| current == name));
         let fits = join.protocol_type == "consumer" && join.protocols.iter().any(|(name, _)| common(name));
         join.protocols.first().filter(|_| fits)
     }
@@ -92,7 +93,7 @@ impl ConsumerGroup {
         let (member, classic) = self.of_generation(&sync.member_id, sync.instance.as_deref(), sync.generation)?;
         let (name, subscription) = classic.protocols.first().ok_or(ResponseError::UnknownServerError)?;
         let is_other =
-            |declared: &Option<String>, known: &str| declared.as_deref().is_some_and(|declared| declared != known);
+            |declared: &Option<String>, current: &str| declared.as_deref().is_some_and(|declared| declared != current);
         if is_other(&sync.protocol_type, "consumer") || is_other(&sync.protocol, name) {
             return Err(ResponseError::InconsistentGroupProtocol);
         }
@@ -158,11 +159,11 @@ impl ConsumerGroup {
     ///
     /// `UNKNOWN_MEMBER_ID` or `FENCED_INSTANCE_ID`.
     pub(crate) fn leaving(&self, id: &str, instance: Option<&str>) -> Result<String, ResponseError> {
-        let known = match instance {
+        let current = match instance {
             Some(instance) if id.is_empty() => self.static_member(instance).ok_or(ResponseError::UnknownMemberId)?,
             _ => self.find_member(id, instance)?,
         };
-        Ok(known.id.clone())
+        Ok(current.id.clone())
     }
 }
 

@@ -11,10 +11,10 @@ use super::by_topic;
 use super::group::{ConsumerGroup, Member};
 use crate::api::group::admin::{OPERATIONS_OMITTED, invalid_first};
 use crate::api::group::assign::{Assignor, Partitions};
-use crate::api::group::classic::response::text;
 use crate::api::group::{Kind, access};
 use crate::api::machine::{Context, Machine, Outcome};
 use crate::api::security::authorizer::authorized_operations;
+use crate::protocol::text;
 use crate::storage::metadata::acl::{Operation, ResourceType};
 
 /// Handles `ConsumerGroupDescribe`.
@@ -33,14 +33,14 @@ pub(crate) fn describe(machine: &mut Machine, cx: &Context, request: &ConsumerGr
             Ok(_) => match machine.groups.kind(id) {
                 None => missing(format!("Group {} not found.", id.as_str())),
                 Some(Kind::Classic(_)) => missing(format!("Group {} is not a consumer group.", id.as_str())),
-                Some(Kind::Consumer(known)) => {
+                Some(Kind::Consumer(current)) => {
                     let group = if request.include_authorized_operations {
                         let operations = authorized_operations(machine, cx, ResourceType::Group, id);
                         group.with_authorized_operations(operations)
                     } else {
                         group
                     };
-                    described(machine, cx, group, known)
+                    described(machine, cx, group, current)
                 }
             },
         }
@@ -48,8 +48,8 @@ pub(crate) fn describe(machine: &mut Machine, cx: &Context, request: &ConsumerGr
     ConsumerGroupDescribeResponse::default().with_groups(groups.collect()).into()
 }
 
-fn described(machine: &Machine, cx: &Context, group: DescribedGroup, known: &ConsumerGroup) -> DescribedGroup {
-    let mut topics = known.members.values().flat_map(Member::subscribed_topics);
+fn described(machine: &Machine, cx: &Context, group: DescribedGroup, current: &ConsumerGroup) -> DescribedGroup {
+    let mut topics = current.members.values().flat_map(Member::subscribed_topics);
     if !topics.all(|topic| cx.is_authorized(machine, Operation::Describe, ResourceType::Topic, topic)) {
         let message = "The group has described topic(s) that the client is not authorized to describe.";
         return group
@@ -62,12 +62,12 @@ fn described(machine: &Machine, cx: &Context, group: DescribedGroup, known: &Con
         .split(',')
         .filter_map(|name| Assignor::named(name.trim()))
         .collect();
-    let members = known.members.values().map(|member| described_member(machine, known, member)).collect();
+    let members = current.members.values().map(|member| described_member(machine, current, member)).collect();
     group
-        .with_group_state(StrBytes::from_static_str(known.state().name()))
-        .with_group_epoch(known.epoch)
-        .with_assignment_epoch(known.assignment_epoch)
-        .with_assignor_name(StrBytes::from_static_str(known.assignor(&allowed).name()))
+        .with_group_state(StrBytes::from_static_str(current.state().name()))
+        .with_group_epoch(current.epoch)
+        .with_assignment_epoch(current.assignment_epoch)
+        .with_assignor_name(StrBytes::from_static_str(current.assignor(&allowed).name()))
         .with_members(members)
 }
 

@@ -58,9 +58,9 @@ impl ConsumerGroup {
         if beat.epoch == 0 {
             self.check_room(&beat.member, context.max_size)?;
         }
-        let known = self.subscribe(beat)?;
-        let before = known.assigned.clone();
-        let bump = self.update(&known, beat);
+        let current = self.subscribe(beat)?;
+        let before = current.assigned.clone();
+        let bump = self.update(&current, beat);
         self.refresh(bump, context);
         self.maybe_assign(context);
         self.reconcile(&beat.member, beat.owned.as_ref());
@@ -86,45 +86,45 @@ impl ConsumerGroup {
             check_epoch(member, beat)?;
             return Ok(member.clone());
         };
-        let known = self.static_member(instance).cloned();
-        match known {
+        let current = self.static_member(instance).cloned();
+        match current {
             None if beat.epoch == 0 => {
                 let (id, instance) = (beat.member.clone(), Some(instance.clone()));
                 Ok(Member { id, instance, ..Member::default() })
             }
             None => Err(unknown_instance(instance)),
-            Some(known) if beat.epoch == 0 => {
+            Some(current) if beat.epoch == 0 => {
                 // Classic static members never send a leave request, so a change of protocol may take over the instance
                 // id without one.
-                let moves = known.classic.is_some() || beat.classic.is_some();
-                if known.epoch != STATIC_LEAVE && !moves {
-                    return Err(unreleased(beat, instance, &known.id));
+                let moves = current.classic.is_some() || beat.classic.is_some();
+                if current.epoch != STATIC_LEAVE && !moves {
+                    return Err(unreleased(beat, instance, &current.id));
                 }
-                Ok(self.replace(&known, beat))
+                Ok(self.replace(&current, beat))
             }
-            Some(known) => {
-                check_instance(&known, &beat.member, instance)?;
-                check_epoch(&known, beat)?;
-                Ok(known)
+            Some(current) => {
+                check_instance(&current, &beat.member, instance)?;
+                check_epoch(&current, beat)?;
+                Ok(current)
             }
         }
     }
 
     /// Replaces the member id of a static member that has rejoined. The member retains its target assignment.
-    fn replace(&mut self, known: &Member, beat: &Heartbeat) -> Member {
-        self.members.remove(&known.id);
-        self.timers.remove(&known.id);
-        if let Some(target) = self.target.remove(&known.id) {
+    fn replace(&mut self, current: &Member, beat: &Heartbeat) -> Member {
+        self.members.remove(&current.id);
+        self.timers.remove(&current.id);
+        if let Some(target) = self.target.remove(&current.id) {
             self.target.insert(beat.member.clone(), target);
         }
         let (epoch, previous_epoch) = (0, 0);
         let (assigned, revoking) = (Partitions::new(), Partitions::new());
-        Member { id: beat.member.clone(), epoch, previous_epoch, assigned, revoking, ..known.clone() }
+        Member { id: beat.member.clone(), epoch, previous_epoch, assigned, revoking, ..current.clone() }
     }
 
     /// Applies the fields of a heartbeat to the member. Returns whether its subscription has changed.
-    fn update(&mut self, known: &Member, beat: &Heartbeat) -> bool {
-        let mut member = known.clone();
+    fn update(&mut self, current: &Member, beat: &Heartbeat) -> bool {
+        let mut member = current.clone();
         member.client_id.clone_from(&beat.client_id);
         member.client_host.clone_from(&beat.client_host);
         member.rack = beat.rack.clone().or(member.rack);
@@ -138,7 +138,7 @@ impl ConsumerGroup {
         }
         member.matched.clone_from(&beat.matched);
         member.classic.clone_from(&beat.classic);
-        let changed = !member.subscribes_as(known);
+        let changed = !member.subscribes_as(current);
         self.members.insert(member.id.clone(), member);
         changed
     }
@@ -241,11 +241,11 @@ fn check_epoch(member: &Member, beat: &Heartbeat) -> Result<(), ApiError> {
     if beat.epoch == member.previous_epoch && owns_only_assigned { Ok(()) } else { Err(fenced("smaller")) }
 }
 
-fn check_instance(known: &Member, member: &str, instance: &str) -> Result<(), ApiError> {
-    if known.id == member {
+fn check_instance(current: &Member, member: &str, instance: &str) -> Result<(), ApiError> {
+    if current.id == member {
         return Ok(());
     }
-    let message = format!("Static member {member} with instance id {instance} was fenced by member {}.", known.id);
+    let message = format!("Static member {member} with instance id {instance} was fenced by member {}.", current.id);
     Err(ApiError::new(ResponseError::FencedInstanceId, message))
 }
 

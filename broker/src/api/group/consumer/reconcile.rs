@@ -38,13 +38,13 @@ impl ConsumerGroup {
             self.assign_at = Some(earliest);
             return;
         }
-        let wanted = |member: &Member| {
+        let subscribed = |member: &Member| {
             member.subscribed_topics().filter_map(|name| Some(context.metadata.topic(name)?.id)).collect()
         };
         let members = self.members.values();
         let instances = members.clone().filter_map(|member| Some((member.id.clone(), member.instance.clone()?)));
         let input = Input {
-            subscriptions: members.clone().map(|member| (member.id.clone(), wanted(member))).collect(),
+            subscriptions: members.clone().map(|member| (member.id.clone(), subscribed(member))).collect(),
             instances: instances.collect(),
             topics: self.topics.clone(),
             last: std::mem::take(&mut self.target),

@@ -122,8 +122,8 @@ pub(super) fn readable(machine: &Machine, cx: &Context, topic: &str, partition: 
         return Err(ResponseError::TopicAuthorizationFailed);
     }
     let id = machine.metadata.topic(topic).map(|topic| topic.id).ok_or(ResponseError::UnknownTopicOrPartition)?;
-    let known = machine.metadata.partition(TopicPartition { topic: id, partition });
-    known.map(|_| id).ok_or(ResponseError::UnknownTopicOrPartition)
+    let current = machine.metadata.partition(TopicPartition { topic: id, partition });
+    current.map(|_| id).ok_or(ResponseError::UnknownTopicOrPartition)
 }
 
 /// Checks a commit's metadata against `offset.metadata.max.bytes`.
@@ -148,15 +148,15 @@ pub(super) fn admit(
         }
         None if committer.version >= 9 && !committer.transactional => Err(ResponseError::GroupIdNotFound),
         None => Err(ResponseError::IllegalGeneration),
-        Some(Kind::Classic(known)) => {
-            known.check_commit(committer)?;
-            let touch = |known: &mut classic::group::ClassicGroup, step: &mut classic::group::Step| {
-                known.touch(committer.member, step);
+        Some(Kind::Classic(current)) => {
+            current.check_commit(committer)?;
+            let touch = |current: &mut classic::group::ClassicGroup, step: &mut classic::group::Step| {
+                current.touch(committer.member, step);
             };
             classic::step(machine, key, group, None, touch);
             Ok(())
         }
-        Some(Kind::Consumer(known)) => known.check_commit(committer),
+        Some(Kind::Consumer(current)) => current.check_commit(committer),
     }
 }
 

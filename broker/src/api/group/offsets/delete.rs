@@ -52,7 +52,9 @@ pub(crate) fn offset_delete(machine: &mut Machine, cx: &Context, request: &Offse
 
 fn check(machine: &Machine, group: &str) -> Result<(), ResponseError> {
     match machine.groups.kind(group).ok_or(ResponseError::GroupIdNotFound)? {
-        Kind::Classic(known) if !known.members.is_empty() && known.protocol_type.as_deref() != Some("consumer") => {
+        Kind::Classic(current)
+            if !current.members.is_empty() && current.protocol_type.as_deref() != Some("consumer") =>
+        {
             Err(ResponseError::NonEmptyGroup)
         }
         Kind::Classic(_) | Kind::Consumer(_) => Ok(()),
@@ -66,18 +68,18 @@ pub(crate) fn delete_offsets(
     group: &str,
     partitions: Vec<NamedPartition>,
 ) -> Result<(), ResponseError> {
-    let known = machine.groups.offsets(group);
+    let current = machine.groups.offsets(group);
     let partitions: Vec<NamedPartition> = partitions
         .into_iter()
-        .filter(|named_partition| known.is_some_and(|o| o.contains_key(named_partition)))
+        .filter(|named_partition| current.is_some_and(|o| o.contains_key(named_partition)))
         .collect();
     let tombstone =
         |(topic, partition): &NamedPartition| Entry { key: record::key(group, topic, *partition), value: None };
     let entries: Vec<Entry> = partitions.iter().map(tombstone).collect();
     store::append(machine, key, &entries)?;
-    if let Some(known) = machine.groups.all.get_mut(group) {
+    if let Some(current) = machine.groups.all.get_mut(group) {
         for named_partition in &partitions {
-            known.offsets.remove(named_partition);
+            current.offsets.remove(named_partition);
         }
     }
     Ok(())

@@ -3,9 +3,9 @@
 
 use bytes::Bytes;
 
-use super::bytes::{Reader, Writer};
 use crate::api::group::classic::group::{ClassicGroup, Member, State};
 use crate::protocol::Timestamp;
+use crate::protocol::primitives::{Reader, Writer};
 
 /// The record type of a classic group.
 pub(crate) const KIND: i16 = 2;

@@ -6,10 +6,10 @@
 use uuid::Uuid;
 
 use super::Entry;
-use super::bytes::{Reader, Writer};
 use crate::api::group::assign::Partitions;
 use crate::api::group::consumer::by_topic;
 use crate::api::group::consumer::group::{ClassicMember, ConsumerGroup, Member, MemberState};
+use crate::protocol::primitives::{Reader, Writer};
 use crate::storage::metadata::TopicPartition;
 
 const GROUP: i16 = 3;
@@ -40,9 +40,9 @@ pub(crate) enum Change {
 /// Returns the records that turn `before` into `after`, in the order in which Kafka writes them.
 pub(crate) fn changes(id: &str, before: &ConsumerGroup, after: &ConsumerGroup) -> Vec<Entry> {
     let mut out = Vec::new();
-    for (member, known) in &after.members {
-        if before.members.get(member).is_none_or(|old| encode_metadata(old) != encode_metadata(known)) {
-            out.push(Entry { key: key(MEMBER, id, Some(member)), value: Some(encode_metadata(known)) });
+    for (member, existing) in &after.members {
+        if before.members.get(member).is_none_or(|old| encode_metadata(old) != encode_metadata(existing)) {
+            out.push(Entry { key: key(MEMBER, id, Some(member)), value: Some(encode_metadata(existing)) });
         }
     }
     for member in before.members.keys().filter(|member| !after.members.contains_key(*member)) {
@@ -63,9 +63,9 @@ pub(crate) fn changes(id: &str, before: &ConsumerGroup, after: &ConsumerGroup) -
         let value = target(after.assignment_epoch, after.assigned_at);
         out.push(Entry { key: key(TARGET, id, None), value: Some(value) });
     }
-    for (member, known) in &after.members {
-        if before.members.get(member).is_none_or(|old| current(old) != current(known)) {
-            out.push(Entry { key: key(CURRENT, id, Some(member)), value: Some(current(known)) });
+    for (member, existing) in &after.members {
+        if before.members.get(member).is_none_or(|old| current(old) != current(existing)) {
+            out.push(Entry { key: key(CURRENT, id, Some(member)), value: Some(current(existing)) });
         }
     }
     out
@@ -235,9 +235,9 @@ pub(crate) fn apply(group: &mut ConsumerGroup, change: Change) {
         Change::Epoch(epoch) => group.epoch = epoch,
         Change::Target { epoch, at } => (group.assignment_epoch, group.assigned_at) = (epoch, at),
         Change::Member(metadata) => {
-            let known = group.members.remove(&metadata.id).unwrap_or_default();
-            let (epoch, previous_epoch, state) = (known.epoch, known.previous_epoch, known.state);
-            let (assigned, revoking, matched) = (known.assigned, known.revoking, known.matched);
+            let existing = group.members.remove(&metadata.id).unwrap_or_default();
+            let (epoch, previous_epoch, state) = (existing.epoch, existing.previous_epoch, existing.state);
+            let (assigned, revoking, matched) = (existing.assigned, existing.revoking, existing.matched);
             let id = metadata.id.clone();
             group.members.insert(id, Member { matched, epoch, previous_epoch, state, assigned, revoking, ..*metadata });
         }
@@ -251,9 +251,9 @@ pub(crate) fn apply(group: &mut ConsumerGroup, change: Change) {
             group.target.remove(&id);
         }
         Change::Current(current) => {
-            let known = group.members.remove(&current.id).unwrap_or_default();
+            let existing = group.members.remove(&current.id).unwrap_or_default();
             let Member { epoch, previous_epoch, state, assigned, revoking, id, .. } = *current;
-            let member = Member { id: id.clone(), epoch, previous_epoch, state, assigned, revoking, ..known };
+            let member = Member { id: id.clone(), epoch, previous_epoch, state, assigned, revoking, ..existing };
             group.members.insert(id, member);
         }
         Change::CurrentRemoved(id) => {

@@ -3,8 +3,8 @@
 
 use uuid::Uuid;
 
-use super::bytes::{Reader, Writer};
 use crate::api::group::offsets::Committed;
+use crate::protocol::primitives::{Reader, Writer};
 
 /// The record type of an offset. Type 0 is the same key from before Kafka 0.9.
 pub(crate) const KIND: i16 = 1;

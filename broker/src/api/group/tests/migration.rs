@@ -82,7 +82,7 @@ fn repeated_migration_never_assigns_a_partition_that_is_still_owned() {
         simulation.enter_all(&[ClientProtocol::Consumer, ClientProtocol::Consumer]);
         simulation.act(1);
         simulation.leave(1);
-        assert_eq!(simulation.kind(), "classic", "the group is classic until a member upgrades");
+        assert_eq!(simulation.kind(), "classic", "the first member has not noticed the upgrade");
         if restarts {
             simulation.restart();
         }
@@ -161,7 +161,9 @@ fn upgrade_error(subscription: &'static [u8]) -> String {
         .with_rebalance_timeout_ms(1000)
         .with_subscribed_topic_names(Some(vec![TopicName(text("t"))]))
         .with_topic_partitions(Some(vec![]));
-    let ResponseKind::ConsumerGroupHeartbeat(response) = world.call("g", 1, request.into()) else { panic!("wrong response type") };
+    let ResponseKind::ConsumerGroupHeartbeat(response) = world.call("g", 1, request.into()) else {
+        panic!("wrong response type")
+    };
     assert_eq!(response.error_code, ResponseError::GroupIdNotFound.code());
     assert_eq!(world.heartbeat("g", &member, 1), 0, "the group is unchanged");
     response.error_message.unwrap_or_default().to_string()

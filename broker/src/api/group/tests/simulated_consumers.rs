@@ -15,9 +15,9 @@ use kafka_protocol::messages::{
 use uuid::Uuid;
 
 use super::{World, group, text};
-use crate::api::group::records::bytes::Writer;
 use crate::api::group::subscription::{Assignment, Subscription};
 use crate::api::machine::{Effect, Outcome, RequestId};
+use crate::protocol::primitives::Writer;
 use crate::storage::metadata::change::Change;
 
 /// The topic that all consumers subscribe to.
@@ -34,7 +34,7 @@ pub(super) enum ClientProtocol {
 }
 
 impl ClientProtocol {
-    fn protocol(self) -> &'static str {
+    fn name(self) -> &'static str {
         if self == Self::Cooperative { "cooperative-sticky" } else { "range" }
     }
 }
@@ -49,14 +49,14 @@ enum Stage {
 
 #[derive(Clone, Debug)]
 pub(super) struct Client {
-    pub(super) client_protocol: ClientProtocol,
+    pub(super) protocol: ClientProtocol,
     pub(super) instance: Option<String>,
     id: String,
     epoch: i32,
     /// The partitions that the client currently reads.
     pub(super) owned: BTreeSet<i32>,
     stage: Stage,
-    waits: Option<RequestId>,
+    parked: Option<RequestId>,
 }
 
 /// A cluster and the consumers of its group `g`.
@@ -75,21 +75,17 @@ impl Simulation {
         Self { world, clients: Vec::new(), entered: 0 }
     }
 
-    pub(super) fn enter(&mut self, client_protocol: ClientProtocol, instance: Option<&str>) {
+    pub(super) fn enter(&mut self, protocol: ClientProtocol, instance: Option<&str>) {
         self.entered += 1;
-        let id = if client_protocol == ClientProtocol::Consumer {
-            format!("member-{}", self.entered)
-        } else {
-            String::new()
-        };
+        let id = if protocol == ClientProtocol::Consumer { format!("member-{}", self.entered) } else { String::new() };
         let instance = instance.map(ToOwned::to_owned);
         let (owned, stage) = (BTreeSet::new(), Stage::Joining);
-        self.clients.push(Client { client_protocol, instance, id, epoch: 0, owned, stage, waits: None });
+        self.clients.push(Client { protocol, instance, id, epoch: 0, owned, stage, parked: None });
     }
 
     pub(super) fn enter_all(&mut self, protocols: &[ClientProtocol]) {
-        for client_protocol in protocols {
-            self.enter(*client_protocol, None);
+        for protocol in protocols {
+            self.enter(*protocol, None);
         }
     }
 
@@ -97,7 +93,7 @@ impl Simulation {
     /// temporarily.
     pub(super) fn leave(&mut self, index: usize) {
         let client = self.clients.remove(index);
-        let request: RequestKind = match (client.client_protocol, &client.instance) {
+        let request: RequestKind = match (client.protocol, &client.instance) {
             (ClientProtocol::Consumer, instance) => {
                 alive(&client, if instance.is_some() { -2 } else { -1 }).with_topic_partitions(None).into()
             }
@@ -107,21 +103,21 @@ impl Simulation {
                 LeaveGroupRequest::default().with_group_id(group("g")).with_members(vec![member]).into()
             }
         };
-        self.world.call("g", if client.client_protocol == ClientProtocol::Consumer { 1 } else { 5 }, request);
+        self.world.call("g", if client.protocol == ClientProtocol::Consumer { 1 } else { 5 }, request);
         self.receive();
     }
 
     /// Lets a client send its next request.
     pub(super) fn act(&mut self, index: usize) {
         let client = &mut self.clients[index];
-        if client.waits.is_some() {
+        if client.parked.is_some() {
             return;
         }
         let (version, request) = client.next();
         let broker = self.world.coordinator("g");
         match self.world.outcome(broker, version, request) {
             Outcome::Reply(response) => self.clients[index].receive(*response),
-            Outcome::Parked => self.clients[index].waits = Some(RequestId(self.world.request_ids)),
+            Outcome::Parked => self.clients[index].parked = Some(RequestId(self.world.request_ids)),
             other => panic!("expected a response: {other:?}"),
         }
         self.receive();
@@ -131,8 +127,8 @@ impl Simulation {
     fn receive(&mut self) {
         for effect in self.world.machine.take_effects() {
             let Effect::Reply(request_id, response) = effect else { continue };
-            if let Some(client) = self.clients.iter_mut().find(|client| client.waits == Some(request_id)) {
-                client.waits = None;
+            if let Some(client) = self.clients.iter_mut().find(|client| client.parked == Some(request_id)) {
+                client.parked = None;
                 client.receive(*response);
             }
         }
@@ -151,7 +147,7 @@ impl Simulation {
     pub(super) fn restart(&mut self) {
         self.world.restart();
         for client in &mut self.clients {
-            if client.waits.take().is_some() {
+            if client.parked.take().is_some() {
                 client.stage = Stage::Joining;
             }
         }
@@ -204,7 +200,7 @@ fn alive(client: &Client, epoch: i32) -> ConsumerGroupHeartbeatRequest {
 
 impl Client {
     fn next(&mut self) -> (i16, RequestKind) {
-        if self.client_protocol == ClientProtocol::Consumer {
+        if self.protocol == ClientProtocol::Consumer {
             let joins = self.epoch == 0;
             let request = alive(self, self.epoch);
             let request = if joins {
@@ -220,11 +216,11 @@ impl Client {
         let (id, instance) = (text(&self.id), self.instance.as_deref().map(text));
         match &self.stage {
             Stage::Joining => {
-                if self.client_protocol == ClientProtocol::Eager {
+                if self.protocol == ClientProtocol::Eager {
                     self.owned.clear();
                 }
                 let protocol = JoinGroupRequestProtocol::default()
-                    .with_name(text(self.client_protocol.protocol()))
+                    .with_name(text(self.protocol.name()))
                     .with_metadata(self.subscription());
                 let request = JoinGroupRequest::default()
                     .with_group_id(group("g"))
@@ -246,7 +242,7 @@ impl Client {
                     .with_group_instance_id(instance)
                     .with_generation_id(self.epoch)
                     .with_protocol_type(Some(text("consumer")))
-                    .with_protocol_name(Some(text(self.client_protocol.protocol())))
+                    .with_protocol_name(Some(text(self.protocol.name())))
                     .with_assignments(assignments.iter().map(assignment).collect());
                 (5, request.into())
             }
@@ -275,7 +271,7 @@ impl Client {
             ResponseKind::SyncGroup(response) if response.error_code == 0 => {
                 let assigned = Assignment::read(&response.assignment).unwrap_or_default();
                 let owned = assigned.partitions.into_iter().map(|(_, partition)| partition).collect();
-                let gives_up = self.client_protocol == ClientProtocol::Cooperative && !self.owned.is_subset(&owned);
+                let gives_up = self.protocol == ClientProtocol::Cooperative && !self.owned.is_subset(&owned);
                 (self.owned, self.stage) = (owned, if gives_up { Stage::Joining } else { Stage::Member });
             }
             ResponseKind::SyncGroup(response) => self.on_error(response.error_code),
@@ -292,8 +288,9 @@ impl Client {
                 let leads = response.leader == response.member_id && !response.skip_assignment;
                 let members = if leads { response.members.as_slice() } else { &[] };
                 let declared = members.iter().map(|member| {
-                    let declared =
-                        Subscription::read(&member.metadata).and_then(|read| read.details).expect("the subscription is complete");
+                    let declared = Subscription::read(&member.metadata)
+                        .and_then(|read| read.details)
+                        .expect("the subscription is complete");
                     (member.member_id.to_string(), declared.owned.into_iter().map(|(_, partition)| partition).collect())
                 });
                 self.stage = Stage::Syncing(round_robin(&declared.collect()));

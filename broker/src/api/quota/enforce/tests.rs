@@ -13,19 +13,15 @@ use kafka_protocol::messages::{
 };
 
 use super::{begin, connection_delay, end, end_parked, mutate};
-use crate::api::machine::{ConnectionId, Context, Machine, Outcome, RequestId};
+use crate::api::machine::{Context, Machine, Outcome, RequestId};
 use crate::api::quota::throttle_time;
-use crate::api::security::Principal;
 use crate::storage::config::Settings;
-use crate::storage::log::Logs;
-use crate::storage::metadata::Metadata;
 use crate::storage::metadata::change::Change;
-use crate::storage::metadata::journal::Journal;
 
 const HERE: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 fn machine(entity: &[(&str, &str)], key: &str, value: f64) -> Machine {
-    let mut machine = Machine::new(Settings::default(), Metadata::default(), Journal::default(), Logs::default(), 0);
+    let mut machine = Machine::in_memory(Settings::default(), 0, 0);
     let entity = entity.iter().map(|(kind, name)| ((*kind).to_owned(), Some((*name).to_owned()))).collect();
     let change = Change::QuotaChanged { entity, key: key.to_owned(), value: Some(value) };
     machine.commit(vec![change]).unwrap();
@@ -33,17 +29,7 @@ fn machine(entity: &[(&str, &str)], key: &str, value: f64) -> Machine {
 }
 
 fn cx(client_id: &str, version: i16) -> Context {
-    Context {
-        now: 0,
-        request_id: RequestId(1),
-        connection: ConnectionId(1),
-        broker: 1,
-        listener: "PLAINTEXT".to_owned(),
-        peer: HERE,
-        principal: Principal::anonymous(),
-        client_id: client_id.to_owned(),
-        version,
-    }
+    Context::anonymous(client_id, version)
 }
 
 fn produce(bytes: usize) -> RequestKind {
@@ -65,7 +51,7 @@ fn throttle_of(machine: &mut Machine, cx: &Context, mut body: RequestKind, reply
 
 #[test]
 fn usage_is_not_recorded_without_a_quota() {
-    let mut machine = Machine::new(Settings::default(), Metadata::default(), Journal::default(), Logs::default(), 0);
+    let mut machine = Machine::in_memory(Settings::default(), 0, 0);
     assert!(begin(&mut machine, &cx("c", 9), &mut produce(1), 0).is_none());
     assert_eq!(mutate(&mut machine, &cx("c", 7), 6, 1000), Ok(()));
 }

@@ -18,9 +18,6 @@ use crate::api::machine::dispatch::Request;
 use crate::api::machine::{Connection, ConnectionId, Machine, Outcome, RequestId};
 use crate::storage::config::Settings;
 use crate::storage::config::secret::Secret;
-use crate::storage::log::Logs;
-use crate::storage::metadata::Metadata;
-use crate::storage::metadata::journal::Journal;
 
 /// The delay of a response after which the connection is closed.
 type Delay = Option<Duration>;
@@ -42,13 +39,13 @@ impl Client {
             users: BTreeMap::from([("alice".to_owned(), Secret("secret".to_owned()))]),
             ..Settings::default()
         };
-        let mut machine = Machine::new(settings, Metadata::default(), Journal::default(), Logs::default(), START);
+        let mut machine = Machine::in_memory(settings, 0, START);
         let connection = machine.connected(ConnectionId(1), 1, LISTENER, IpAddr::V4(Ipv4Addr::LOCALHOST));
         Self { machine, connection, now: START }
     }
 
     fn send(&mut self, version: i16, body: impl Into<RequestKind>) -> Outcome {
-        let request = Request { request_id: RequestId(1), version, client_id: "test".to_owned(), body: body.into() };
+        let request = Request { id: RequestId(1), version, client_id: "test".to_owned(), body: body.into() };
         self.machine.handle(self.now, &mut self.connection, request)
     }
 

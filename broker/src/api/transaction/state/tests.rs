@@ -52,7 +52,9 @@ fn older_transaction_versions_detect_a_retry_by_the_state() {
 fn epoch_exhaustion_rotates_the_producer_id_and_a_retry_returns_it() {
     let open = transaction_in(State::Ongoing, i16::MAX - 1);
     let end_request = EndRequest { producer: open.producer, commit: true, bumps: true };
-    let Ok(End::Prepared(prepared)) = open.end(end_request, NOW, || Ok(90)) else { panic!("the transaction was not prepared") };
+    let Ok(End::Prepared(prepared)) = open.end(end_request, NOW, || Ok(90)) else {
+        panic!("the transaction was not prepared")
+    };
     assert_eq!(prepared.producer, Producer { id: 7, epoch: i16::MAX });
     let complete = prepared.complete(NOW);
     assert_eq!(complete.producer, Producer { id: 90, epoch: 0 });

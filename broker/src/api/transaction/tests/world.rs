@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use crate::api::controller::coordinator::{CoordinatorKind, known_partition, partition_of};
 use crate::api::machine::dispatch::Request;
-use crate::api::machine::{ConnectionId, Machine, Outcome, RequestId};
+use crate::api::machine::{ConnectionId, Machine, RequestId};
 use crate::api::transaction::admission::{Support, Writer, admit};
 use crate::api::transaction::record;
 use crate::api::transaction::state::{Producer, Transaction};
@@ -24,9 +24,9 @@ use crate::protocol::records::{Header, read};
 use crate::storage::config::Settings;
 use crate::storage::log::producer_state::Check;
 use crate::storage::log::{Log, Logs};
+use crate::storage::metadata::TopicPartition;
 use crate::storage::metadata::change::{Change, PartitionState};
 use crate::storage::metadata::journal::Journal;
-use crate::storage::metadata::{Broker, Metadata, TopicPartition};
 
 pub(super) const TIMEOUT_MS: i64 = 60_000;
 pub(super) const PARTITIONS: i32 = 3;
@@ -52,12 +52,7 @@ pub(super) struct World {
 impl World {
     pub(super) fn new() -> Self {
         let now = 1_000_000;
-        let mut machine =
-            Machine::new(Settings::default(), Metadata::default(), Journal::default(), Logs::default(), now);
-        for id in 1..=3 {
-            let broker = Broker { id, rack: None, endpoints: BTreeMap::new(), alive: true };
-            machine.metadata.brokers.insert(id, broker);
-        }
+        let mut machine = Machine::in_memory(Settings::default(), 3, now);
         let partitions = (1..=PARTITIONS).map(|id| vec![id]).collect();
         let version = Change::FeatureChanged { name: "transaction.version".to_owned(), level: 2 };
         let topic = Change::TopicCreated { id: TOPIC, name: "t".to_owned(), partitions };
@@ -70,11 +65,8 @@ impl World {
     pub(super) fn call(&mut self, broker: i32, version: i16, body: RequestKind) -> ResponseKind {
         let peer = IpAddr::V4(Ipv4Addr::LOCALHOST);
         let mut connection = self.machine.connected(ConnectionId(1), broker, "PLAINTEXT", peer);
-        let request = Request { request_id: RequestId(1), version, client_id: String::new(), body };
-        match self.machine.handle(self.now, &mut connection, request) {
-            Outcome::Reply(reply) => *reply,
-            other => panic!("expected a response: {other:?}"),
-        }
+        let request = Request { id: RequestId(1), version, client_id: String::new(), body };
+        self.machine.handle(self.now, &mut connection, request).unwrap_reply()
     }
 
     pub(super) fn coordinator(&self, id: &str) -> i32 {
@@ -156,7 +148,9 @@ impl World {
         let transaction = self.machine.metadata.partition(key(partition)).expect("the topic exists");
         let to =
             PartitionState { leader, leader_epoch: transaction.leader_epoch + 1, ..PartitionState::from(transaction) };
-        self.machine.commit(vec![Change::PartitionChanged { id: TOPIC, partition, to }]).expect("in-memory writes succeed");
+        self.machine
+            .commit(vec![Change::PartitionChanged { id: TOPIC, partition, to }])
+            .expect("in-memory writes succeed");
     }
 
     pub(super) fn end_offset(&self, partition: i32) -> i64 {

@@ -12,20 +12,17 @@ use super::{ConnectionError, serve};
 use crate::api::machine::{ConnectionId, Machine};
 use crate::server::net::shared::Shared;
 use crate::storage::config::Settings;
-use crate::storage::log::Logs;
-use crate::storage::metadata::Metadata;
-use crate::storage::metadata::journal::Journal;
 
 fn connect(configs: &[(&str, &str)], pipe: usize) -> (DuplexStream, JoinHandle<Result<(), ConnectionError>>) {
     let configs: BTreeMap<String, String> =
         configs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     let settings = Settings { configs, ..Settings::default() };
-    let machine = Machine::new(settings, Metadata::default(), Journal::default(), Logs::default(), 0);
+    let machine = Machine::in_memory(settings, 0, 0);
     let shared = Arc::new(Shared::new(machine));
     let peer = IpAddr::V4(Ipv4Addr::LOCALHOST);
-    let known = shared.with(|machine| machine.connected(ConnectionId(1), 1, "PLAINTEXT", peer));
+    let connection = shared.with(|machine| machine.connected(ConnectionId(1), 1, "PLAINTEXT", peer));
     let (client, server) = duplex(pipe);
-    (client, tokio::spawn(serve(shared, known, server)))
+    (client, tokio::spawn(serve(shared, connection, server)))
 }
 
 /// Encodes an `ApiVersions` v0 request without a client id.
@@ -82,6 +79,9 @@ async fn client_that_does_not_read_responses_gets_backpressure() {
             client.write_all(&api_versions(1)).await.unwrap();
         }
     };
-    assert!(tokio::time::timeout(Duration::from_secs(30), flood).await.is_err(), "the server reads requests without backpressure");
+    assert!(
+        tokio::time::timeout(Duration::from_secs(30), flood).await.is_err(),
+        "the server reads requests without backpressure"
+    );
     assert!(matches!(server.await.unwrap(), Err(ConnectionError::Idle)));
 }

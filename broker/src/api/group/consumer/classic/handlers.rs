@@ -5,11 +5,12 @@ use kafka_protocol::messages::{HeartbeatRequest, JoinGroupResponse, SyncGroupRes
 use kafka_protocol::protocol::StrBytes;
 
 use crate::api::group::classic::join::Join;
-use crate::api::group::classic::response::{join_error, sync_error, text};
+use crate::api::group::classic::response::{join_error, sync_error};
 use crate::api::group::classic::sync::Sync;
 use crate::api::group::consumer::step;
 use crate::api::group::migration::Policy;
 use crate::api::machine::Machine;
+use crate::protocol::text;
 use crate::storage::metadata::TopicPartition;
 
 /// Handles `JoinGroup`. There is no leader, so the response never lists the members.

@@ -120,35 +120,34 @@ impl Writer {
         Self(version.to_be_bytes().to_vec())
     }
 
-    pub(crate) fn i8(mut self, value: i8) -> Self {
-        self.0.extend(value.to_be_bytes());
+    /// Writes bytes without a length.
+    pub(crate) fn raw(mut self, bytes: &[u8]) -> Self {
+        self.0.extend_from_slice(bytes);
         self
     }
 
-    pub(crate) fn i16(mut self, value: i16) -> Self {
-        self.0.extend(value.to_be_bytes());
-        self
+    pub(crate) fn i8(self, value: i8) -> Self {
+        self.raw(&value.to_be_bytes())
     }
 
-    pub(crate) fn i32(mut self, value: i32) -> Self {
-        self.0.extend(value.to_be_bytes());
-        self
+    pub(crate) fn i16(self, value: i16) -> Self {
+        self.raw(&value.to_be_bytes())
     }
 
-    pub(crate) fn i64(mut self, value: i64) -> Self {
-        self.0.extend(value.to_be_bytes());
-        self
+    pub(crate) fn i32(self, value: i32) -> Self {
+        self.raw(&value.to_be_bytes())
     }
 
-    pub(crate) fn uuid(mut self, value: Uuid) -> Self {
-        self.0.extend(value.as_bytes());
-        self
+    pub(crate) fn i64(self, value: i64) -> Self {
+        self.raw(&value.to_be_bytes())
+    }
+
+    pub(crate) fn uuid(self, value: Uuid) -> Self {
+        self.raw(value.as_bytes())
     }
 
     pub(crate) fn string(self, value: &str) -> Self {
-        let mut out = self.i16(i16::try_from(value.len()).unwrap_or(i16::MAX));
-        out.0.extend(value.as_bytes());
-        out
+        self.i16(i16::try_from(value.len()).unwrap_or(i16::MAX)).raw(value.as_bytes())
     }
 
     pub(crate) fn nullable(self, value: Option<&str>) -> Self {
@@ -159,9 +158,7 @@ impl Writer {
     }
 
     pub(crate) fn blob(self, value: &[u8]) -> Self {
-        let mut out = self.i32(i32::try_from(value.len()).unwrap_or(i32::MAX));
-        out.0.extend(value);
-        out
+        self.i32(i32::try_from(value.len()).unwrap_or(i32::MAX)).raw(value)
     }
 
     /// Writes a four-byte array length.
@@ -187,15 +184,11 @@ impl Writer {
     }
 
     pub(crate) fn compact_blob(self, value: &[u8]) -> Self {
-        let mut out = self.varint(value.len() + 1);
-        out.0.extend(value);
-        out
+        self.varint(value.len() + 1).raw(value)
     }
 
     /// Writes a section of tagged fields with exactly one field.
     pub(crate) fn tagged(self, tag: usize, value: &[u8]) -> Self {
-        let mut out = self.varint(1).varint(tag).varint(value.len());
-        out.0.extend(value);
-        out
+        self.varint(1).varint(tag).varint(value.len()).raw(value)
     }
 }
