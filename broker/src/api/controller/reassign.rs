@@ -173,7 +173,7 @@ pub(crate) fn list(machine: &mut Machine, cx: &Context, request: &ListPartitionR
     }
     let metadata = &machine.metadata;
     let topics = match &request.topics {
-        None => metadata.topics().map(|topic| ongoing(topic, 0..i32::MAX)).collect::<Vec<_>>(),
+        None => metadata.topics().map(|topic| ongoing(topic, (0..).take(topic.partitions.len()))).collect::<Vec<_>>(),
         Some(requested) => {
             let current = requested.iter().filter_map(|requested| Some((metadata.topic(&requested.name)?, requested)));
             current.map(|(topic, requested)| ongoing(topic, requested.partition_indexes.iter().copied())).collect()
@@ -196,7 +196,7 @@ fn ongoing(
     };
     let at = |index: i32| Some((index, topic.partitions.get(usize::try_from(index).ok()?)?));
     let moving = |(_, current): &(i32, &Partition)| !current.adding.is_empty() || !current.removing.is_empty();
-    let partitions = requested.into_iter().map_while(at).filter(moving).map(response).collect();
+    let partitions = requested.into_iter().filter_map(at).filter(moving).map(response).collect();
     OngoingTopicReassignment::default()
         .with_name(TopicName(StrBytes::from_string(topic.name.clone())))
         .with_partitions(partitions)
