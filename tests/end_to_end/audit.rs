@@ -1,4 +1,4 @@
-//! What other client libraries find on the topics: those of [`crate::clients`], and Python's `confluent-kafka`, unmodified.
+//! Checks that no order is lost, with independent clients: those in [`crate::clients`], and Python's `confluent-kafka`.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -9,7 +9,7 @@ use topology_tests::{binary, poll};
 use crate::clients::values;
 use crate::scenario::Scenario;
 
-/// Asserts that every order that is paid by now becomes a payment, and returns the number of orders.
+/// Asserts that every order paid so far eventually has a payment. Returns the number of orders.
 pub(crate) fn nothing_is_lost(scenario: &mut Scenario) -> usize {
     let is_paid = |order: &&Value| order["status"] == "PAID" && order["amount"].as_f64() > Some(0.0);
     let orders = poll::until("an order is paid", 90, || {
@@ -27,7 +27,7 @@ pub(crate) fn nothing_is_lost(scenario: &mut Scenario) -> usize {
     orders.len()
 }
 
-/// Asserts the same with Python's client and Avro deserializer.
+/// Asserts that every paid order has a payment, with Python's client and Avro deserializer.
 pub(crate) fn python_finds_nothing_lost(scenario: &mut Scenario) {
     poll::until("every paid order is a payment", 90, || {
         let audit = python(scenario, "audit.py", &[]);
@@ -36,7 +36,7 @@ pub(crate) fn python_finds_nothing_lost(scenario: &mut Scenario) {
     });
 }
 
-/// Runs a script of `tests/peers/python` against the running system and gives the JSON that it prints.
+/// Runs a script of `tests/peers/python` against the running system, and returns the JSON that it prints.
 pub(crate) fn python(scenario: &mut Scenario, script: &str, words: &[&str]) -> Value {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
         .unwrap_or_else(|_| binary::repository().join("target/python/bin/python").to_string_lossy().into_owned());

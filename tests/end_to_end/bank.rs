@@ -1,4 +1,4 @@
-//! The bank: aggregates that are what their history says.
+//! The `bank` example: event-sourced aggregates, their history, and rebuilds.
 
 use std::path::Path;
 
@@ -8,8 +8,8 @@ use topology_tests::{json_fields, poll};
 
 use crate::scenario::{Scenario, started};
 
-/// Its tests pass; commands have the effect that their senders are told, once, also when the accounts were killed; and a change of the
-/// rules shows what it would change.
+/// The manifest's tests pass. Each command takes effect once and as its reply says, even after the service was killed.
+/// After the decider changes, `aggregates verify` shows how the state would differ.
 pub(crate) fn accounts_are_what_their_history_says(_: &mut Scenario) {
     let folder = example("bank", "live-bank");
     let mut bank = Scenario::of(folder.clone(), started(&folder, &[]));
@@ -22,13 +22,13 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Scenario) {
     let deposit = r#"{"Deposit": {"amount": 500}}"#;
     send(&mut bank, deposit, &["--command-id", "first"]).expect_code(0);
     bank.kill("account");
-    // It is known by its id, whoever has the account now.
+    // The restarted instance recognizes the duplicate by its command id.
     let again = send(&mut bank, deposit, &["--command-id", "first"]).expect_code(0);
     assert!(again.stderr.contains("version 2"), "{}", again.transcript());
     let refused = send(&mut bank, r#"{"Withdraw": {"amount": 600}}"#, &[]).expect_code(1);
     assert!(refused.stderr.contains("there are only 500 cents"), "{}", refused.transcript());
     send(&mut bank, r#"{"Withdraw": {"amount": 5}}"#, &["--expect", "1"]).expect_code(1);
-    // Nobody has the account that it goes to, so it comes back.
+    // The target account does not exist, so the transfer is refunded.
     send(&mut bank, r#"{"Transfer": {"to": "nobody", "amount": 120}}"#, &[]).expect_code(0);
     bank.kill("transfers");
     let history = poll::until("the money comes back", 60, || {
@@ -48,7 +48,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Scenario) {
         let then = bank.run(&["history", "account", "eve", "--at", at]).expect_code(0).stdout;
         assert!(then.contains(r#""balance":500"#) && !then.contains("Sent"), "{at}: {then}");
     }
-    // Somebody else writes an event: the account knows nothing of it, and goes on.
+    // Another producer writes an event. The aggregate ignores the event and keeps running.
     let foreign = ["topic", "produce", "account-events", "--key", "eve", r#"{"Deposited": {"amount": 7}}"#];
     let warned = bank.run(&foreign).expect_code(0);
     assert!(warned.stderr.contains("is the event log of aggregate `account`"), "{}", warned.transcript());
@@ -63,7 +63,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Scenario) {
             Err(balance)
         }
     });
-    // An event of the time before there were accounts, and of a kind that nobody writes any more.
+    // An event of an obsolete type, for an account that was never opened.
     bank.run(&["topic", "produce", "account-events", "--key", "gil", r#"{"PaidIn": {"euros": 3}}"#]).expect_code(0);
     let old = bank.run(&["history", "account", "gil"]).expect_code(0).stdout;
     assert!(old.contains("Deposited") && old.contains(r#"{"amount":300}"#), "{old}");
@@ -88,7 +88,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Scenario) {
         (&1000.into(), &500.into())
     );
     plan_refuses_an_incompatible_state_schema(&mut bank, &folder, rules);
-    // What is kept follows the new rules from here on. Commands that fail have a topic.
+    // A rebuild applies the new decider to the state. `apply` creates the dead-letter topic for commands that fail.
     bank.run(&["apply", "--yes"]).expect_code(0);
     bank.run(&["aggregates", "rebuild", "account"]).expect_code(3);
     bank.run(&["aggregates", "rebuild", "account", "--restart"]).expect_code(0);
@@ -110,7 +110,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Scenario) {
     bank.take_up().stop();
 }
 
-/// `rules` is a line of the aggregate's declaration.
+/// `functions` is a line in the aggregate's declaration, after which the test inserts an `allow`.
 fn plan_refuses_an_incompatible_state_schema(bank: &mut Scenario, folder: &std::path::Path, rules: &str) {
     let (schema, owner, other) = (
         folder.join("schemas/account.avdl"),
@@ -127,28 +127,28 @@ fn plan_refuses_an_incompatible_state_schema(bank: &mut Scenario, folder: &std::
     edit(&schema, other, owner);
 }
 
-/// What `replay` of the ledger says of its rows.
+/// Replays the ledger, and returns the JSON report.
 fn replayed(bank: &mut Scenario, words: &[&str]) -> Value {
     let replay = bank.run(&[&["replay", "ledger", "--format", "json"], words].concat()).expect_code(0);
     serde_json::from_str(&replay.stdout).unwrap_or_else(|_| panic!("{}", replay.transcript()))
 }
 
-/// How many rows differ of all topics together.
+/// The number of changed, added and removed rows in a replay report, over all topics.
 fn differing(replayed: &Value) -> u64 {
     let topics = replayed["topics"].as_array().expect("it lists topics");
     let counts = topics.iter().flat_map(|topic| ["changed", "added", "removed"].map(|how| topic[how].as_u64()));
     counts.map(|count| count.expect("it is a number")).sum()
 }
 
-/// Somebody finds out that deposits count double, and mends the ledger. It gets what it would have had without the mistake, and until
-/// then it has what it had: nobody sees anything between the two.
+/// Changes the ledger to count deposits twice, and replays it. Queries return the old balance until the replay
+/// completes, and then the recomputed balance, never an intermediate value.
 fn what_a_projection_keeps_is_mended_while_it_answers(bank: &mut Scenario, folder: &Path) {
     let kept = |bank: &mut Scenario| {
         let answer = bank.run(&["query", "ledger", "balances", "eve", "--format", "json"]);
         let answer: Value = serde_json::from_str(&answer.stdout).unwrap_or_default();
         answer["rows"][0]["value"].as_i64()
     };
-    // 500 put in, 120 sent and given back, 5 refused, and the 7 of somebody else.
+    // 500 deposited, 120 sent and refunded, a rejected withdrawal of 5, and 7 from the other producer.
     poll::until("the ledger has all", 60, || kept(bank).filter(|balance| *balance == 507).ok_or("not yet".to_owned()));
     assert_eq!(differing(&replayed(bank, &["--dry-run"])), 0);
 

@@ -1,4 +1,4 @@
-//! The manifest and the code change while the system runs.
+//! Changes to the manifest and the code while the system runs.
 
 use topology_tests::project::edit;
 
@@ -49,7 +49,7 @@ pub(crate) fn an_expression_that_rustc_rejects_is_shown_in_the_manifest(scenario
 pub(crate) fn up_again_restarts_only_what_changed(scenario: &mut Scenario) {
     scenario.up();
     let shop = scenario.shop();
-    // The build without a change first, so that the change is all that differs.
+    // Build once without the edit, so that the edit is the only difference in the next build.
     scenario.run(&["up"]).expect_code(0);
     let before = status(&shop);
     edit(&shop.join("topology.yaml"), "amount > 0.0", "amount > 0.01");

@@ -8,7 +8,7 @@ use crate::scenario::Scenario;
 pub(crate) fn a_build_takes_nothing_from_another_checkout(_: &mut Scenario) {
     let [one, other] = ["checkout-one", "checkout-other"].map(|name| example("parcels", name));
     edit(&other.join("schemas/sent.avsc"), "A parcel is on its way.", "A parcel is elsewhere.");
-    // What cargo built last is newer than every file of the first checkout.
+    // Build the edited checkout first, so that its artifacts are newer than every file of the unedited one.
     for (folder, doc) in [(&other, "A parcel is elsewhere."), (&one, "A parcel is on its way.")] {
         let built = binary::run_with(folder, &["build"], &[("CARGO_TARGET_DIR", &binary::target())]).expect_code(0);
         let path = built.stdout.lines().find_map(|line| line.strip_prefix("desk\t")).expect("the desk is built");

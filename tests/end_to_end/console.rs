@@ -1,4 +1,4 @@
-//! The console in a browser: in light and dark, on a phone, without JavaScript, and while the system has problems.
+//! The console in a browser: in light and dark mode, on a phone, without JavaScript, and while the system is degraded.
 
 mod trouble;
 
@@ -27,7 +27,7 @@ const COMMON_PAGES: [&str; 12] = [
     "/cost",
 ];
 
-/// One page of every other kind, for the shop.
+/// One page of each remaining kind, with the names of the shop.
 const SHOP_PAGES: [&str; 17] = [
     "/search?q=order",
     "/topics?search=order",
@@ -51,11 +51,12 @@ const SHOP_PAGES: [&str; 17] = [
 /// The pages that only a console with `--allow-writes` has.
 const ACTION_PAGES: [&str; 2] = ["/topics/orders/produce", "/actions/move?name=billing&to=earliest"];
 
-/// The accessibility violations of a page.
+/// A script that lists the accessibility violations of a page.
 const VIOLATIONS: &str = "axe.run({ resultTypes: ['violations'] }).then(({ violations }) =>
   violations.flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => [id, ...target, failureSummary].join(': '))))";
 
-/// Counts the elements of a diagram that are replaced, and those that are updated. A lag that comes and goes is only text.
+/// A script that counts the mutations of a diagram: `drawn` for replaced elements, and `changed` for updates in place.
+/// A lag label that appears or disappears is only a text change.
 const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
   const draws = ({ addedNodes, removedNodes }) => [...addedNodes, ...removedNodes].some((node) => node instanceof Element);
   new MutationObserver((records) => records.forEach((record) => seen[draws(record) ? 'drawn' : 'changed']++))
@@ -76,7 +77,8 @@ pub(crate) fn the_console_works_in_a_browser(scenario: &mut Scenario) {
     restarts_what_somebody_confirms(&mut browser, console);
 }
 
-/// The pages over another cluster, whose overview says this of its controller. Colours and widths do not depend on the cluster.
+/// Checks the pages on another kind of cluster, whose overview describes the controller as `controller`. Dark mode and
+/// phone widths are skipped, because they do not depend on the cluster.
 pub(crate) fn the_console_shows_it(scenario: &mut Scenario, controller: &str) {
     let console = address(scenario);
     poll::until("the overview names the controller", 30, || {
@@ -88,7 +90,7 @@ pub(crate) fn the_console_shows_it(scenario: &mut Scenario, controller: &str) {
     are_sound(&mut Browser::start(), &console, &pages, |_| Vec::new());
 }
 
-/// The pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.
+/// Checks the pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.
 pub(crate) fn the_console_shows_the_bank(bank: &mut Scenario) {
     let (console, mut browser) = (Console::start(&bank.shop(), &[], &[]), Browser::start());
     let entity = "/services/account?tab=events&id=eve";
@@ -103,7 +105,7 @@ pub(crate) fn the_console_shows_the_bank(bank: &mut Scenario) {
     assert_eq!(browser.evaluate("document.querySelector('.heading .badge').innerText"), "Unknown");
 }
 
-/// Clicks the first element that matches a selector, once there is one.
+/// Waits for an element that matches `selector`, and clicks it.
 #[track_caller]
 fn click(browser: &mut Browser, selector: &str) {
     let element = format!("document.querySelector({})", json!(selector));
@@ -123,7 +125,8 @@ fn address(scenario: &mut Scenario) -> String {
     status["endpoints"]["console"].as_str().expect("it is a text").to_owned()
 }
 
-/// No page has an accessibility violation, logs an error or loads anything from elsewhere, and `more` finds nothing.
+/// Asserts that no page has an accessibility violation, logs an error or loads from another origin, and that
+/// `extra_checks` reports nothing.
 fn are_sound(browser: &mut Browser, console: &str, pages: &[&str], more: fn(&mut Browser) -> Vec<String>) {
     let (rules, mut wrong) = (package("axe-core/axe.min.js"), Vec::new());
     for page in pages {
@@ -204,7 +207,7 @@ fn figures_change_without_a_new_picture(browser: &mut Browser, console: &str) {
     poll::until("a figure changes, and nothing is drawn for it", 60, || {
         let seen = browser.evaluate("seen");
         if seen["drawn"] != 0 {
-            // An arrow gets its figures when they are known, and those are drawn once.
+            // The labels of an edge are drawn once, when its metrics first become known. Count again from here.
             browser.evaluate("seen.drawn = seen.changed = 0");
         }
         if seen["drawn"] == 0 && seen["changed"] != 0 { Ok(()) } else { Err(seen.to_string()) }
@@ -240,7 +243,7 @@ fn works_without_its_script(browser: &mut Browser, console: &str) {
     browser.wait_until("document.querySelectorAll('main tbody tr').length === 1");
 }
 
-/// Still without the script: a form is all that it takes.
+/// JavaScript is still disabled: the action needs only an HTML form.
 fn restarts_what_somebody_confirms(browser: &mut Browser, console: &str) {
     browser.open(&format!("{console}/services"));
     browser.evaluate("document.querySelector('[aria-label=\"Restart report\"]').click()");

@@ -1,4 +1,4 @@
-//! Faults while orders flow.
+//! Poison records, panics and killed processes, while orders are being produced.
 
 use topology_tests::poll;
 
@@ -49,7 +49,7 @@ pub(crate) fn an_expression_that_panics_costs_one_record(scenario: &mut Scenario
     });
     std::fs::write(&manifest, text).expect("the manifest is writable");
     scenario.run(&["up"]).expect_code(0);
-    // The record that the expression refused is handled by nobody again: it was skipped and committed. Hand it in anew.
+    // The record that caused the panic was skipped and committed, so its order has no payment. Produce the order again.
     produce_order(scenario, "panics-1");
     nothing_is_lost(scenario);
 }
@@ -69,7 +69,7 @@ pub(crate) fn a_cluster_killed_while_orders_flow_loses_nothing(scenario: &mut Sc
     orders_flow_again(scenario, before);
 }
 
-/// Orders flow, none is missing, and there are twenty more than before.
+/// Waits until there are over twenty more orders than `before`, and asserts that none is lost.
 pub(crate) fn orders_flow_again(scenario: &mut Scenario, before: usize) {
     poll::until("orders flow again", 60, || {
         let now = nothing_is_lost(scenario);
@@ -92,7 +92,7 @@ pub(crate) fn a_service_that_is_killed_loses_nothing(scenario: &mut Scenario) {
     nothing_is_lost(scenario);
 }
 
-/// How many tries have failed, by the metrics of a service.
+/// The number of failed attempts, read from the metrics URL of a service.
 pub(crate) fn failed(metrics: &str) -> f64 {
     let text = ureq::get(metrics).call().and_then(|mut answer| answer.body_mut().read_to_string()).unwrap_or_default();
     let counters = text.lines().filter(|line| line.starts_with("topology_records_failed_total"));

@@ -1,4 +1,4 @@
-//! Orders flow, and every view of the system agrees.
+//! Orders flow through the shop, and `status`, `logs`, `plan`, the console and other clients agree about its state.
 
 use std::process::Command;
 
@@ -105,6 +105,6 @@ pub(crate) fn a_second_client_library_exchanges_records(scenario: &mut Scenario)
         let log = binary::run(&shop, &["logs", "billing", "-n", "100000"]).stdout;
         if log.contains("python-1") { Ok(()) } else { Err(log.lines().rev().take(3).collect()) }
     });
-    // And back: the audit decodes our records with the unmodified Avro deserializer.
+    // The other direction: Python's unmodified Avro deserializer decodes the records of our services.
     python_finds_nothing_lost(scenario);
 }

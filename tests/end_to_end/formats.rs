@@ -1,4 +1,4 @@
-//! The parcel service: every format between our services and another client library.
+//! The `parcels` example: our services exchange Avro, Protobuf and JSON Schema records with Python's client.
 
 use serde_json::{Value, json};
 use topology_tests::project::{edit, example};
@@ -69,8 +69,8 @@ pub(crate) fn parcels_of_every_format_pass_apache_kafka(_: &mut Scenario) {
     binary::run(&folder, &["down", "--purge", "--env", "kafka"]).expect_code(0);
 }
 
-/// Claims that what the other client writes of a parcel, of one version of the schemas, leads to everything that the
-/// services make of it, and that it reads all of that.
+/// Sends a parcel from Python's client, and asserts that the services produce every derived record, and that the client
+/// decodes them all. `arguments` are the parcel's number and, optionally, the schema version to write.
 fn goes_through(parcels: &mut Scenario, words: &[&str]) {
     let number = words[0];
     let sent = python(parcels, "parcels.py", &[&["send"], words].concat());

@@ -1,4 +1,4 @@
-//! What handlers are promised by `exactly_once`, `concurrency`, `deadline` and `batch`, in generated services.
+//! The guarantees of `exactly_once`, `concurrency`, `deadline` and `batch` for the handlers of generated services.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,7 +9,7 @@ use topology_tests::project::fixture;
 
 use crate::scenario::{Scenario, started};
 
-/// How many steps there are: the default of the setting in the manifest.
+/// The number of input records, which is the default of the setting `steps` in the manifest.
 const STEPS: usize = 4000;
 
 pub(crate) fn handlers_write_once_run_side_by_side_and_take_many(_: &mut Scenario) {
@@ -44,13 +44,13 @@ pub(crate) fn handlers_write_once_run_side_by_side_and_take_many(_: &mut Scenari
     handlers.take_up().stop();
 }
 
-/// The numbers that `batches` was given, each time together.
+/// The step numbers in each batch that the service `batches` has received.
 fn copies(folder: &Path) -> Vec<Vec<usize>> {
     let numbers = |line: &str| line.split_once("together: ")?.1.split(' ').map(|number| number.parse().ok()).collect();
     log(folder, "batches").lines().filter_map(numbers).collect()
 }
 
-/// What `strands` says of a step.
+/// A step, as the service `strands` logs it.
 struct Step {
     number: usize,
     key: String,
@@ -68,7 +68,7 @@ fn steps(folder: &Path) -> Vec<Step> {
     log(folder, "strands").lines().filter_map(step).collect()
 }
 
-/// The whole lines of a service's log.
+/// The complete lines of a service's log.
 fn log(folder: &Path, service: &str) -> String {
     let log = fs::read_to_string(folder.join(format!(".topology/local/logs/{service}.log"))).unwrap_or_default();
     log.rsplit_once('\n').map(|(lines, _)| lines.to_owned()).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! The same manifest on Apache Kafka.
+//! The shop on Apache Kafka, with `KRaft` and with `ZooKeeper`.
 
 use std::path::Path;
 
@@ -44,7 +44,7 @@ fn a_run_is_remembered_and_undone(shop: &Path) {
 
 pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Scenario) {
     let shop = project::shop(SHOP);
-    // Only where the manifest decides about rights does `up` give brokers an authorizer.
+    // `up` enables the authorizer of the brokers only if the manifest has an `access` section.
     edit(&shop.join("topology.yaml"), "\ntopics:\n", "\naccess: {}\ntopics:\n");
     let mut up = started_with_console(&shop, &["--env", "legacy"]);
     let said = up.lines().len();
@@ -58,7 +58,8 @@ pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Scenario) {
     binary::run(&shop, &["down", "--purge", "--env", "legacy"]).expect_code(0);
 }
 
-/// What brokers that ask `ZooKeeper` do in another way than those that have a quorum of their own.
+/// Covers the operations that brokers implement differently with `ZooKeeper` than with `KRaft`: users, quotas, ACLs and
+/// reassignments.
 fn access_and_replicas_come_and_go(shop: &Path) {
     let run = |words: &[&str]| {
         let password = [("ANALYST_PASSWORD", "first-of-them")];

@@ -126,7 +126,7 @@ fn main() {
             trials.push(Trial::test(format!("{scenario}::{name}"), move || {
                 let mut current = current.lock().unwrap_or_else(PoisonError::into_inner);
                 if current.0 != scenario {
-                    // This stops the previous scenario's system, whose directory the next story may use again.
+                    // This stops the previous scenario's system, whose directory the next scenario may reuse.
                     *current =
                         (scenario, if scenario == "shop" { Scenario::with_few_orders() } else { Scenario::default() });
                 }

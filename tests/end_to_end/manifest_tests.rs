@@ -1,5 +1,5 @@
-//! Tests in the manifest, as `topology test` runs them, and those of services in Rust. They need no cluster, but the services
-//! as they are built here.
+//! The tests in the manifest, which `topology test` runs, and the Rust tests of the services. They need no cluster, but
+//! are in this suite because it already builds the services.
 
 use std::process::Command;
 
@@ -8,7 +8,7 @@ use topology_tests::project::edit;
 
 use crate::scenario::Scenario;
 
-/// A processor with dead letters, and a test whose records are one of each kind.
+/// Adds dead-lettering to the processor `revenue`, with tests for an invalid record and a late one.
 const LETTERS: &str = "\
 doc: Turns paid orders into payments.
     on_error: { then: dead_letter }
@@ -34,7 +34,7 @@ doc: Turns paid orders into payments.
         dead_letters: [{ in: orders, key: o4, error: too late for the windows of stage `habits` }]
 ";
 
-/// Keys with a schema, and windows that give up what comes too late.
+/// Stages with a key schema, and a window that dead-letters late records.
 const HABITS: &str = "\
 out:    { from: payment, sink: payments }
       buyers: { from: orders, into: buyer, key_by: { customer: customer, is_large: amount > 100.0 } }
@@ -45,15 +45,15 @@ out:    { from: payment, sink: payments }
 const BUYER: &str = r#"{"type": "record", "name": "Buyer", "namespace": "shop",
   "fields": [{"name": "customer", "type": "string"}, {"name": "is_large", "type": "boolean"}]}"#;
 
-/// What comes too late for a minute goes somewhere else.
+/// Stages that send the late records of the one-minute window to another topic.
 const LATE: &str = "\
 revenue:   { from: minutes, sink: revenue-per-minute }
       late:      { late: minutes }
       late-out:  { from: late, sink: late-payments }
 ";
 
-/// What customers have paid is multiplied, and divided out again when a payment is another one. A test that fails shows who they
-/// were.
+/// Stages that multiply each customer's payments, and divide by the old amount when a payment is updated. The `peek`
+/// logs each customer, which the output of a failed test shows.
 const PRODUCTS: &str = "\
 orders:    { source: orders }
       rows:      { table: payments }
@@ -66,7 +66,7 @@ orders:    { source: orders }
       products-out: { from: products, sink: products }
 ";
 
-/// A payment that comes twice.
+/// A test that updates a payment after a crash.
 const CORRECTED: &str = "\
 a payment that is corrected counts once:
         given:
@@ -78,7 +78,7 @@ a payment that is corrected counts once:
       word counts ignore case:
 ";
 
-/// Everything from the first test on: what comes before depends on what was built already.
+/// The output from the first test result on. Earlier lines depend on what was already built.
 fn verdicts(outcome: &Outcome) -> String {
     let is_verdict = |line: &&str| line.trim_start().starts_with("Passed ") || line.trim_start().starts_with("Failed ");
     let lines = outcome.stderr.lines().skip_while(|line| !is_verdict(line));

@@ -1,4 +1,4 @@
-//! Services that run are scaled and moved by hand.
+//! Manual operations on a running system: scaling, import, offset resets and dead letters.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader};
@@ -19,7 +19,7 @@ pub(crate) fn a_service_has_more_instances_until_the_next_up(scenario: &mut Scen
     let shown = scenario.run(&["offsets", "show", "billing", "--format", "json"]).expect_code(0).stdout;
     let shown: Value = serde_json::from_str(&shown).expect("it is JSON");
     let partitions = shown["groups"][0]["partitions"].as_array().into_iter().flatten();
-    // Those of its retry topics are there too, once something was tried again.
+    // After a retry, the group also lists the partitions of its retry topics.
     let count = partitions.filter(|partition| partition["topic"] == "payments").count() + 1;
     let said = scenario.run(&["scale", &format!("billing={count}")]).expect_code(0);
     assert!(said.stderr.contains(&format!("1 of {count} instances will be idle")), "{}", said.transcript());
@@ -41,7 +41,7 @@ pub(crate) fn a_service_has_more_instances_until_the_next_up(scenario: &mut Scen
     nothing_is_lost(scenario);
 }
 
-/// How many members a group has.
+/// The number of members of a consumer group.
 pub(crate) fn members(status: &Value, group: &str) -> Option<usize> {
     let mut groups = status["groups"].as_array()?.iter();
     groups.find(|found| found["group"] == group)?["members"].as_u64()?.try_into().ok()
@@ -86,7 +86,7 @@ pub(crate) fn a_console_that_is_stopped_during_a_reset_restarts_the_service(scen
     let page = page.and_then(|mut page| page.body_mut().read_to_string()).expect("the console answers");
     let token = page.split("name=\"token\" value=\"").nth(1).and_then(|rest| rest.split('"').next());
     let form = [("name", "billing"), ("to", "earliest"), ("token", token.expect("the form has a token"))];
-    // A paused process keeps the action between its stop and its start.
+    // While the service is suspended it cannot stop, which holds the action between its stop and its restart.
     send(before, Signal::STOP);
     thread::scope(|scope| {
         scope.spawn(|| drop(ureq::post(format!("{address}/actions/move")).header("Origin", &address).send_form(form)));
@@ -124,7 +124,7 @@ pub(crate) fn a_record_that_stops_a_service_is_skipped(scenario: &mut Scenario) 
     assert!(poison.len() >= 3, "{poison:#?}");
     for record in poison {
         let place = format!("payments:{}:{}", record["partition"], record["offset"]);
-        // Until it is the next one: what comes before it is handled first.
+        // `offsets skip` accepts only the next record of a partition, so retry until the earlier records are processed.
         poll::until("the record is skipped", 60, || {
             let skipped = scenario.run(&["offsets", "skip", "billing", &place, "--restart"]);
             if skipped.code == 0 { Ok(()) } else { Err(skipped.transcript()) }
@@ -143,7 +143,7 @@ pub(crate) fn dead_letters_go_back(scenario: &mut Scenario) {
     assert!(letters.iter().all(|letter| letter["kind"] == "poison" && letter["replayed"] == false), "{letters:#?}");
 
     scenario.run(&["dlq", "replay", "billing"]).expect_code(0);
-    // They are as poisonous as before: the service knows them for the same records, and gives them up again.
+    // The replayed records are still poison, so the service dead-letters them again, with their original offsets.
     let again = letters_until(scenario, 6);
     let origins = |letters: &[Value]| -> BTreeSet<String> {
         letters.iter().map(|letter| format!("{}:{}", letter["partition"], letter["offset"])).collect()
@@ -153,7 +153,7 @@ pub(crate) fn dead_letters_go_back(scenario: &mut Scenario) {
     scenario.run(&["dlq", "purge", "billing", "--yes"]).expect_code(0);
 }
 
-/// The dead letters of billing, once there are so many.
+/// Waits until `billing` has `count` dead letters, and returns them.
 pub(crate) fn letters_until(scenario: &mut Scenario, count: usize) -> Vec<Value> {
     poll::until("billing has given them up", 60, || {
         let listed = scenario.run(&["dlq", "list", "billing", "--format", "json"]);

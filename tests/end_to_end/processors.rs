@@ -1,4 +1,4 @@
-//! A processor that remembers: seen, and made to begin anew.
+//! Describes, queries and resets a stateful processor.
 
 use serde_json::Value;
 use topology_tests::poll;
@@ -6,21 +6,21 @@ use topology_tests::poll;
 use crate::operations::members;
 use crate::scenario::{Scenario, phase_in};
 
-/// The words of the shop's notes with their counts, as they were told.
+/// The records of the word counts that the processor has emitted.
 fn told(scenario: &mut Scenario) -> Result<Vec<Value>, String> {
     let tail = scenario.run(&["topic", "tail", "note-words", "--from", "earliest", "--until-end", "--format", "json"]);
     let records: Vec<Value> = tail.stdout.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
     if records.is_empty() { Err(tail.transcript()) } else { Ok(records) }
 }
 
-/// How often the count of a word has begun: it only grows else. Not every count is told.
+/// How often the count of a word has started over. Counts otherwise only grow, although not every value is emitted.
 fn beginnings(records: &[Value], word: &Value) -> usize {
     let counts = records.iter().filter(|record| record["key"] == *word).filter_map(|record| record["value"].as_i64());
     let mut last = i64::MAX;
     counts.filter(|count| std::mem::replace(&mut last, *count) >= *count).count()
 }
 
-/// With a second instance, each of them tells the count of a word, which one of them has.
+/// With two instances, both answer a query for a word, although only one of them owns its partition.
 fn any_instance_tells_what_one_has_counted(scenario: &mut Scenario, word: &str) {
     scenario.run(&["scale", "report=2"]).expect_code(0);
     let mut last = 0;
@@ -48,7 +48,7 @@ fn any_instance_tells_what_one_has_counted(scenario: &mut Scenario, word: &str) 
     });
     assert!(listed.contains("minutes") && listed.contains("counts"), "{listed}");
     scenario.run(&["scale", "report=1"]).expect_code(0);
-    // Who goes in the middle of a rebalance is missed only later.
+    // Wait for the rebalance: the group notices only later if a member leaves in the middle of one.
     scenario.status_until("one instance is left", 60, |status| members(status, "shop-report") == Some(1));
 }
 
@@ -72,13 +72,13 @@ pub(crate) fn a_processor_forgets_what_it_has_counted(scenario: &mut Scenario) {
 
     any_instance_tells_what_one_has_counted(scenario, word.as_str().expect("a word is a text"));
 
-    // It is the same processor by the name of its group.
+    // The processor is also recognized by its group id.
     for name in ["report", "shop-report"] {
         let refused = scenario.run(&["offsets", "reset", name, "--to", "earliest", "--restart"]).expect_code(2);
         assert!(refused.stderr.contains("topology processors reset report"), "{}", refused.transcript());
     }
     scenario.run(&["processors", "reset", "report", "--yes"]).expect_code(3);
-    // From the beginning on it would soon have counted as many as before.
+    // After a reset to `earliest`, the count would quickly reach its old value again, and hide the reset.
     scenario.run(&["processors", "reset", "report", "--to", "latest", "--yes", "--restart"]).expect_code(0);
     poll::until("the word is counted anew", 60, || {
         let count = beginnings(&told(scenario)?, &word);

@@ -1,4 +1,4 @@
-//! Topics get more replicas and fewer while somebody writes them.
+//! Changes the replication factor of a topic while a producer writes to it.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,7 +15,7 @@ use crate::scenario::Scenario;
 
 const TOPIC: &str = "ledger";
 
-/// Brings the topic to one replica, three and two, and looks for every record that was acknowledged meanwhile.
+/// Changes the replication factor from one to three to two, and asserts that no acknowledged record is lost.
 pub(crate) fn replicas_come_and_go(scenario: &mut Scenario, environment: &str) {
     let manifest = scenario.shop().join("topology.yaml");
     let declared = |replicas: u32| {
@@ -53,7 +53,7 @@ pub(crate) fn replicas_come_and_go(scenario: &mut Scenario, environment: &str) {
         }
         if missing.is_empty() { Ok(()) } else { Err(format!("{} of {written} are missing", missing.len())) }
     });
-    // Nobody has anything on a broker that is to go, and the manifest has nothing against that.
+    // Move all replicas off broker 1, as before decommissioning it. The plan stays empty.
     let apart = ["topic", "reassign", TOPIC, "--brokers", "2,3", "--throttle", "50MB", "--env", environment];
     let moved = scenario.run(&[&apart[..], &["--yes"]].concat()).expect_code(0);
     assert!(moved.stderr.contains("already") || moved.stdout.contains("2, 3"), "{}", moved.transcript());
@@ -63,7 +63,7 @@ pub(crate) fn replicas_come_and_go(scenario: &mut Scenario, environment: &str) {
     edit(&manifest, &declared(2), "");
 }
 
-/// Writes numbers, one after the other, and gives how many were acknowledged by every replica in sync.
+/// Produces consecutive numbers with `acks=all` until `is_stopped` is set. Returns the number of acknowledged records.
 fn write_until(servers: &str, is_over: &AtomicBool) -> u32 {
     let runtime = tokio::runtime::Runtime::new().expect("threads can be started");
     let mut config = ClientConfig::new();

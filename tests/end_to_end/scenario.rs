@@ -1,4 +1,4 @@
-//! What the test cases share: the copy of the shop, and the `up` that runs it.
+//! The state that the tests of a scenario share: a copy of an example, and the `topology up` process that runs it.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -10,63 +10,63 @@ use topology_tests::binary::{self, Outcome};
 use topology_tests::up::Up;
 use topology_tests::{poll, project};
 
-/// How long a cold build of the services and the start of the cluster may take, in seconds.
+/// The timeout, in seconds, for a cold build of the services and the start of the cluster.
 pub(crate) const COLD: u64 = 900;
 
-/// The directory of every scenario about the shop. A build in another directory would first clean the shop's packages.
+/// The directory that all shop scenarios share. A build in another directory would first clean the shop's packages.
 pub(crate) const SHOP: &str = "live-shop";
 
-/// The directory of every scenario about the parcel service, for the same reason.
+/// The directory that all `parcels` scenarios share, for the same reason as [`SHOP`].
 pub(crate) const PARCELS: &str = "live-parcels";
 
 const WITH_CONSOLE: (&str, &str) = ("TOPOLOGY_NO_CONSOLE", "no");
 
-/// The state of the scenario.
+/// A project and its running system. The default is the shop, which is copied and started on first use.
 #[derive(Debug, Default)]
 pub(crate) struct Scenario {
     shop: Option<PathBuf>,
     up: Option<Up>,
     parcels: Option<Box<Scenario>>,
-    /// The variables of its `up`.
+    /// The environment variables of `up`.
     environment: Vec<(&'static str, &'static str)>,
 }
 
 impl Scenario {
-    /// A scenario of its own, about a system that runs.
+    /// A scenario for a system that is already running.
     pub(crate) fn of(shop: PathBuf, up: Up) -> Self {
         Self { shop: Some(shop), up: Some(up), ..Self::default() }
     }
 
-    /// A scenario whose shop takes fewer orders than by default. Every order costs CPU time, and every audit reads it again.
+    /// A shop with a lower order rate than the default. Every order costs CPU time, and every audit reads it again.
     pub(crate) fn with_few_orders() -> Self {
         Self { environment: vec![("ORDERS_PER_SECOND", "3")], ..Self::default() }
     }
 
-    /// The copy of the shop; made on first use.
+    /// The project directory. The shop is copied on first use.
     pub(crate) fn shop(&mut self) -> PathBuf {
         self.shop.get_or_insert_with(|| project::shop(SHOP)).clone()
     }
 
-    /// The running system; started if a test case runs alone or an earlier one stopped it.
+    /// The running system. It is started here if the test runs alone, or if an earlier test has stopped it.
     pub(crate) fn up(&mut self) -> &mut Up {
         let shop = self.shop();
-        // It has a console, until a test case runs `up` again.
+        // The console runs until a test runs `up` again, which disables it.
         let environment = [&self.environment[..], &[WITH_CONSOLE]].concat();
         self.up.get_or_insert_with(|| ready(Up::start_with(&shop, &["--allow-writes"], &environment)))
     }
 
-    /// The running system, which the test case stops itself.
+    /// Takes the running system out of the scenario, so that the test can stop it.
     pub(crate) fn take_up(&mut self) -> Up {
         self.up();
         self.up.take().expect("it runs")
     }
 
-    /// Makes a system that a test case started the one that runs.
+    /// Hands a system that a test has started to the scenario.
     pub(crate) fn put_up(&mut self, up: Up) {
         self.up = Some(up);
     }
 
-    /// The scenario of the parcel service, whose system runs; started on first use.
+    /// The scenario of the `parcels` example, which is started on first use.
     pub(crate) fn parcels(&mut self) -> &mut Scenario {
         self.parcels.get_or_insert_with(|| {
             let folder = project::example("parcels", PARCELS);
@@ -75,15 +75,15 @@ impl Scenario {
         })
     }
 
-    /// Runs a command on the shop.
+    /// Runs a command in the project directory.
     pub(crate) fn run(&mut self, words: &[&str]) -> Outcome {
         let shop = self.shop();
         let target = binary::target();
         binary::run_with(&shop, words, &[("CARGO_TARGET_DIR", &target), ("TOPOLOGY_ANY_PORT", "1")])
     }
 
-    /// Runs a command on the shop that builds the services, and interrupts it as Ctrl-C does as soon as that is done. Gives what it has said
-    /// since.
+    /// Runs a command that builds the services, and sends it SIGINT once the build is done. Returns its stderr from
+    /// then on.
     pub(crate) fn interrupt(&mut self, words: &[&str]) -> String {
         let mut command = binary::command();
         command.args(words).current_dir(self.shop()).env("CARGO_TARGET_DIR", binary::target());
@@ -91,7 +91,7 @@ impl Scenario {
         let mut lines = BufReader::new(child.stderr.take().expect("it is piped")).lines();
         while !lines.next().expect("it builds").expect("it is text").contains("Built") {}
         let status = poll::until("the command ends", 60, || {
-            // What comes before it listens is lost.
+            // Repeat the signal, because one that arrives before the command handles signals is lost.
             send(child.id(), Signal::INT);
             child.try_wait().expect("it can be waited for").ok_or_else(|| "it runs".to_owned())
         });
@@ -99,7 +99,7 @@ impl Scenario {
         lines.map(|line| line.expect("it is text") + "\n").collect()
     }
 
-    /// What `status --format json` says, once `is_expected` holds for it.
+    /// Polls `status --format json` until `is_expected` accepts the status, and returns that status.
     pub(crate) fn status_until(&mut self, what: &str, seconds: u64, is_expected: impl Fn(&Value) -> bool) -> Value {
         self.up();
         let shop = self.shop();
@@ -121,7 +121,7 @@ impl Scenario {
         pid_in(&status, name).expect("it runs")
     }
 
-    /// Kills a process as nothing but `kill -9` does, and waits until another one is ready in its place.
+    /// Kills a process with SIGKILL, and waits until its replacement is ready.
     pub(crate) fn kill(&mut self, name: &str) {
         let pid = self.pid(name);
         send(pid, Signal::KILL);
@@ -130,7 +130,7 @@ impl Scenario {
         });
     }
 
-    /// Where a process serves HTTP.
+    /// The base URL of a process's HTTP port.
     pub(crate) fn http(&mut self, name: &str) -> String {
         let status = self.status_until(&format!("{name} has a port"), 60, |status| process(status, name).is_some());
         let ports = &process(&status, name).expect("it is there")["ports"];
@@ -138,19 +138,19 @@ impl Scenario {
         format!("http://127.0.0.1:{}", http.expect("it serves HTTP")["number"])
     }
 
-    /// Ends whatever still runs.
+    /// Stops all systems that are still running.
     pub(crate) fn end(&mut self) {
         self.up = None;
         self.parcels = None;
     }
 }
 
-/// Starts `up` and waits until it says that everything is ready.
+/// Starts `up`, and waits until it reports that everything is ready.
 pub(crate) fn started(folder: &Path, words: &[&str]) -> Up {
     ready(Up::start(folder, words))
 }
 
-/// The same with a console, which most test cases do without.
+/// Like [`start_up`], with the console, which most tests do not need.
 pub(crate) fn started_with_console(folder: &Path, words: &[&str]) -> Up {
     ready(Up::start_with(folder, words, &[WITH_CONSOLE]))
 }
@@ -178,7 +178,7 @@ pub(crate) fn phase_in<'a>(status: &'a Value, name: &str) -> &'a str {
     process(status, name).and_then(|process| process["phase"].as_str()).unwrap_or_default()
 }
 
-/// A process and when it began, because process ids are used again.
+/// A process id with the start time of its process, because process ids are reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Identity {
     pid: u32,
@@ -186,10 +186,11 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// The process that has this id now; none if none has, or if it has ended and waits to be forgotten.
+    /// The process that now has this id. `None` if there is no such process, or if it is a zombie.
     fn of(pid: u32) -> Option<Self> {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The name, in brackets, may hold anything; fields are counted after it. The state is field 3, the start 22.
+        // The name, in parentheses, may contain any character, so count the fields after it. Field 3 is the state, and
+        // field 22 the start time.
         let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
         let is_over = fields.first().is_none_or(|state| *state == "Z" || *state == "X");
         (!is_over).then_some(Self { pid, began: fields.get(19)?.parse().ok()? })
@@ -200,14 +201,14 @@ impl Identity {
     }
 }
 
-/// Every process in a status that lives now, the supervisor too.
+/// The live processes of a status, including the supervisor.
 pub(crate) fn processes(status: &Value) -> Vec<Identity> {
     let processes = status["processes"].as_array().into_iter().flatten().map(|process| &process["identity"]["pid"]);
     let all = processes.chain([&status["supervisor"]]);
     all.filter_map(|pid| Identity::of(u32::try_from(pid.as_u64()?).ok()?)).collect()
 }
 
-/// Claims that none of these processes lives.
+/// Asserts that none of these processes is alive.
 #[track_caller]
 pub(crate) fn all_gone(processes: &[Identity]) {
     let command = |process: &Identity| std::fs::read_to_string(format!("/proc/{}/cmdline", process.pid));

@@ -1,4 +1,4 @@
-//! Single services of a running system: stopped, started, with more instances, under another name.
+//! Stops, starts, scales and renames single services of a running system.
 
 use rustix::process::Signal;
 use serde_json::Value;

@@ -1,4 +1,4 @@
-//! The system ends, in order or not, and starts again.
+//! Graceful shutdowns, killed supervisors and restarts of the whole system.
 
 use std::fs;
 
@@ -71,7 +71,7 @@ pub(crate) fn ctrl_c_in_every_phase_leaves_nothing(scenario: &mut Scenario) {
         let running = processes(&status(&shop));
         up.interrupt();
         let code = up.wait_exit(60);
-        // Whoever is interrupted at work says so with 3; whoever has begun to serve stops in order.
+        // An interrupt during startup gives exit code 3. Once the system runs, it shuts down gracefully with 0.
         assert!([0, 3].contains(&code), "{phase} (line {seen}): {code}\n{}", up.text());
         all_gone(&running);
     }

@@ -1,4 +1,4 @@
-//! `up` where it cannot start: it says why, and leaves nothing behind.
+//! When `up` cannot start, it reports the cause and leaves nothing behind.
 
 use std::fs;
 use std::net::TcpListener;
@@ -13,7 +13,7 @@ pub(crate) fn up_says_who_has_a_port_that_is_taken(_: &mut Scenario) {
     let port = taken.local_addr().expect("it is bound").port();
     let state = shop.join(".topology/local");
     fs::create_dir_all(&state).expect("the folder is writable");
-    // A port that an earlier run chose is what clients know: it is never changed silently.
+    // Clients know the port that an earlier run chose, so `up` never changes it silently.
     fs::write(state.join("ports.json"), format!("{{\"registry\": {port}}}")).expect("the folder is writable");
     let outcome = binary::run_with(&shop, &["up"], &[("CARGO_TARGET_DIR", &binary::target())]).expect_code(3);
     for expected in [port.to_string(), std::process::id().to_string()] {
@@ -26,7 +26,8 @@ pub(crate) fn up_on_kafka_without_java_says_what_was_looked_for(_: &mut Scenario
     let empty = tempfile::tempdir().expect("a temporary folder can be made");
     let path = empty.path().to_string_lossy().into_owned();
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned());
-    // A build begins beside the search for Java. In the shared target directory it could clean the packages of a running shop.
+    // A build starts while `up` searches for Java. In the shared target directory, it could clean the packages of a
+    // running shop.
     let target = format!("{path}/target");
     let environment = [("PATH", &*path), ("JAVA_HOME", &path), ("CARGO", &cargo), ("CARGO_TARGET_DIR", &target)];
     let outcome = binary::run_with(&shop, &["up", "--any-port", "--env", "kafka"], &environment).expect_code(3);
@@ -37,7 +38,7 @@ pub(crate) fn up_on_kafka_without_java_says_what_was_looked_for(_: &mut Scenario
 
 pub(crate) fn up_on_an_unwritable_folder_says_so(_: &mut Scenario) {
     let shop = project::shop("live-unwritable");
-    // Permissions do not stop root, which CI may be; a file in the folder's place stops everyone.
+    // CI may run as root, which ignores permissions. A file in place of the directory fails for every user.
     fs::write(shop.join(".topology"), "").expect("the folder is writable");
     let outcome = binary::run(&shop, &["up"]).expect_code(3);
     assert!(outcome.stderr.contains(".topology"), "{}", outcome.transcript());

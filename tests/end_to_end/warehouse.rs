@@ -1,4 +1,4 @@
-//! The warehouse: processors whose tables refer to each other.
+//! The `warehouse` example: foreign-key joins, a global table and event time.
 
 use serde_json::Value;
 use topology_tests::poll;
@@ -6,7 +6,8 @@ use topology_tests::project::example;
 
 use crate::scenario::{Scenario, started};
 
-/// Its tests pass, and on a cluster a row that changes reaches those that refer to it, also after its processor was killed.
+/// The manifest's tests pass. On a cluster, an updated row reaches the rows that refer to it, even after the processor
+/// was killed.
 pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Scenario) {
     let folder = example("warehouse", "live-warehouse");
     let mut warehouse = Scenario::of(folder.clone(), started(&folder, &[]));
@@ -41,14 +42,15 @@ pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Scenario) {
             warehouse.run(&["topic", "tail", "receipts", "--from", "earliest", "--until-end"]).expect_code(0);
         if receipts.stdout.contains("2 x Salt") { Ok(()) } else { Err(receipts.stdout) }
     });
-    // Nobody commits how far a global table was read.
+    // No offsets are committed for a global table.
     let positions = warehouse.run(&["offsets", "show", "till"]).expect_code(0).stdout;
     assert!(positions.contains("sales") && !positions.contains("articles"), "{positions}");
     a_load_is_told_although_nothing_comes_after_it(&mut warehouse);
     warehouse.take_up().stop();
 }
 
-/// Its time is that of its value, and passes for a process that has not seen any record.
+/// The event time comes from a field of the value. The window closes even in a restarted process that has not received
+/// any record.
 fn a_load_is_told_although_nothing_comes_after_it(warehouse: &mut Scenario) {
     let delivery = r#"{"town": "Kiel", "pieces": 3, "left_at": "2026-01-01T00:00:07Z"}"#;
     warehouse
@@ -64,7 +66,7 @@ fn a_load_is_told_although_nothing_comes_after_it(warehouse: &mut Scenario) {
         })
     };
     assert_eq!(records(warehouse, "postage", "salt")[0]["value"], 500);
-    // Its key would lead to another partition.
+    // The flow chooses this partition; the hash of the key would give another.
     assert_eq!(records(warehouse, "vans", "salt")[0]["partition"], 1);
     warehouse.kill("shipping");
     let loads = records(warehouse, "loads", "Kiel");

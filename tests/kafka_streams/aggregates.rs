@@ -1,9 +1,9 @@
-//! What records come to, as text.
+//! Adapts the built-in aggregate functions to the string values that these tests compare.
 
 use runtime::codec::{Decode, Encode};
 use runtime::stream::aggregate::{Collect, Count, Max, Min, Sum};
 
-/// An aggregate whose value can be written.
+/// An aggregate function that takes strings, and formats its result as a string.
 pub(crate) trait Total: Encode + Decode + Clone + Default + Send + Sync + 'static {
     fn add(&mut self, value: Option<&str>);
     fn text(&self) -> String;

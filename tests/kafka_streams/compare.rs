@@ -1,4 +1,5 @@
-//! Runs the same random records through a flow of ours and a topology of Kafka Streams.
+//! Runs the same random records through one of our flows and through a Kafka Streams topology, and compares the
+//! outputs.
 
 use std::collections::BTreeMap;
 
@@ -11,36 +12,36 @@ use crate::oracle::Oracle;
 use crate::records::{Given, OUT, Random, Texts, Written};
 
 const INFO: ServiceInfo = ServiceInfo { topology: "tests", name: "streams" };
-/// How many random inputs each topology gets.
+/// The number of random inputs for each topology.
 const INPUTS: u64 = 6;
 
-/// How alike two outputs must be.
+/// What two outputs must have in common to count as equivalent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Alike {
-    /// The same records of each key in the same order.
+    /// Each key has the same records, in the same order.
     InOrder,
-    /// The same records of each key once everything is over.
+    /// Each key has the same records, in any order, once all windows have closed.
     InTheEnd,
-    /// The same changes of each row. A null where nothing is says nothing, and nor does a repetition.
+    /// Each row has the same changes. Repeated values, and tombstones for absent rows, are ignored.
     AsTables,
-    /// As tables, and a null before a new value says nothing either.
+    /// Like `AsTables`, but a tombstone directly before a new value is ignored too.
     AsSessions,
 }
 
-/// Fails if a flow writes something else than Kafka Streams does, and shows the shortest input that shows it.
+/// Asserts that a flow has the same output as Kafka Streams. A failure shows the input, shrunk to a minimal one.
 #[track_caller]
 pub(crate) fn agree<S: State>(part: fn() -> Part<S>, topology: &Value, random: Random, alike: Alike) {
     agree_with(|processor| processor.part(part()), topology, random, alike);
 }
 
-/// As [`agree`], for flows of several parts.
+/// Like [`assert_agrees`], for a flow with several sub-topologies.
 #[track_caller]
 pub(crate) fn agree_with(flow: impl Fn(Processor) -> Processor, topology: &Value, random: Random, alike: Alike) {
     let oracle = Oracle::shared();
     let compare = |records: &[Given]| {
         let records = &alike.input(records);
         let theirs = alike.view(oracle.written(topology, records));
-        // How many records are committed together must make no difference either.
+        // The number of records in a commit must not change the output either.
         let mut ours = random.together.iter().map(|together| alike.view(run(&flow, records, *together)));
         let other = ours.find(|ours| *ours != theirs);
         (!theirs.is_empty(), other.map(|ours| (ours, theirs)))
@@ -68,7 +69,7 @@ pub(crate) fn agree_with(flow: impl Fn(Processor) -> Processor, topology: &Value
     assert!(has_written, "{topology} has written nothing at all");
 }
 
-/// What a flow writes when so many records in a row are handled together.
+/// The output of a flow that processes up to `batch_size` consecutive records of a topic in one batch.
 fn run(flow: &impl Fn(Processor) -> Processor, records: &[Given], together: usize) -> Vec<Written> {
     let mut harness = Harness::from(flow(Processor::new(INFO, "streams")).sink(OUT));
     for row in records.chunk_by(|one, next| one.topic == next.topic).flat_map(|row| row.chunks(together)) {
@@ -94,7 +95,7 @@ fn message(given: &Given) -> Message<String, Option<String>> {
 }
 
 impl Alike {
-    /// The records, and what makes everything before them be over if that is wanted.
+    /// The input records. For `AfterClose`, records with much later timestamps follow, which close all windows.
     fn input(self, records: &[Given]) -> Vec<Given> {
         let last = |(topic, time)| Given { topic, key: "end".to_owned(), value: Some("end".to_owned()), time };
         let last = [("left", 100_000), ("right", 200_000), ("left", 300_000)].map(last);
@@ -102,7 +103,7 @@ impl Alike {
         records.iter().cloned().chain(last).collect()
     }
 
-    /// The part of an output that is compared, by key.
+    /// Groups an output by key, and removes the differences that this equivalence ignores.
     fn view(self, written: Vec<Written>) -> BTreeMap<String, Vec<Written>> {
         let mut keys: BTreeMap<_, Vec<Written>> = BTreeMap::new();
         for record in written {

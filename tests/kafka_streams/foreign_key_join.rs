@@ -1,4 +1,4 @@
-//! Joins of tables by a key in the rows on the left: their first letter.
+//! Foreign-key joins. The foreign key of a left row is its first character.
 
 use runtime::format::{Plain, Utf8};
 use runtime::stream::references::{Answer, Question, References, ask};
@@ -95,7 +95,8 @@ fn rows_that_refer_to_others_are_joined_with_them() {
         let value = |random: &mut fastrand::Rng, number: usize| {
             format!("{}{number}", random.choice(["a", "b", "-"]).unwrap_or_default())
         };
-        // The oracle answers before it takes another record; with several at once, late answers come to nothing.
+        // The oracle completes each subscription before it takes the next record. In a larger batch, stale responses
+        // are discarded, so the outputs would differ.
         let random =
             Random { topics: &["left", "right"], nulls: 2, late: 0, together: &[1], value, ..Random::default() };
         let flow = |processor: runtime::Processor| {

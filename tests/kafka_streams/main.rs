@@ -1,22 +1,23 @@
-//! The operators of stream processors beside those of Kafka Streams, over random records.
+//! Compares the stream operators with those of Kafka Streams, on random records.
 //!
-//! * A module for each kind of operator has flows as generated code has them, and the topologies that they must agree with.
-//! * `compare` runs both and shows the shortest input that tells them apart; `oracle` is Kafka Streams' own test driver.
-//! * `records` are what goes in and comes out, and `aggregates` what they come to.
+//! * Each operator has a module, with flows written as generated code is, and the topologies that they must agree with.
+//! * `compare` runs both sides and shrinks an input on which they differ. `oracle` runs Kafka Streams'
+//!   `TopologyTestDriver`.
+//! * `records` defines the input and output records, and `aggregates` adapts the aggregate functions to them.
 //! * `updates` compares whole generated flows with batch computations instead.
 //!
-//! Where we differ on purpose:
+//! Intentional differences:
 //!
-//! | Kafka Streams | here | how that is compared |
+//! | Kafka Streams | this runtime | how the tests allow for it |
 //! |---|---|---|
-//! | each record of a session retracts it, even if it stays the same | a session is retracted when another takes its place | `Alike::AsSessions` |
-//! | a session that was told as final can be merged and told again while its store keeps it | it is over | no record is later than the grace |
-//! | streams that are joined keep records for as long as the window is, each by its own clock | for as long as one can come for them, by the clock of both | no record is later than the grace, and windows have two sides |
-//! | a late record that nothing has come for is told at once, and again if something comes | once, when the grace is over | no record is later than the window |
-//! | a versioned table discards every row that is older than its history | only one that a later row of its key has replaced by then | no record is later than the history |
-//! | a table tells that a row is gone which never was | nothing | `Alike::AsTables` |
-//! | a row that refers to no other any more is gone at the later time of both | at its own | records come in order |
-//! | the first record of a sliding window can be told twice | once | `Alike::AsTables` |
+//! | every record retracts its session, even if the window stays the same | a session is retracted only when another replaces it | `Equivalence::AsSessions` |
+//! | a session that was emitted as final can be merged and emitted again while its store retains it | a final session stays closed | lateness is at most the grace period |
+//! | each side of a stream join retains records for the length of the window, by its own stream time | records are retained while a match can still arrive, by the stream time of both sides | lateness is at most the grace period, and windows extend in both directions |
+//! | a late record without a match is emitted at once, and again if a match arrives | it is emitted once, when the grace period ends | lateness is at most the window |
+//! | a versioned table discards every row that is older than its history retention | it discards such a row only if a later row of its key had replaced it by then | lateness is at most the history retention |
+//! | a table emits a tombstone for a row that never existed | it emits nothing | `Equivalence::AsTables` |
+//! | when a row loses its foreign key, the tombstone has the later timestamp of the two joined rows | it has the timestamp of that row | records arrive in order |
+//! | the first record of a sliding window can be emitted twice | it is emitted once | `Equivalence::AsTables` |
 
 #![expect(clippy::ref_option, clippy::unnecessary_wraps, reason = "the steps of flows have one signature")]
 

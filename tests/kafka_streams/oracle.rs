@@ -1,4 +1,4 @@
-//! Kafka Streams' own test driver: one process that answers every case.
+//! Runs Kafka Streams' `TopologyTestDriver` in one JVM, which serves all tests.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -43,8 +43,8 @@ impl Oracle {
         Self { _process: process, pipes: Mutex::new(Pipes { questions, answers }) }
     }
 
-    /// What Kafka Streams writes for these records. `topology` names one of `tests/peers/java/StreamsOracle.java` and has its
-    /// settings.
+    /// The output of Kafka Streams for these records. `topology` has the name and the settings of a topology in
+    /// `tests/peers/java/StreamsOracle.java`.
     pub(crate) fn written(&self, topology: &Value, records: &[Given]) -> Vec<Written> {
         let mut question = topology.clone();
         question["records"] =

@@ -1,11 +1,11 @@
-//! Records that go in and come out, and random ones.
+//! The input and output records of these tests, and a generator of random input.
 
 use std::fmt;
 
 use runtime::Topic;
 use runtime::format::{Nullable, Utf8};
 
-/// Everything is text here, and values may be missing.
+/// A topic with string keys and nullable string values.
 pub(crate) type Texts = Topic<Utf8, Nullable<Utf8>>;
 
 pub(crate) const LEFT: Texts = Topic::new("left");
@@ -41,18 +41,18 @@ impl fmt::Debug for Written {
     }
 }
 
-/// What random records are like.
+/// The parameters of a random input.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Random {
     pub(crate) topics: &'static [&'static str],
     pub(crate) keys: &'static [&'static str],
-    /// How far a record can lie behind the latest one, in milliseconds.
+    /// The maximum lateness of a record, in milliseconds behind the latest timestamp.
     pub(crate) late: i64,
-    /// How far time goes on between two records.
+    /// The maximum time between two records, in milliseconds, apart from occasional gaps.
     pub(crate) step: i64,
-    /// How many of ten records have no value.
+    /// How many records in ten have a null value.
     pub(crate) nulls: u8,
-    /// How many of them are handled and committed at once, in one run each.
+    /// The numbers of records that are processed and committed together. The flow runs once for each.
     pub(crate) together: &'static [usize],
     pub(crate) value: fn(&mut fastrand::Rng, usize) -> String,
 }
@@ -71,12 +71,12 @@ impl Default for Random {
     }
 }
 
-/// Another letter for each of 26 records.
+/// A value that cycles through the 26 letters.
 pub(crate) fn letter(_: &mut fastrand::Rng, number: usize) -> String {
     char::from(b'a' + u8::try_from(number % 26).expect("it is less than 26")).to_string()
 }
 
-/// A digit.
+/// A random digit.
 pub(crate) fn digit(random: &mut fastrand::Rng, _: usize) -> String {
     random.u8(0..10).to_string()
 }
@@ -86,7 +86,7 @@ impl Random {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut now = random.i64(0..30);
         let record = |number| {
-            // Most records come in order, some at the same time, and now and then there is a gap.
+            // Most records are in order, some have the same timestamp, and occasionally there is a gap.
             now += if random.u8(0..12) == 0 { random.i64(0..8 * self.step) } else { random.i64(0..=self.step) };
             let behind = if random.bool() { 0 } else { random.i64(0..=self.late) };
             Given {

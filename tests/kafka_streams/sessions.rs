@@ -1,4 +1,4 @@
-//! Sessions.
+//! Session windows.
 
 use runtime::format::Utf8;
 use runtime::stream::aggregate::Collect;

@@ -1,4 +1,4 @@
-//! Joins of two streams.
+//! Stream-stream joins.
 
 use runtime::format::Utf8;
 use runtime::stream::{Join, Pair, Pairs, Part, State, Store, Within};
@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::compare::{Alike, agree};
 use crate::records::{LEFT, OUT, RIGHT, Random};
 
-/// `JOIN` is 0 for an inner join, 1 for a left one and 2 for an outer one.
+/// `JOIN` is 0 for an inner join, 1 for a left join and 2 for an outer join.
 struct Kept<const JOIN: usize, const BEFORE: i64, const AFTER: i64, const GRACE: i64>(Pairs<Utf8, String, String>);
 
 impl<const JOIN: usize, const BEFORE: i64, const AFTER: i64, const GRACE: i64> State

@@ -1,4 +1,4 @@
-//! Changes that are held back: `suppress`.
+//! `suppress`, which delays and coalesces the updates of a table.
 
 use runtime::format::Utf8;
 use runtime::stream::{Held, Hold, Part, State, Store};

@@ -1,4 +1,4 @@
-//! Tables, and joins with them.
+//! Tables: filters, regrouping, cogroups, and stream-table and table-table joins.
 
 use runtime::format::Utf8;
 use runtime::stream::aggregate::Collect;
@@ -39,7 +39,7 @@ const RANDOM: Random = Random {
     value: crate::records::letter,
 };
 
-/// What a join makes of rows that can be missing.
+/// Computes the result of a join from two rows, either of which may be absent.
 type Joiner = fn(Option<&String>, Option<&String>) -> Option<String>;
 
 fn text(row: Option<&String>) -> &str {
@@ -57,7 +57,7 @@ fn write(key: &str, change: Option<Change<String>>, output: &mut Output) -> Resu
     output.at(change.time, |output| output.send(&OUT, key, &change.new))
 }
 
-/// A record of a stream meets a table on the right.
+/// Joins a stream record with the table on the right.
 fn record<const JOIN: usize>(
     key: &str,
     value: &Option<String>,
@@ -98,7 +98,7 @@ fn filter(key: &str, value: &Option<String>, kept: &mut Kept, output: &mut Outpu
     write(key, change.then(|row| Some(row.clone()).filter(|row| row.as_str() < "5")), output)
 }
 
-/// Groups rows by their first letter, and keeps the rest of each.
+/// Groups rows by their first character, and collects the rest of each row.
 fn group(key: &str, value: &Option<String>, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
     let change = kept.left.change(key, output.time(), value.clone());
     for (group, Change { old, new, time }) in change.by(|row| row[..1].to_owned()) {
@@ -117,7 +117,7 @@ fn group(key: &str, value: &Option<String>, kept: &mut Kept, output: &mut Output
     Ok(())
 }
 
-/// Adds a record of one of two streams to what both have come to.
+/// Adds a record of either stream to the aggregate that both streams share.
 fn cogroup<const IS_LEFT: bool>(
     key: &str,
     value: &Option<String>,
@@ -158,7 +158,7 @@ fn joins_of_tables_have_the_same_rows() {
 #[test]
 fn a_filtered_table_has_the_same_rows() {
     let random = Random { topics: &["left"], value: crate::records::digit, ..RANDOM };
-    // A table of a stream is kept as one of a topic is.
+    // A table from `to_table` is stored like a table that is read from a topic.
     for topology in ["filter", "to-table"] {
         agree(|| Part::new().input(LEFT, filter), &json!({"topology": topology}), random, Alike::AsTables);
     }

@@ -30,7 +30,7 @@ const RANKS: &str = r#"{"type": "record", "name": "Ranks", "fields": [
     {"name": "low", "type": ["null", "long"], "default": null}, {"name": "high", "type": ["null", "long"], "default": null},
     {"name": "n", "type": "long", "default": 0}, {"name": "top", "type": {"type": "array", "items": "long"}, "default": []}]}"#;
 
-/// A format that state stores cannot hold as it is.
+/// A JSON Schema type, which state stores cannot hold directly.
 const TOTAL: &str = r#"{"$schema": "http://json-schema.org/draft-07/schema#", "title": "Total", "type": "object",
     "properties": {"n": {"type": "integer"}}, "required": ["n"], "additionalProperties": false}"#;
 
@@ -44,13 +44,14 @@ struct Input {
     sales: Vec<(String, i64, i64)>,
     /// The keys and times of the records of `stock` that have a value.
     deliveries: Vec<(String, i64)>,
-    /// The final rows of three tables. A row of `bosses` names another one.
+    /// The final rows of three tables. The value of a row of `bosses` is the key of another row.
     stock: Rows,
     prices: Rows,
     bosses: Rows<String>,
 }
 
-/// Random records, and what they amount to. Sales are out of order by less than the grace of the windows.
+/// Random records for a manifest test, and the same data as an [`Input`]. Sales are out of order by less than the grace
+/// period of the windows.
 fn draw(seed: u64) -> (Vec<Value>, Input) {
     let (mut random, mut given, mut input) = (fastrand::Rng::with_seed(seed), Vec::new(), Input::default());
     let mut now = 10;

@@ -1,4 +1,4 @@
-//! Joins with the rows that were valid at the time of a record.
+//! Temporal joins: a record is joined with the row of a versioned table that was valid at the record's timestamp.
 
 use runtime::format::Utf8;
 use runtime::stream::{Part, State, Store, Versions};

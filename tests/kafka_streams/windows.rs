@@ -22,7 +22,7 @@ impl<T: Total, const SIZE: i64, const EVERY: i64, const GRACE: i64> State for Ke
     }
 }
 
-/// The key of a window, as the oracle writes it.
+/// The key of a window, in the format of the oracle.
 pub(crate) fn named(key: &str, window: Window) -> String {
     format!("{key}@{}..{}", window.start.0, window.end.0)
 }
@@ -58,7 +58,7 @@ fn last<T: Total, const SIZE: i64, const EVERY: i64, const GRACE: i64>(
     Ok(())
 }
 
-/// Compares windows of this shape, eager and final.
+/// Compares windows of this shape, with both eager and final emission.
 fn agrees<T: Total, const SIZE: i64, const EVERY: i64, const GRACE: i64>(what: &str, random: Random) {
     let topology =
         |emit| json!({"topology": "windows", "size": SIZE, "every": EVERY, "grace": GRACE, "emit": emit, "what": what});

@@ -1,7 +1,8 @@
-//! Aggregates, killed at random under load: accounts that send money to each other, and a caller that waits for each answer.
+//! Event-sourced aggregates under load and random kills: accounts that transfer money, and a caller that waits for each
+//! reply.
 //!
-//! Whatever crashes, no money is lost or made: what leaves an account arrives once, an account never sends what it has not, and
-//! what somebody was told, or asked for again because he was told nothing, has happened once.
+//! Whatever crashes, the total balance stays constant. Each transfer is credited once, and no account is overdrawn. A
+//! command takes effect once, whether it was acknowledged at once or retried after a missing reply.
 #![expect(
     clippy::print_stdout,
     reason = "a service says to the test what it does, and a long run is made for its figures"
@@ -32,12 +33,12 @@ const EVENTS: Topic<Utf8, Utf8> = Topic::new("account-events");
 const CHANGELOG: &str = "accounts-state-changelog";
 
 const PARTITIONS: i32 = 6;
-/// By murmur2.
+/// One key for each partition, under the murmur2 partitioner.
 pub(crate) const KEY_OF_EACH_PARTITION: [&str; 6] = ["a0", "a14", "a9", "a2", "a4", "a1"];
 const ACCOUNTS: i64 = 40;
-/// What each account has at first.
+/// The opening balance of each account.
 const BEGINNING: i64 = 500;
-/// The account of the caller.
+/// The account that the caller deposits into.
 const TILL: &str = "till";
 
 /// An account. Its commands are `send ORDER TO AMOUNT`, `credit ORDER AMOUNT` and `deposit NUMBER`.
@@ -69,7 +70,7 @@ impl Rules for Account {
     }
 }
 
-/// By how much an event changes a balance.
+/// The amount by which an event changes a balance.
 fn change(event: &str) -> i64 {
     let amount = || event.rsplit(' ').next().and_then(|amount| amount.parse::<i64>().ok()).unwrap_or_default();
     match event.split(' ').next() {
@@ -103,7 +104,7 @@ impl State for Accounts {
     }
 }
 
-/// The service that has the accounts.
+/// The aggregate service.
 pub(crate) fn account(info: ServiceInfo) -> ExitCode {
     let ask = |id: &str, command: &str, state: &mut Accounts, output: &mut Output| {
         let events = state.accounts.decide::<Account>(id, command, output).into_iter();
@@ -121,7 +122,7 @@ pub(crate) fn account(info: ServiceInfo) -> ExitCode {
         .run()
 }
 
-/// The service that makes commands: of orders, and of money that has left an account.
+/// The processor that turns each order into a `send` command, and each `sent` event into a `credit` command.
 pub(crate) fn transfers(info: ServiceInfo) -> ExitCode {
     Processor::new(info, "transfers").exactly_once().flow(ORDERS, order).flow(EVENTS, sent).sink(COMMANDS).run()
 }
@@ -139,7 +140,7 @@ fn sent(_: &str, event: &str, output: &mut Output) -> Result<(), HandlerError> {
     output.send(&COMMANDS, to, &format!("credit {order} {amount}"))
 }
 
-/// The service that deposits something and waits for the answer, again and again. It says how often it was told that it has.
+/// The service that sends deposits in a loop, and waits for each reply. It prints every acknowledged deposit.
 pub(crate) fn caller(info: ServiceInfo) -> ExitCode {
     ProducerService::new(info).topic(COMMANDS).asks(COMMANDS, "accounts").run(deposit)
 }
@@ -169,7 +170,7 @@ pub(crate) fn accounts_come_through_kills_on_apache_kafka() {
     survive("Apache Kafka", clusters::apache(), "account", 4);
 }
 
-/// They would write events with versions that they have had.
+/// With empty state, the aggregates would reuse versions that their events already have.
 pub(crate) fn accounts_do_not_begin_anew_when_their_changelog_is_lost() {
     let cluster = admin::cluster();
     make_topics(&cluster);
@@ -185,7 +186,7 @@ pub(crate) fn accounts_do_not_begin_anew_when_their_changelog_is_lost() {
     assert!(said.contains("would reset these aggregates") && said.contains("`topology aggregates rebuild`"), "{said}");
 }
 
-/// Only the broker knows the limit, so the first refusal arrives when the command can no longer be undone.
+/// Only the broker knows the size limit, so the first rejection arrives when the command can no longer be rolled back.
 pub(crate) fn a_command_whose_state_the_changelog_refuses_is_rejected() {
     let cluster = admin::cluster();
     make_topics(&cluster);
@@ -200,7 +201,7 @@ pub(crate) fn a_command_whose_state_the_changelog_refuses_is_rejected() {
     assert_eq!(events(&cluster), [("ada".to_owned(), "deposited 1".to_owned())], "{said}");
 }
 
-/// A producer with another partitioner than murmur2 does that.
+/// A producer with a partitioner other than murmur2 writes commands to the wrong partitions.
 pub(crate) fn commands_in_any_partition_reach_the_one_aggregate_of_their_key() {
     let cluster = admin::cluster();
     make_topics(&cluster);
@@ -213,8 +214,9 @@ pub(crate) fn commands_in_any_partition_reach_the_one_aggregate_of_their_key() {
     account.end_well();
 }
 
-/// An instance commits the positions of its partitions when it gets them, so that others find it. That commit is held up here until
-/// another instance has some of the partitions, and has handled commands in them.
+/// An instance commits the offsets of newly assigned partitions, so that other instances find its address in the
+/// metadata. This test delays that commit until another instance owns some of the partitions, and has processed
+/// commands in them.
 pub(crate) fn an_instance_takes_back_nothing_in_partitions_that_it_has_given_up() {
     let cluster = admin::cluster();
     make_topics(&cluster);
@@ -248,8 +250,8 @@ pub(crate) fn create_aggregate_topics(cluster: &dyn admin::Servers) {
     admin::create(cluster, CHANGELOG, PARTITIONS, &[("cleanup.policy", "compact")]);
 }
 
-/// Kills brokers and instances so many times under load, and looks for every cent. Events stay, so what was wrong after any of the kills
-/// is wrong in the end.
+/// Kills brokers and instances under load for `rounds` rounds, and then audits every balance. Events are never deleted,
+/// so an error after any kill is still visible at the end.
 fn survive(name: &str, mut cluster: impl Mortal, role: &'static str, times: usize) {
     let (times, seed) = (number("TOPOLOGY_TEST_KILLS", times), number("TOPOLOGY_TEST_SEED", 7));
     make_topics(&cluster);
@@ -267,7 +269,7 @@ fn survive(name: &str, mut cluster: impl Mortal, role: &'static str, times: usiz
             let said = || fleets.iter().map(Fleet::last_words).collect::<String>();
             if now > before { Ok(()) } else { Err(format!("{now}: {}", said())) }
         });
-        // The moment of the kill is what is tried.
+        // The pause randomizes the moment of the kill.
         thread::sleep(Duration::from_millis(random.u64(..300)));
         match time % 5 {
             4 => cluster.kill(random.usize(..3)),
@@ -303,7 +305,7 @@ fn survive(name: &str, mut cluster: impl Mortal, role: &'static str, times: usiz
     assert_eq!(gained, 0, "{balances:?}");
     let mut deposited: Vec<&str> =
         events.iter().map(|(_, event)| event.as_str()).filter(|event| event.starts_with("deposited ")).collect();
-    // The caller may have ended before its last answer.
+    // The caller may have stopped before its last reply, so some deposits can be unacknowledged.
     assert!(told.iter().all(|told| deposited.contains(told)), "what a caller was told has happened");
     deposited.sort_unstable();
     assert!(deposited.windows(2).all(|pair| pair[0] != pair[1]), "each deposit has happened once: {deposited:?}");
@@ -311,18 +313,19 @@ fn survive(name: &str, mut cluster: impl Mortal, role: &'static str, times: usiz
     println!("{name}, seed {seed}, {times} blows: {orders} orders, {answers} answers, {gave_up} ended by themselves");
 }
 
-/// How many orders are for something.
+/// The number of orders with a nonzero amount. The others are rejected without an event.
 fn expected(orders: usize) -> usize {
     (0..orders).filter(|order| order % 7 != 0).count()
 }
 
-/// Every event, by account and in order.
+/// All events as pairs of account and event, in order for each account.
 fn events(cluster: &dyn admin::Servers) -> Vec<(String, String)> {
     let text = |bytes| String::from_utf8(bytes).expect("it is a text");
     admin::committed_pairs(cluster, EVENTS.name()).into_iter().map(|(id, event)| (text(id), text(event))).collect()
 }
 
-/// What accounts have at the end, but for the caller's. None has ever had less than nothing, and each order was decided about once.
+/// The final balances of all accounts except the caller's. Asserts that no balance was ever negative, and that each
+/// order was decided once.
 fn balances(events: &[(String, String)]) -> BTreeMap<&str, i64> {
     let (mut balances, mut decided) = (BTreeMap::new(), BTreeMap::new());
     for (account, event) in events.iter().filter(|(account, _)| account != TILL) {

@@ -1,6 +1,7 @@
-//! Services on clusters with an authorizer: each is a principal with the rights that follow from a manifest, and no others.
+//! Services on clusters with an authorizer. Each service is a principal with exactly the ACLs that are derived from a
+//! manifest.
 //!
-//! `cargo test --workspace --features topology-tests/tls --test services -- services_need_each`
+//! `cargo test --workspace --features topology-tests/tls --test services -- derived_acls_are_`
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -31,7 +32,7 @@ use crate::{admin, outbox};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What the services of this binary would be generated from.
+/// A manifest that describes the services of this binary.
 const MANIFEST: &str = r"
 topology: tests
 version: 1
@@ -72,7 +73,7 @@ consumers:
 access: {}
 ";
 
-/// The services that read or make something of their own, each with its role.
+/// The name and role of each service except `writer`, which only produces and is started last.
 const SERVICES: [(&str, &str); 7] = [
     ("account", "account"),
     ("bank", "bank"),
@@ -88,7 +89,8 @@ const AUTHORIZER: [(&str, &str); 2] = [
     ("super.users", "User:ANONYMOUS"),
 ];
 
-/// A cluster: where people reach it who may do everything, and where clients say who they are.
+/// The bootstrap servers of a cluster with an authorizer: a listener for the super user, and a SASL listener for
+/// services.
 struct Guarded {
     open: String,
     sasl: String,
@@ -120,7 +122,7 @@ pub(crate) fn services_need_each_derived_right_on_apache_kafka() {
     prove(&cluster, &rights);
 }
 
-/// The rights that Kafka's own tool finds, each as its resource and its entry.
+/// The ACLs that Kafka's `AclCommand` lists, each as its resource pattern and its entry.
 fn listed(cluster: &Guarded) -> BTreeSet<String> {
     let distribution = distribution();
     let mut tool = Command::new(&distribution.java.program);
@@ -134,7 +136,7 @@ fn listed(cluster: &Guarded) -> BTreeSet<String> {
     entries.collect()
 }
 
-/// A right of the plan in the words of that tool.
+/// Formats an ACL of the plan as `AclCommand` prints it.
 fn as_listed(right: &Value) -> String {
     let text = |key: &str| right[key].as_str().expect("it is text");
     let [resource, pattern, operation] = ["resource", "pattern", "operation"].map(|key| text(key).to_uppercase());
@@ -146,7 +148,7 @@ fn as_listed(right: &Value) -> String {
     )
 }
 
-/// The users of all services; each has its name as its password.
+/// The user of each service. A user's password is its name.
 fn names() -> impl Iterator<Item = String> {
     SERVICES.iter().map(|(name, _)| *name).chain(["writer"]).map(|name| format!("tests-{name}"))
 }
@@ -164,7 +166,7 @@ fn prove(cluster: &Guarded, rights: &[Value]) {
     }
 }
 
-/// Grants what follows from the manifest, which nothing is to be added to then. Gives the rights as the plan has them.
+/// Applies the manifest, and asserts that the next plan is empty. Returns the plan steps that create ACLs.
 fn apply(cluster: &Guarded) -> Vec<Value> {
     let folder = project::manifest(MANIFEST);
     let rules = "impl crate::Aggregate for crate::Account {}";
@@ -178,7 +180,7 @@ fn apply(cluster: &Guarded) -> Vec<Value> {
     steps.filter(|step| step["kind"] == "grant_right").cloned().collect()
 }
 
-/// Lets every service do all that it does.
+/// Runs every service through all of its operations, which shows that the ACLs are sufficient.
 fn work(cluster: &Guarded) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let database = format!("sqlite://{}/bank.db?mode=rwc", folder.path().display());
@@ -212,7 +214,7 @@ fn work(cluster: &Guarded) {
         });
     }
     let [.., counter, fragile] = services;
-    // Others would stop at it.
+    // The counter would stop at the record `panic`, which is not a number.
     drop(counter.end_well());
     fragile.wait_for("handled 3 at", 1);
     admin::write(&cluster.open, "orders", 0, &["panic"]);
@@ -224,7 +226,7 @@ fn work(cluster: &Guarded) {
     writer.wait_for("written 100, refused 0, others 0", 1);
 }
 
-/// Grants or revokes a right of the plan, as it is there.
+/// Creates or deletes an ACL of the plan.
 fn change(cluster: &Guarded, right: &Value, grants: bool) {
     let text = |key: &str| StrBytes::from_string(right[key].as_str().expect("it is text").to_owned());
     let number =
@@ -248,7 +250,7 @@ fn change(cluster: &Guarded, right: &Value, grants: bool) {
     assert_eq!(answer.filter_results[0].matching_acls.len(), 1, "{right}");
 }
 
-/// Does what one of these rights allows, as its principal.
+/// Attempts the operation that `acl` allows, as its principal.
 async fn ask(cluster: &Guarded, right: &Value, rights: &[Value]) -> KafkaResult<()> {
     let text = |key: &str| right[key].as_str().expect("it is text");
     let (name, user) = (text("name"), text("principal").trim_start_matches("User:"));

@@ -1,4 +1,4 @@
-//! Partitions that are added under a running stateful processor with a dead-letter queue.
+//! Partitions that are added while a stateful processor with a dead-letter queue is running.
 
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ pub(crate) fn the_old_partitions_keep_running() {
     let environment =
         [("TOPOLOGY_KAFKA_TOPIC_METADATA_REFRESH_INTERVAL_MS", "300"), ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200")];
     let meter = Service::start("meter", &cluster, &environment);
-    // With murmur2, these keys are in the same partitions among two and among four.
+    // With murmur2, these keys are in the same partitions whether there are two or four.
     let process_round = |round: i64| {
         for (partition, key) in [(0, "m1"), (1, "m5")] {
             admin::write_keyed(&cluster, READINGS.name(), partition, key, "1");

@@ -1,4 +1,4 @@
-//! What somebody else does to the cluster meanwhile: topics that come and go, and records in them.
+//! Admin, producer and consumer calls with which tests change and inspect a cluster while services run.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,15 +20,15 @@ use topology_tests::kafka::Kafka;
 use topology_tests::poll;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// How long a cluster may take that is looked at again if it does not answer.
+/// The timeout of a request that is retried if it fails.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A cluster, as far as its clients know it.
+/// A cluster, as its clients see it.
 pub(crate) trait Servers {
     /// Every broker's address, comma-separated.
     fn servers(&self) -> String;
 
-    /// The variables that every service on this cluster gets. They override those of a test.
+    /// The environment variables of every service on this cluster. They override those of a test.
     fn variables(&self) -> &'static [(&'static str, &'static str)] {
         &[]
     }
@@ -52,7 +52,7 @@ impl Servers for Cluster {
     }
 }
 
-/// A small cluster that begins without waiting for more members.
+/// An embedded cluster with one broker, and no initial rebalance delay.
 pub(crate) fn cluster() -> Cluster {
     cluster_with(&[])
 }
@@ -103,7 +103,7 @@ pub(crate) fn grow(cluster: &dyn Servers, topic: &str, partitions: usize) {
     });
 }
 
-/// Sets what the topic takes at most.
+/// Sets the topic's `max.message.bytes`.
 pub(crate) fn limit(cluster: &dyn Servers, topic: &str, bytes: &str) {
     administer(cluster, async |admin, options| {
         let config = AlterConfig::new(ResourceSpecifier::Topic(topic)).set("max.message.bytes", bytes);
@@ -140,29 +140,29 @@ pub(crate) fn write_keyed(cluster: &dyn Servers, topic: &str, partition: i32, ke
     producer.flush(TIMEOUT).expect("the record is written");
 }
 
-/// The topics that the cluster has.
+/// The names of all topics.
 pub(crate) fn topics(cluster: &dyn Servers) -> Vec<String> {
     let consumer: BaseConsumer = client(cluster).create().expect("a client can be made");
     let metadata = consumer.fetch_metadata(None, TIMEOUT).expect("the cluster answers");
     metadata.topics().iter().map(|topic| topic.name().to_owned()).collect()
 }
 
-/// The offset behind the last record of a partition.
+/// The end offset of a partition.
 pub(crate) fn end(cluster: &dyn Servers, topic: &str, partition: i32) -> i64 {
     let consumer: BaseConsumer = client(cluster).create().expect("a client can be made");
     consumer.fetch_watermarks(topic, partition, TIMEOUT).expect("the cluster answers").1
 }
 
-/// How far a group is in a topic.
+/// The progress of a consumer group in a topic.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Standing {
-    /// The positions of its partitions, added up.
+    /// The sum of the committed offsets. A partition without one contributes its log start offset.
     pub(crate) position: i64,
-    /// How many records are not committed.
+    /// The sum of the lags of all partitions.
     pub(crate) lag: i64,
 }
 
-/// How far a group is, unless the cluster does not answer at the moment.
+/// The progress of a group. Fails if the cluster does not respond at the moment.
 pub(crate) fn standing(cluster: &dyn Servers, group: &str, topic: &str) -> Result<Standing, String> {
     let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be made");
     let text = |error: KafkaError| error.to_string();
@@ -180,7 +180,7 @@ pub(crate) fn standing(cluster: &dyn Servers, group: &str, topic: &str) -> Resul
     Ok(standing)
 }
 
-/// Whether a group has committed everything in a topic.
+/// Succeeds if a group has no lag in a topic.
 pub(crate) fn is_done(cluster: &dyn Servers, group: &str, topic: &str) -> Result<(), String> {
     match standing(cluster, group, topic)? {
         Standing { lag: 0, .. } => Ok(()),
@@ -188,13 +188,13 @@ pub(crate) fn is_done(cluster: &dyn Servers, group: &str, topic: &str) -> Result
     }
 }
 
-/// Waits for that.
+/// Waits until a group has no lag in a topic.
 #[track_caller]
 pub(crate) fn wait_done(cluster: &dyn Servers, group: &str, topic: &str) {
     poll::until(&format!("`{group}` is done with `{topic}`"), 120, || is_done(cluster, group, topic));
 }
 
-/// What a group has committed in a partition.
+/// The committed offset of a group in a partition.
 pub(crate) fn committed(cluster: &dyn Servers, group: &str, topic: &str, partition: i32) -> Option<i64> {
     let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be made");
     let mut asked = TopicPartitionList::new();
@@ -211,7 +211,7 @@ pub(crate) fn read(cluster: &dyn Servers, topic: &str) -> Vec<OwnedMessage> {
     poll::until(&format!("`{topic}` can be read"), 120, || try_read(cluster, topic))
 }
 
-/// The same, unless a broker goes meanwhile.
+/// One attempt of [`read`], which fails if a broker goes down meanwhile.
 fn try_read(cluster: &dyn Servers, topic: &str) -> Result<Vec<OwnedMessage>, String> {
     let consumer: BaseConsumer =
         client(cluster).set("group.id", "readers-of-all").create().expect("a client can be made");
@@ -228,7 +228,7 @@ fn try_read(cluster: &dyn Servers, topic: &str) -> Result<Vec<OwnedMessage>, Str
     Ok(records)
 }
 
-/// Writes records of one topic to another, as they are.
+/// Writes records to `topic`, with their original partitions, keys, values and headers.
 pub(crate) fn copy(cluster: &dyn Servers, records: &[OwnedMessage], topic: &str) {
     let producer: BaseProducer = client(cluster).create().expect("a client can be made");
     for record in records {
@@ -239,19 +239,19 @@ pub(crate) fn copy(cluster: &dyn Servers, records: &[OwnedMessage], topic: &str)
     producer.flush(TIMEOUT).expect("the cluster takes them");
 }
 
-/// The values of all records of a topic that are not of an open or aborted transaction.
+/// The values of [`committed_messages`], as strings.
 pub(crate) fn committed_records(cluster: &dyn Servers, topic: &str) -> Vec<String> {
     let pairs = committed_pairs(cluster, topic).into_iter();
     pairs.map(|(_, value)| String::from_utf8_lossy(&value).into_owned()).collect()
 }
 
-/// The keys and values of such records; nothing where there is none.
+/// The keys and values of [`committed_messages`]. A null key or value becomes empty.
 pub(crate) fn committed_pairs(cluster: &dyn Servers, topic: &str) -> Vec<(Vec<u8>, Vec<u8>)> {
     let bytes = |side: Option<&[u8]>| side.unwrap_or_default().to_vec();
     committed_messages(cluster, topic).iter().map(|record| (bytes(record.key()), bytes(record.payload()))).collect()
 }
 
-/// Such records whole.
+/// All records of a topic, except those of open or aborted transactions.
 pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<OwnedMessage> {
     let mut config = client(cluster);
     config
@@ -266,7 +266,7 @@ pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<Owne
         all.add_partition_offset(topic, partition, Offset::Beginning).expect("it is an offset");
     }
     consumer.assign(&all).expect("it is a topic");
-    // An end is told once more when records have come since.
+    // A partition reports its end again after new records arrive, so count the partitions in a set.
     let (mut records, mut ended) = (Vec::new(), BTreeSet::new());
     while ended.len() < partitions {
         let polled = consumer.poll(TIMEOUT);
@@ -281,13 +281,13 @@ pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<Owne
     records
 }
 
-/// Asks until the cluster answers, some of whose brokers may be away.
+/// Retries a request until it succeeds, because some brokers may be down.
 #[track_caller]
 fn answer<T>(question: impl Fn() -> KafkaResult<T>) -> T {
     poll::until("the cluster answers", 60, || question().map_err(|error| error.to_string()))
 }
 
-/// Whether a client repairs it by itself: a broker that is away.
+/// Whether the error only means that a broker is down, from which the client recovers by itself.
 fn passes(error: &KafkaError) -> bool {
     use RDKafkaErrorCode::{AllBrokersDown, BrokerTransportFailure};
     matches!(error.rdkafka_error_code(), Some(AllBrokersDown | BrokerTransportFailure))

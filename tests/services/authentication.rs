@@ -86,7 +86,7 @@ impl Project {
         assert!(transcript.contains(expected), "`{line}` does not print {expected:?}: {transcript}");
     }
 
-    /// Runs the commands that connect, which between them use every kind of client.
+    /// Runs the commands that connect to a cluster. Together they use every kind of client.
     fn run_commands(&self) {
         self.prints("doctor", 0, "User:deployer (reported by a broker)");
         self.prints(&format!("plan --output {}", self.path("plan.json")), 0, "notes");
@@ -149,7 +149,7 @@ impl Console {
         });
     }
 
-    /// Both the admin client and the consumers still reach the cluster.
+    /// Asserts that the console's admin client and consumers still reach the cluster.
     fn is_connected(&self, kafka: &Kafka) {
         admin::write(kafka, "notes", 0, &["written-later"]);
         self.shows("groups", r#""notes","partition":0,"committed":0,"end":1,"#);
@@ -157,7 +157,7 @@ impl Console {
     }
 }
 
-/// Two instances of a stateful processor with a repartition, and the number of their input records.
+/// Two instances of a stateful processor with a repartition topic, and the number of input records written so far.
 struct Counters {
     instances: [Service; 2],
     written: usize,
@@ -184,7 +184,7 @@ impl Counters {
         self.written += orders.len();
     }
 
-    /// Feeds them until a condition holds.
+    /// Writes input until a condition holds.
     fn feed_until(&mut self, kafka: &Kafka, what: &str, holds: impl Fn(&Self) -> bool) {
         poll::until(what, 90, || {
             self.feed(kafka);
@@ -217,7 +217,7 @@ impl Counters {
     }
 }
 
-/// The commands that a service binary runs itself. `topology history` and `topology aggregates` start it for them.
+/// Runs the admin commands of a service binary, to which `topology history` and `topology aggregates` delegate.
 fn run_admin_commands(kafka: &Kafka, variables: &[(&str, &str)]) {
     accounts::create_aggregate_topics(kafka);
     let server = &kafka.sasl_addresses()[0];
@@ -237,7 +237,7 @@ fn run_admin_commands(kafka: &Kafka, variables: &[(&str, &str)]) {
     }
 }
 
-/// A service with these variables says in `/ready` why it cannot log in.
+/// Asserts that a service with these variables reports in `/ready` why it cannot log in.
 #[track_caller]
 fn service_reports(server: &String, variables: &[(&str, &str)], expected: &str) {
     let service = Service::start("reader", server, &[variables, &[("TOPOLOGY_LOG", "trace")]].concat());

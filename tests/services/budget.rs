@@ -1,4 +1,5 @@
-//! A processor whose state is many times its memory budget stays within bounds: while its broker hangs, and while that state is due.
+//! A processor whose state is many times its memory budget stays within its memory limit, both while its broker hangs
+//! and while a window emits all of that state.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -23,10 +24,11 @@ const RESULTS: Topic<Utf8, Long> = Topic::new("results");
 const GROUP: &str = "census";
 const CHANGELOGS: [&str; 2] = ["census-seen-changelog", "census-minutes-changelog"];
 const MINUTE: i64 = 60_000;
-/// How many records there are, and how many keys each stands for. A key has 400 bytes in each of two stores: 19 MB in all.
+/// The number of input records, and of keys that each record expands to. A key takes 400 bytes in each of two stores,
+/// which is 19 MB in total.
 const RECORDS: i64 = 120;
 const KEYS_PER_RECORD: i64 = 200;
-/// By how much a process with a budget of 2 MiB may grow, with the queues of its Kafka clients.
+/// The allowed growth of a process with a budget of 2 MiB, including the queues of its Kafka clients.
 const MAX_GROWTH_MEGABYTES: u64 = 35;
 
 struct Census {
@@ -95,7 +97,7 @@ fn prepare(cluster: &dyn Servers) -> TempDir {
     tempfile::tempdir().expect("a temporary directory can be created")
 }
 
-/// Writes records so many minutes after a time about an hour ago.
+/// Writes records whose timestamp is `minute` minutes after a fixed time about an hour ago.
 fn write(cluster: &dyn Servers, numbers: std::ops::Range<i64>, minute: i64) {
     static START: std::sync::LazyLock<i64> = std::sync::LazyLock::new(|| {
         let now = std::time::UNIX_EPOCH.elapsed().expect("it is after 1970").as_secs();
@@ -169,7 +171,7 @@ pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes_o
     wait_done(&kafka, &service);
     service.end_well();
 
-    // One record closes the window, and lets all keys of the deduplication expire.
+    // One record closes the window, and expires all deduplication keys.
     write(&kafka, -1..0, 10);
     let start = || Service::start("census", &kafka, &[&environment[..4], &SESSION].concat());
     for part in 1..=2 {
@@ -190,7 +192,7 @@ pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes_o
     assert!(service.most_megabytes() < limit, "{} MB; the limit is {limit} MB", service.most_megabytes());
 }
 
-/// A limit on the size of files stands in for a full disk, which only a privileged test could mount.
+/// A file size limit simulates a full disk, which only a privileged test could mount.
 pub(crate) fn a_full_disk_stops_the_service_and_loses_nothing() {
     let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]);
     let state = prepare(&cluster);

@@ -29,7 +29,7 @@ const COMPACT: &[(&str, &str)] = &[("cleanup.policy", "compact")];
 const PARTITIONS: i32 = 2;
 const STRANDED: &str = "the results that stage `seldom` has held back would never reach topic `counts`";
 
-/// A processor whose stateless task feeds a count through a repartition topic, and how many orders of each customer it was given.
+/// A processor whose stateless task feeds a count through a repartition topic. Each customer has had `rounds` orders.
 struct Counter<'c> {
     cluster: &'c dyn Servers,
     state: TempDir,
@@ -37,7 +37,7 @@ struct Counter<'c> {
 }
 
 impl<'c> Counter<'c> {
-    /// One that has counted an order of each customer, and has stopped.
+    /// Creates the topics, counts one order of each customer, and stops the processor.
     fn stopped(cluster: &'c dyn Servers) -> Self {
         for topic in ["orders", "counts", "rates", BY_CUSTOMER.name()] {
             admin::create(cluster, topic, PARTITIONS, &[]);
@@ -58,7 +58,8 @@ impl<'c> Counter<'c> {
         Service::start(role, self.cluster, &self.environment())
     }
 
-    /// Writes one more order of each customer, starts the processor, and checks that every order has been counted once.
+    /// Writes one more order for each customer, starts the processor, and asserts that every order has been counted
+    /// once.
     #[track_caller]
     fn counts_on(&mut self, role: &str) -> Service {
         self.rounds += 1;
@@ -90,7 +91,7 @@ impl<'c> Counter<'c> {
         assert!(said.contains("replaced"), "{said}");
     }
 
-    /// Leaves the changelog and the offsets as a release without checkpoints has written them.
+    /// Rewrites the changelogs and the offsets as a release without checkpoints would have left them.
     fn remove_checkpoints(&self, offsets: &[(&str, i32, i64)]) {
         let producer: BaseProducer = config(self.cluster).create().expect("a client can be created");
         for changelog in ["counters-rates-changelog", CHANGELOG] {
@@ -114,7 +115,7 @@ impl<'c> Counter<'c> {
     }
 }
 
-/// Whether the group has committed every record of a topic, whatever transaction markers follow them.
+/// Whether the group has committed every record of a topic, ignoring trailing transaction markers.
 fn is_committed(cluster: &dyn Servers, topic: &str) -> bool {
     // A new cluster has no group coordinator yet.
     if admin::standing(cluster, GROUP, topic).is_err() {
@@ -127,7 +128,7 @@ fn is_committed(cluster: &dyn Servers, topic: &str) -> bool {
     records.iter().all(|record| is_before(record.partition(), Some(record.offset())))
 }
 
-/// The rules that depend on what a broker does to offsets, topic ids and log start offsets.
+/// Runs the tests that depend on how a broker handles offsets, topic ids and log start offsets.
 pub(crate) fn lost_offsets_state_and_records_on_apache_kafka() {
     let cluster = Kafka::shared_exclusively(SharedCluster::Single);
     let tests: [fn(&dyn Servers); 5] = [
@@ -158,7 +159,7 @@ pub(crate) fn offsets_that_are_moved_back_apply_nothing_twice() {
     commit(&cluster, &[("orders", 0, 3), ("orders", 1, 0)], "");
     let said = counter.counts_on("counter").end_well();
     assert!(said.contains("the group's offset was moved back to 3"), "{said}");
-    // The metadata says that the processor has committed these itself, so only its restore can tell.
+    // This metadata marks the offsets as the processor's own commit, so only the restore can detect the rewind.
     commit(&cluster, &[(BY_CUSTOMER.name(), 0, 0), (BY_CUSTOMER.name(), 1, 0)], "host -");
     let said = counter.counts_on("counter").end_well();
     assert!(said.contains("the group's offset is 0, behind the state"), "{said}");
@@ -185,7 +186,8 @@ pub(crate) fn inputs_that_are_recreated_meanwhile_are_read_from_their_beginning(
 
 pub(crate) fn a_truncated_changelog_stops_the_service_until_a_replay(cluster: &dyn Servers) {
     let mut counter = Counter::stopped(cluster);
-    // The state files have everything. The last checkpoint stays in the changelog at first.
+    // The state files are complete. The first truncation leaves the last checkpoint in the changelog, and the second
+    // does not.
     for start in [Offset::Offset(5), Offset::End] {
         truncate(cluster, start);
         expect_stop(counter.start("counter"), "has lost its records before offset", "`topology replay counter`");
@@ -203,7 +205,7 @@ pub(crate) fn a_deleted_or_recreated_changelog_stops_the_service_until_a_replay(
     expect_stop(counter.start("counter"), "was deleted:", "`topology apply`");
     admin::create(&cluster, CHANGELOG, PARTITIONS, COMPACT);
     expect_stop(counter.start("counter"), "was deleted and recreated", "`topology replay counter`");
-    // The other changelog remembers it too.
+    // Without the group's offsets, the other changelog still reveals that this one was recreated.
     delete_group(&cluster, GROUP);
     expect_stop(counter.start("counter"), "was deleted and recreated", "`topology replay counter`");
     counter.replay();
@@ -236,7 +238,7 @@ pub(crate) fn a_flow_that_would_strand_results_stops_until_a_replay() {
     let cluster = admin::cluster();
     let mut counter = Counter::stopped(&cluster);
     counter.counts_on("delaying counter").end_well();
-    // A refusal leaves the offsets as they are.
+    // A refused start does not change the offsets, so the second start is refused too.
     for _ in 0..2 {
         expect_stop(counter.start("counter"), STRANDED, "`topology replay counter`");
     }
@@ -371,7 +373,8 @@ pub(crate) fn an_aggregate_survives_its_group_and_stops_for_its_changelog() {
     delete_group(&cluster, "accounts");
     deposit(&["ada", "bob"], 3).end_well();
 
-    // What is left when the changelog is recreated under a running instance, which then writes one account and its checkpoint.
+    // Simulate a changelog that was recreated under a running instance, which then wrote one account and its
+    // checkpoint.
     let records = admin::committed_messages(&cluster, ACCOUNTS);
     admin::delete(&cluster, ACCOUNTS);
     admin::create(&cluster, ACCOUNTS, 1, COMPACT);
@@ -421,7 +424,7 @@ fn expect_stop(mut service: Service, what: &str, command: &str) {
     service.wait_for(command, 1);
 }
 
-/// Runs a service as `topology replay` and `topology aggregates` do, and returns its answers.
+/// Runs a service in admin mode, as `topology replay` and `topology aggregates` do, and returns its replies.
 #[track_caller]
 fn ask(cluster: &dyn Servers, role: &str, (variable, question): (&str, &Value)) -> String {
     let folder = tempfile::tempdir().expect("a folder can be created");
@@ -430,7 +433,7 @@ fn ask(cluster: &dyn Servers, role: &str, (variable, question): (&str, &Value)) 
     command.env("TOPOLOGY_STATE_FOLDER", folder.path());
     let mut child =
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
-    // A replay ends when its input does.
+    // A replay aborts when its stdin is closed, so keep the pipe open.
     let mut stdin = child.stdin.take().expect("it is piped");
     stdin.write_all(b"go\n").expect("it listens");
     let output = child.wait_with_output().expect("it ends");
@@ -449,7 +452,7 @@ fn administer<T>(cluster: &dyn Servers, work: impl AsyncFnOnce(AdminClient<Defau
     runtime.block_on(work(config(cluster).create().expect("a client can be created")))
 }
 
-/// Leaves the group as it is after `offsets.retention.minutes`.
+/// Deletes the group, as the broker does after `offsets.retention.minutes`.
 fn delete_group(cluster: &dyn Servers, group: &str) {
     poll::until("the group is deleted", 60, || {
         let deleted = administer(cluster, async |admin| admin.delete_groups(&[group], &AdminOptions::new()).await);

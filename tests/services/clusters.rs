@@ -14,10 +14,10 @@ use topology_tests::ports;
 use crate::admin::Servers;
 use crate::process::Service;
 
-/// Where the process of an embedded cluster listens, comma-separated, and where its data is.
+/// The variables that give an embedded cluster's process its ports, comma-separated, and its data directory.
 const PORTS: &str = "CLUSTER_PORTS";
 const FOLDER: &str = "CLUSTER_FOLDER";
-/// A member that was killed is missed soon, so that others take its partitions while the test looks.
+/// Short sessions are allowed, so that the partitions of a killed member are reassigned within the test.
 const SETTINGS: [(&str, &str); 4] = [
     ("default.replication.factor", "3"),
     ("group.initial.rebalance.delay.ms", "0"),
@@ -25,26 +25,26 @@ const SETTINGS: [(&str, &str); 4] = [
     ("min.insync.replicas", "2"),
 ];
 
-/// A cluster of three brokers that comes through `kill -9`.
+/// A cluster of three brokers that survives SIGKILL.
 pub(crate) trait Mortal: Servers {
-    /// Kills what it can of the cluster while acknowledged records stay, and starts it again.
+    /// Kills as many brokers as is possible without losing acknowledged records, and restarts them.
     fn kill(&mut self, broker: usize);
 }
 
 impl Mortal for Kafka {
-    /// Kills one broker, once the one that was killed before is back.
+    /// Waits until the previously killed broker is back, and then kills this one.
     fn kill(&mut self, broker: usize) {
         self.wait();
         self.kill(broker);
     }
 }
 
-/// Apache Kafka.
+/// Starts an Apache Kafka cluster.
 pub(crate) fn apache() -> Kafka {
     Kafka::start_with(&SETTINGS)
 }
 
-/// The embedded cluster as a process of its own: this binary again.
+/// The embedded cluster in a child process, which is this binary in the role `cluster`.
 pub(crate) struct Embedded {
     process: Option<Service>,
     ports: [u16; 3],
@@ -53,7 +53,7 @@ pub(crate) struct Embedded {
 
 impl Embedded {
     pub(crate) fn start() -> Self {
-        // While it is killed, no connection may take one of them.
+        // The ports must stay free while the cluster is down, so no outgoing connection may be assigned one of them.
         let mut cluster =
             Self { process: None, ports: ports::free(), folder: tempfile::tempdir().expect("a folder can be made") };
         cluster.serve();
@@ -68,8 +68,8 @@ impl Embedded {
 }
 
 impl Embedded {
-    /// Lets requests fail in ways that only a cluster of our own can: answers that are lost, coordinators that forget, leaders
-    /// that move.
+    /// Injects a random fault that only the embedded cluster supports: a delay, a disconnect, a lost response, a
+    /// coordinator that loses its state, or a leader change.
     pub(crate) fn disturb(&self, random: &mut Rng, groups: &[&str], topics: &[&str]) {
         const APIS: [&str; 8] = [
             "Produce",
@@ -95,12 +95,12 @@ impl Embedded {
             _ => {
                 let topic = (*random.choice(topics).expect("there is one")).to_owned();
                 let action = Action::MoveLeader { topic, partition: random.i32(0..3), to: None };
-                // All others may be out of sync.
+                // This fails if no other replica is in sync.
                 return drop(cluster.perform(action));
             }
         };
         let api = random.choice(APIS).expect("there are some");
-        // The same can be in force still.
+        // This fails if the same fault is still active.
         drop(cluster.inject(Fault::Requests(RequestFault::api(api, mishap).times(times))));
     }
 }
@@ -112,14 +112,14 @@ impl Servers for Embedded {
 }
 
 impl Mortal for Embedded {
-    /// Kills all brokers at once: they are one process.
+    /// Kills all brokers at once, because they are one process.
     fn kill(&mut self, _: usize) {
         self.process.take().expect("it runs").kill();
         self.serve();
     }
 }
 
-/// Is the process of an embedded cluster, until it is killed.
+/// The role `cluster`: runs an embedded cluster until the process is killed.
 pub(crate) fn serve() -> ExitCode {
     let ports = env::var(PORTS).expect("the test sets it");
     let ports = ports.split(',').map(|port| port.parse().expect("it is a port"));

@@ -1,4 +1,4 @@
-//! Commands in Protobuf, as programs write them that know HTTP alone: in Protobuf's own JSON.
+//! HTTP clients send Protobuf commands in Protobuf's JSON mapping.
 
 use std::process::ExitCode;
 use std::sync::OnceLock;
@@ -86,7 +86,7 @@ impl Event for Sale {
     }
 }
 
-/// A till, whose events say what each sale was.
+/// An aggregate whose events are the `Debug` output of each sale.
 struct Till;
 
 impl Rules for Till {
@@ -124,7 +124,7 @@ impl State for Tills {
     }
 }
 
-/// What `protoc` would say of the schema.
+/// The serialized descriptor set of the schema, as `protoc` would write it.
 fn files() -> &'static [u8] {
     static FILES: OnceLock<Vec<u8>> = OnceLock::new();
     FILES.get_or_init(|| {
@@ -136,7 +136,7 @@ fn files() -> &'static [u8] {
     })
 }
 
-/// The service that has the tills.
+/// The aggregate service.
 pub(crate) fn till(info: ServiceInfo) -> ExitCode {
     let ask = |id: &str, sale: &Sale, state: &mut Tills, output: &mut Output| {
         let events = decide::<Till, _>(&mut state.tills, id, sale, output).into_iter();

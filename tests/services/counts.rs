@@ -1,4 +1,4 @@
-//! Processors that remember, killed at random under load: each count is right, and is told once.
+//! Stateful processors under load and random kills: each count is correct, and is emitted once.
 #![expect(clippy::print_stdout, reason = "a long run is made for its figures")]
 
 use std::collections::BTreeMap;
@@ -30,10 +30,10 @@ const COUNTS: Topic<Utf8, Long> = Topic::new("counts");
 
 pub(crate) const CUSTOMERS: i64 = 40;
 const PARTITIONS: i32 = 6;
-/// Counts are told in units of that, and the rate of the customer is added.
+/// Each output value is the count times this unit, plus the customer's rate.
 const UNIT: i64 = 1000;
 
-/// How many orders a customer has, on disk, beside a table of rates.
+/// A table of rates, and the number of orders of each customer, which is stored on disk.
 struct Counts {
     rates: Table<Utf8, i64>,
     orders: Table<Utf8, Count>,
@@ -58,7 +58,7 @@ pub(crate) fn counter(info: ServiceInfo) -> Processor {
         .sink(COUNTS)
 }
 
-/// The same processor, after an edit has removed the count and its repartition topic.
+/// The processor [`counter`], after an edit has removed the count and its repartition topic.
 pub(crate) fn without_counts(info: ServiceInfo) -> Processor {
     struct Rates(Table<Utf8, i64>);
     impl State for Rates {
@@ -73,7 +73,7 @@ pub(crate) fn without_counts(info: ServiceInfo) -> Processor {
     stateless(info).part(Part::<Rates>::new().input(RATES, |_, _, _, _| Ok(())))
 }
 
-/// The same group and sink, after an edit has removed all state.
+/// The processor [`counter`], after an edit has removed all state. The group and the sink stay the same.
 pub(crate) fn stateless(info: ServiceInfo) -> Processor {
     Processor::new(info, "counters").flow(ORDERS, |(), order, output| output.send(&COUNTS, order, &0)).sink(COUNTS)
 }
@@ -109,7 +109,8 @@ pub(crate) fn counts_come_through_kills_on_the_embedded_cluster() {
     assert!(said.contains(" keys) and "), "no instance has found the state of another: {said}");
 }
 
-/// Answers are lost and coordinators forget in the middle of transactions, in an order that `TOPOLOGY_TEST_SEED` decides.
+/// Responses are lost and coordinators lose their state during transactions, in an order that `TOPOLOGY_TEST_SEED`
+/// determines.
 pub(crate) fn counts_come_through_faults_of_the_cluster() {
     let mut cluster = Embedded::start();
     make_topics(&cluster);
@@ -133,7 +134,7 @@ pub(crate) fn corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt() {
             Some(counters.store_files()).filter(|stores| stores.len() >= 12).ok_or_else(|| counters.last_words())
         });
         for path in stores.iter().flatten() {
-            // A compaction may have deleted it since.
+            // A compaction may have deleted the file.
             File::options().write(true).truncate(true).open(path).ok();
         }
         for repair in ["rebuilding a state store from its changelog", "rebuilding a state store of a standby replica"] {
@@ -151,13 +152,13 @@ pub(crate) fn counts_come_through_kills_on_apache_kafka() {
     survive_beside_java(&mut clusters::apache(), kill_one);
 }
 
-/// The same without broker kills, which need a cluster of their own.
+/// Kills only instances, because broker kills need a dedicated cluster.
 pub(crate) fn kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka() {
     let mut kafka = Kafka::shared_exclusively(SharedCluster::Single);
     survive_beside_java(&mut kafka, |round, _, counters, random| kill_instance(round, counters, random));
 }
 
-/// Half of the system is in Java here.
+/// Runs the kill loop between two Java programs: one writes the rates, and Kafka Streams joins the counts with them.
 fn survive_beside_java(kafka: &mut Kafka, hurt: impl Fn(usize, &mut Kafka, &mut Fleet, &mut Rng)) {
     make_topics(kafka);
     interchange::write_rates(kafka);
@@ -175,7 +176,7 @@ pub(crate) fn make_topics(cluster: &dyn Servers) {
     }
 }
 
-/// Kills a broker or an instance, or restarts one.
+/// Kills a broker or an instance, or restarts an instance.
 fn kill_one(number: usize, cluster: &mut impl Mortal, counters: &mut Fleet, random: &mut Rng) {
     if number % 4 == 3 {
         cluster.kill(random.usize(..3));
@@ -184,18 +185,18 @@ fn kill_one(number: usize, cluster: &mut impl Mortal, counters: &mut Fleet, rand
     }
 }
 
-/// Kills an instance, or restarts one.
+/// Kills or restarts an instance.
 fn kill_instance(number: usize, counters: &mut Fleet, random: &mut Rng) {
     if number % 4 == 2 {
-        // What it has kept comes back from files, and the rest from the changelog.
+        // After a graceful restart, state is restored from the snapshot files, and the rest from the changelog.
         counters.restart(random.usize(..counters.count()));
     } else {
         counters.kill(random.usize(..counters.count()));
     }
 }
 
-/// Lets `hurt` do its worst under load so many times, and claims that each customer's count went up one by one to what it has
-/// ordered. Gives all counts, and what the instances have said.
+/// Calls `disrupt` under load in each of `rounds` rounds, and asserts that each customer's count rose one by one to its
+/// number of orders. Returns all counts, and the output of the instances.
 pub(crate) fn survive<C: Servers>(
     name: &str,
     cluster: &mut C,
@@ -216,7 +217,7 @@ pub(crate) fn survive<C: Servers>(
             let now = counted()?;
             if now > before { Ok(()) } else { Err(format!("{now}: {}", counters.last_words())) }
         });
-        // The moment of the kill is what is tried.
+        // The pause randomizes the moment of the kill.
         thread::sleep(Duration::from_millis(random.u64(..300)));
         hurt(time, cluster, &mut counters, &mut random);
     }
@@ -252,7 +253,7 @@ pub(crate) fn assert_exact(told: &[(String, i64)], written: usize) {
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
-/// What is wrong with the counts of a customer that has `rate` and so many orders.
+/// Describes how a customer's counts differ from those expected for its `rate` and number of `orders`.
 fn fault(told: &[i64], rate: i64, orders: i64) -> Option<String> {
     let expected: Vec<i64> = (1..=orders).map(|count| count * UNIT + rate).collect();
     let same = told.iter().zip(&expected).take_while(|(told, expected)| told == expected).count();
@@ -262,7 +263,7 @@ fn fault(told: &[i64], rate: i64, orders: i64) -> Option<String> {
     })
 }
 
-/// A rate for each customer, from before its orders.
+/// Writes a rate for each customer, with a timestamp before all orders.
 pub(crate) fn write_rates(cluster: &dyn Servers) {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2_random");
@@ -275,7 +276,7 @@ pub(crate) fn write_rates(cluster: &dyn Servers) {
     producer.flush(Duration::from_secs(30)).expect("the brokers take them");
 }
 
-/// Every count that was told, by customer and in order.
+/// All emitted counts as pairs of customer and value, in order for each customer.
 pub(crate) fn told(cluster: &dyn Servers) -> Vec<(String, i64)> {
     let records = admin::committed_pairs(cluster, "counts").into_iter();
     let number = |value: Vec<u8>| i64::from_be_bytes(value.try_into().expect("counts have eight bytes"));

@@ -21,7 +21,7 @@ use crate::process::Service;
 
 const ORDERS: Topic<Nothing, Utf8> = Topic::new("orders");
 const COUNTS: Topic<Utf8, Long> = Topic::new("counts");
-/// The orders of each customer in one round.
+/// The number of orders of each customer in one round.
 const ROUND: i64 = 50;
 
 fn info(name: &'static str) -> ServiceInfo {
@@ -179,7 +179,7 @@ pub(crate) fn failures_reach_the_application() {
     assert_eq!(admin::committed(&cluster, "strict", "orders", 0).unwrap_or(0), 0);
 }
 
-/// Mounts the router of a service, and requests a path of it.
+/// Mounts the router of a service, and sends it a GET request.
 fn get(runtime: &Runtime, service: &ServiceHandle, path: &str) -> Result<(), ureq::Error> {
     let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0"))?;
     let address = listener.local_addr()?;

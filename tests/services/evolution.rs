@@ -1,4 +1,5 @@
-//! Changes the schema of the state in `tests/fixtures/evolution` under running services, the partition count of its source, and a flow.
+//! Changes the state schema, the source's partition count and a flow of `tests/fixtures/evolution` while its services
+//! run.
 
 pub(crate) mod edits;
 pub(crate) mod partitions;
@@ -27,7 +28,7 @@ use crate::process::Service;
 const GROUP: &str = "site-tracker";
 const CHANGELOG: &str = "site-tracker-counts-changelog";
 const HISTORIES: &str = "site-tracker-histories-changelog";
-/// Inserted before the only field, so the old bytes cannot be read as they are.
+/// A field that is inserted before the only existing field, so that the old bytes cannot be read without conversion.
 const OPTIONAL_FIELD: &str = r#"[{"name": "label", "type": "string", "default": "none"}, "#;
 
 /// The fixture with one version of the schema, and the executables of that version.
@@ -90,7 +91,7 @@ impl Version {
     }
 }
 
-/// The visits so far: the visitors of each page.
+/// The visitors of each page so far, and the generator of further visits.
 struct Visits(BTreeMap<String, Vec<u32>>, Rng);
 
 impl Visits {
@@ -108,7 +109,7 @@ impl Visits {
         self.write_these(cluster, visits);
     }
 
-    /// Writes pages, each with a visitor.
+    /// Writes visits, each a page and a visitor.
     fn write_these(&mut self, cluster: &dyn Servers, visits: Vec<(String, u32)>) {
         let mut config = ClientConfig::new();
         config
@@ -125,7 +126,8 @@ impl Visits {
         producer.flush(Duration::from_mins(1)).expect("the records are written");
     }
 
-    /// Kills one instance after another while they process visits, and starts each with the program for that kill.
+    /// Kills one instance after another while they process visits. `program` chooses the executable that restarts after
+    /// each kill.
     fn write_with_kills(
         &mut self,
         cluster: &dyn Servers,
@@ -224,7 +226,8 @@ pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
     assert_eq!(compared.matches(r#""changed":0,"added":0,"removed":0"#).count(), 6, "{compared}");
 }
 
-/// That is the order in the changelog of a release that recorded no schemas, once a later one has started.
+/// Values precede their schema in a changelog that a release without recorded schemas has written, once a later release
+/// has started on it.
 pub(crate) fn values_before_their_schema_are_converted() {
     let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
     old.apply(&first);
@@ -265,7 +268,8 @@ pub(crate) fn values_before_their_schema_are_converted() {
     assert!(log.contains("from a standby replica") && !log.contains("stopped standby replicas"), "{log}");
 }
 
-/// The first version that finds chunks of format 1 takes them for its own, and records that for the next.
+/// The first version that finds chunks of format 1 assumes that they have its own schema, and records this for later
+/// versions.
 pub(crate) fn chunks_without_a_fingerprint_have_the_initial_schema() {
     let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
     old.apply(&first);

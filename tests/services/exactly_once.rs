@@ -1,4 +1,4 @@
-//! Exactly once: services that are killed at any moment, and what a reader of committed records sees of it.
+//! Exactly-once processing, as a `read_committed` consumer sees it while services are killed, frozen and fenced.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::fleet::SESSION;
 use crate::load::Load;
 use crate::process::Service;
 
-/// How many records are copied, and how often the copier is killed meanwhile.
+/// The number of records to copy, and of kills during the copy.
 const RECORDS: usize = 30_000;
 const KILLS: usize = 8;
 /// How often a copier is frozen.
@@ -54,7 +54,7 @@ pub(crate) fn a_copier_that_is_killed_again_and_again_copies_each_record_once() 
     let mut copied = 0;
     for kill in 0..KILLS {
         let copier = Service::start("copier once", &cluster, &SESSION);
-        // Killed as soon as it has done something, at a moment that nobody has chosen.
+        // Kill the copier once it has made progress, after a delay that differs in each round.
         copied = poll::until("it goes on", 60, || {
             let now = admin::committed_records(&cluster, "copies").len();
             if now > copied || now == RECORDS { Ok(now) } else { Err(copier.said()) }
@@ -111,7 +111,8 @@ pub(crate) fn a_copier_whose_transaction_timed_out_goes_on() {
     copier.wait_for("owns orders", 1);
     let copied = || admin::committed_records(&cluster, "copies").len();
     poll::until("it copies", 30, || if copied() > 0 { Ok(()) } else { Err(copier.said()) });
-    // As when brokers come back after half a minute: the coordinator has ended what was open, and fenced who had begun it.
+    // Simulate brokers that return after half a minute: the coordinator has aborted the open transaction, and fenced
+    // its producer.
     let slow = RequestFault::api("EndTxn", Mishap::Delay { millis: 3_000 }).times(1);
     cluster.inject(Fault::Requests(slow)).expect("a fault can be injected");
     std::thread::sleep(Duration::from_secs(1));
@@ -135,7 +136,7 @@ pub(crate) fn a_copier_that_has_lost_its_partitions_goes_on_at_once() {
         poll::until("it copies", 30, || if copied() > from { Ok(()) } else { Err(copier.said()) });
     };
     goes_on(0);
-    // Much is handled while a commit takes long, and all of it is another member's when the group takes this one for dead.
+    // Many records are processed during a slow commit. When the session expires, they all belong to another member.
     let slow = RequestFault::api("EndTxn", Mishap::Delay { millis: 4_000 }).times(1);
     cluster.inject(Fault::Requests(slow)).expect("a fault can be injected");
     std::thread::sleep(Duration::from_secs(2));
@@ -150,7 +151,7 @@ pub(crate) fn a_copier_that_has_lost_its_partitions_goes_on_at_once() {
     each_is_there_once(&cluster, "copies", &written);
 }
 
-/// A process has died in the middle of a commit, and the group rebalances before its transaction is over.
+/// A process has died during a commit, and the group rebalances before its transaction times out.
 pub(crate) fn copiers_that_wait_for_an_open_transaction_do_not_begin_anew() {
     let cluster = admin::cluster_with(&[("transaction.abort.timed.out.transaction.cleanup.interval.ms", "200")]);
     admin::create(&cluster, "orders", 4, &[]);
@@ -185,7 +186,7 @@ pub(crate) fn copiers_that_wait_for_an_open_transaction_do_not_begin_anew() {
     each_is_there_once(&cluster, "copies", &written);
 }
 
-/// Adds the positions that the copiers have to a transaction, which brokers end after a while.
+/// Adds the copiers' current offsets to a transaction that stays open until the broker aborts it after `timeout`.
 fn leave_positions_open(cluster: &dyn Servers, lasts: Duration) -> BaseProducer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers());
@@ -217,7 +218,7 @@ pub(crate) fn of_two_copiers_with_one_identity_the_later_stays() {
     each_is_there_once(&cluster, "copies", &written);
 }
 
-/// Claims that a reader of committed records sees each value once, and no other.
+/// Asserts that a `read_committed` consumer sees each of `values` once, and no other value.
 #[track_caller]
 pub(crate) fn each_is_there_once(cluster: &dyn Servers, topic: &str, values: &[String]) {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();

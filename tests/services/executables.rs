@@ -24,7 +24,8 @@ pub(crate) fn run(folder: &Path, words: &[&str]) -> Outcome {
     binary::run_with(folder, words, &[("CARGO_TARGET_DIR", &artifacts), ("CARGO_BUILD_BUILD_DIR", &shared)])
 }
 
-/// Where cargo puts the executables of these fixtures. The examples run meanwhile, and have services with the same names.
+/// The target directory of these fixtures. It is separate because the examples run concurrently, and have services with
+/// the same names.
 fn artifacts() -> PathBuf {
     Path::new(&binary::target()).join("service-fixtures")
 }

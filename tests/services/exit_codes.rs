@@ -1,4 +1,4 @@
-//! How services end: those that cannot do their work with 1, and say why.
+//! A service that cannot work exits with code 1 and reports the cause. A static member restarts without a rebalance.
 
 use broker::{Fault, Mishap, RequestFault};
 
@@ -32,7 +32,7 @@ pub(crate) fn a_reader_that_was_fenced_ends() {
 pub(crate) fn a_writer_that_the_cluster_rejects_for_good_ends() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
-    // What a broker says to someone who may not write anywhere.
+    // A broker returns this error to a client that has no `Write` ACL on any topic.
     let refused = Mishap::Fail { error: "CLUSTER_AUTHORIZATION_FAILED".to_owned() };
     cluster.inject(Fault::Requests(RequestFault::api("InitProducerId", refused))).expect("a fault can be injected");
     let mut service = Service::start("writer", &cluster, &[(WRITE, "1:10")]);
@@ -40,7 +40,7 @@ pub(crate) fn a_writer_that_the_cluster_rejects_for_good_ends() {
     assert!(service.said().contains("the Kafka client reported a fatal error"), "{}", service.said());
 }
 
-/// Nobody else hears of it, and nothing is handled twice.
+/// The other member sees no rebalance, and no record is handled twice.
 pub(crate) fn an_instance_that_is_back_in_time_has_its_partitions_again() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 2, &[]);

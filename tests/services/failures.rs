@@ -1,4 +1,4 @@
-//! Records that cannot be handled: tried again later, given up with everything that is known about them, never lost.
+//! Records that fail are retried later, or dead-lettered with their origin and error, and are never lost.
 
 use std::fs;
 use std::time::Duration;
@@ -44,7 +44,7 @@ pub(crate) fn a_record_that_is_given_up_is_a_dead_letter_with_its_story() {
     };
     assert_eq!(letters[0].payload(), Some(&b"reject this"[..]));
     assert_eq!(origin(&letters[0]), ["orders", "0", "1", "1", "rejected", "no", "fragile"]);
-    // A panic may pass: it was tried twice at once, and twice again a second later.
+    // A panic is retriable: there were two immediate attempts, and two more after a second.
     assert_eq!(letters[1].payload(), Some(&b"panic"[..]));
     assert_eq!(origin(&letters[1]), ["orders", "0", "2", "4", "panicked", "the handler panicked: boom", "fragile"]);
     let metrics = service.get("/metrics").expect("it answers");
@@ -60,7 +60,7 @@ pub(crate) fn a_record_is_tried_again_later_while_others_are_handled() {
     admin::write(&cluster, "orders", 0, &["when open", "last"]);
     service.wait_for("handled last at 0[1]", 1);
     fs::write(&gate, "").expect("the folder is writable");
-    // It is what it was, wherever it was kept.
+    // After the retry topic, the record still has its original partition and offset.
     service.wait_for("handled when open at 0[0]", 1);
     assert!(admin::read(&cluster, DEAD_LETTERS).is_empty());
     assert_eq!(service.end(), 0);
@@ -79,7 +79,7 @@ pub(crate) fn a_dead_letter_that_is_sent_back_is_tried_again() {
     fs::write(&gate, "").expect("the folder is writable");
     admin::copy(&cluster, &letters[..1], "fragile-retry");
     service.wait_for("handled when open at 0[0]", 1);
-    // What does not say what it was is a dead letter itself.
+    // A record in the retry topic without origin headers is dead-lettered.
     admin::write(&cluster, "fragile-retry", 0, &["from nowhere"]);
     poll::until("it is given up", 60, || {
         let letters = admin::read(&cluster, DEAD_LETTERS);
@@ -110,7 +110,7 @@ pub(crate) fn poison_records_and_retry_topics_do_not_trip_the_circuit_breaker() 
         .set("bootstrap.servers", cluster.bootstrap_servers())
         .create()
         .expect("a client can be made");
-    // The last ones fail among successes, and come back from the retry topic one after the other.
+    // The last records fail between successes, and then return from the retry topic consecutively.
     let values =
         [[&b"\xff"[..]; 40], [&b"reject"[..]; 40]].concat().into_iter().chain([&b"when open"[..], b"fine"].repeat(40));
     for value in values {
@@ -132,7 +132,7 @@ pub(crate) fn many_that_fail_at_a_time_wait_together() {
     admin::write(&cluster, "orders", 0, &["when open"; 200]);
     let service = Service::start("hasty", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
     let given_up = || admin::read(&cluster, DEAD_LETTERS).len();
-    // The last one had its turn after a pause.
+    // Despite the open circuit breaker, a record gets its last attempt after a pause.
     poll::until("one is given up all the same", 60, || if given_up() >= 20 { Ok(()) } else { Err(service.said()) });
     fs::write(&gate, "").expect("the folder is writable");
     admin::wait_done(&cluster, "hasty", "orders");

@@ -1,4 +1,4 @@
-//! The services of these tests, written as generated ones are.
+//! The services that this binary can run as, one for each role. They are written as generated services are.
 #![expect(clippy::print_stdout, reason = "a service says to the test what it does")]
 
 use std::num::NonZeroUsize;
@@ -26,9 +26,9 @@ const SCANS: Topic<Utf8, Utf8> = Topic::new("scans").with_max_message_bytes(11_0
 const ARCHIVE: Topic<Utf8, Utf8> = Topic::new("archive").with_max_message_bytes(11_000_000);
 const LARGE: Topic<Nothing, Utf8> = Topic::new("large").with_max_message_bytes(4_000_000);
 
-/// What a writer is told to write: `COUNT:BYTES`, comma-separated.
+/// The variable that tells a writer what to produce: `COUNT:BYTES`, comma-separated.
 pub(crate) const WRITE: &str = "WRITE";
-/// The file that hanging handlers wait for.
+/// The variable with the path of a file. Handlers that hang resume once the file exists.
 pub(crate) const GATE: &str = "GATE";
 
 pub(crate) fn run(role: &str) -> ExitCode {
@@ -106,7 +106,7 @@ fn copier(info: ServiceInfo) -> Processor {
     Processor::new(info, "copiers").on_error(on_error).source(ORDERS, copy).sink(COPIES)
 }
 
-/// Copies too, and skips nothing.
+/// An exactly-once copier that dead-letters a failed record or stops at it, instead of skipping it.
 fn keeper(info: ServiceInfo, then: Then, dead_letters: Option<&'static str>) -> Processor {
     let topics = FailureTopics { dead_letters, ..FailureTopics::default() };
     copier(info).exactly_once().on_error(OnError { then, ..OnError::default() }).failure_topics(topics)
@@ -122,7 +122,7 @@ impl Handler<Nothing, Utf8> for Biller {
     }
 }
 
-/// Copies what it handles, which may take long.
+/// Copies each record, and hangs at some records as [`handle`] does.
 struct Patient;
 
 impl Handler<Nothing, Utf8> for Patient {
@@ -137,18 +137,18 @@ impl Handler<Nothing, Utf8> for Patient {
     }
 }
 
-/// Writes an invoice for each order that it does not refuse.
+/// Writes an invoice for each order that does not fail.
 struct Billing;
 
 impl Handler<Nothing, Utf8> for Billing {
     async fn handle(&self, order: Message<(), String>, _: &Context, output: &mut Output) -> Result<(), HandlerError> {
-        // A try that fails leaves none.
+        // The invoice of a failed attempt must be discarded.
         output.send(&INVOICES, &(), &order.value)?;
         refuse(&order.value)
     }
 }
 
-/// Needs longer for a record than it takes to write many.
+/// Handles records much more slowly than the test writes them.
 async fn handle_slowly(_: Message<(), String>, _: Context) -> Result<(), HandlerError> {
     tokio::time::sleep(Duration::from_millis(20)).await;
     Ok(())
@@ -163,7 +163,7 @@ fn fragile(info: ServiceInfo, backoff_max: Duration) -> Consumer {
     Consumer::new(info, "fragile").on_error(on_error).failure_topics(TOPICS).topic(ORDERS, handle_if_possible)
 }
 
-/// Writes in transactions, also what it sets aside.
+/// An exactly-once consumer, whose retry and dead-letter records are transactional too.
 fn billing(info: ServiceInfo) -> Consumer {
     const TOPICS: FailureTopics = FailureTopics {
         retry: &[("billing-retry", Duration::ZERO), ("billing-retry-1s", Duration::from_secs(1))],
@@ -175,7 +175,7 @@ fn billing(info: ServiceInfo) -> Consumer {
     consumer.handler(ORDERS, Billing).sink(INVOICES)
 }
 
-/// Gives a record up within milliseconds, and has many in work.
+/// A consumer with many records in flight, which dead-letters a record within milliseconds.
 fn hasty(info: ServiceInfo) -> Consumer {
     const TOPICS: FailureTopics = FailureTopics { retry: &[], dead_letters: Some("fragile-dead-letters") };
     let backoff = Duration::from_millis(10);
@@ -185,13 +185,13 @@ fn hasty(info: ServiceInfo) -> Consumer {
     consumer.topic(ORDERS, handle_if_possible)
 }
 
-/// Handles records that do not ask to be refused.
+/// Handles a record, unless its value requests a failure.
 async fn handle_if_possible(message: Message<(), String>, context: Context) -> Result<(), HandlerError> {
     refuse(&message.value)?;
     handle(message, context).await
 }
 
-/// Refuses records that ask for it.
+/// Fails as the value requests: always, at random, or until the gate is open.
 fn refuse(value: &str) -> Result<(), HandlerError> {
     let is_open = || std::env::var(GATE).is_ok_and(|gate| Path::new(&gate).exists());
     match value {
@@ -204,7 +204,8 @@ fn refuse(value: &str) -> Result<(), HandlerError> {
     }
 }
 
-/// Tells what it handles. Some records hang until the gate is open: `wait` politely, `block` with their thread.
+/// Prints each record. Two values hang until the gate is open: `wait` yields to the runtime, and `block` blocks its
+/// thread.
 async fn handle(message: Message<(), String>, _: Context) -> Result<(), HandlerError> {
     let is_open = || std::env::var(GATE).is_ok_and(|gate| Path::new(&gate).exists());
     while message.value == "wait" && !is_open() {
@@ -222,7 +223,7 @@ fn copy(message: &Message<(), String>, output: &mut Output) -> Result<(), Handle
     output.send(&COPIES, &(), &message.value)
 }
 
-/// Writes what it is told to, all at once, tells what became of it, and stays.
+/// Sends the records of [`WRITE`] concurrently, prints how many were written or refused, and runs until it is stopped.
 async fn write(producer: &Producer, topic: Topic<Nothing, Utf8>, context: &Context) -> Result<(), HandlerError> {
     let mut sending = JoinSet::new();
     for part in std::env::var(WRITE)?.split(',') {
@@ -249,7 +250,7 @@ async fn write(producer: &Producer, topic: Topic<Nothing, Utf8>, context: &Conte
     Ok(())
 }
 
-/// Queues records in every way.
+/// Queues records with `queue`, `queue_all` and `queue_stream`.
 async fn queue(producer: &Producer) -> Result<(), HandlerError> {
     for number in 0..20 {
         let record = producer.queue(&COPIES, Payload::Lent(&()), Payload::Given(number.to_string()));
@@ -260,7 +261,7 @@ async fn queue(producer: &Producer) -> Result<(), HandlerError> {
     Ok(producer.flush().await?)
 }
 
-/// A source that has nothing at every other look.
+/// A stream that is pending on half of its polls.
 struct Numbers(RangeInclusive<u32>);
 
 impl Stream for Numbers {
@@ -275,7 +276,8 @@ impl Stream for Numbers {
     }
 }
 
-/// Queues records that the topic does not take, and tells who says so: `flush`, the next call, and at last the exit code.
+/// Queues records that are too large for the topic. The three losses are reported by `flush`, by the next call, and by
+/// the exit code.
 async fn lose_records(producer: &Producer) -> Result<(), HandlerError> {
     let large = "x".repeat(50_000);
     let queue = |value| producer.queue(&ORDERS, Payload::Lent(&()), Payload::Lent(value));

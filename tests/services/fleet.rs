@@ -1,4 +1,4 @@
-//! Several instances of one service, of which some are killed now and then.
+//! Several instances of one service, which tests kill, freeze and restart.
 
 use std::path::{Path, PathBuf};
 
@@ -9,22 +9,22 @@ use topology_tests::poll;
 use crate::admin::Servers;
 use crate::process::Service;
 
-/// What makes a member that is gone missed soon.
+/// A short session timeout, so that the group soon notices a dead member.
 pub(crate) const SESSION: [(&str, &str); 2] =
     [("TOPOLOGY_KAFKA_SESSION_TIMEOUT_MS", "2000"), ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "400")];
 
-/// The instances of a service, and what those have said that are gone.
+/// The running instances of a service, and the output of those that have exited.
 pub(crate) struct Fleet {
     program: Program,
     servers: String,
     variables: &'static [(&'static str, &'static str)],
     instances: Vec<Service>,
     said: String,
-    /// Where instances write what they keep when they end in order.
+    /// The state directory, to which instances write snapshots on a graceful shutdown.
     state: TempDir,
 }
 
-/// What each instance runs.
+/// The program that each instance runs.
 enum Program {
     /// This binary in a role.
     Role(&'static str),
@@ -64,7 +64,7 @@ impl Fleet {
         &self.instances[instance]
     }
 
-    /// The data files of each store on disk that has any, in the state directory that all instances share.
+    /// The data files of each non-empty store on disk, in the state directory that all instances share.
     pub(crate) fn store_files(&self) -> Vec<Vec<PathBuf>> {
         let list = |folder: &Path| -> Vec<PathBuf> {
             std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
@@ -76,7 +76,7 @@ impl Fleet {
             .collect()
     }
 
-    /// Starts instances again that have ended by themselves, as a supervisor does. Says how many those were.
+    /// Restarts the instances that have exited by themselves, as a supervisor does. Returns their number.
     pub(crate) fn supervise(&mut self) -> usize {
         let ended: Vec<usize> = (0..self.count()).filter(|instance| self.instances[*instance].has_ended()).collect();
         for instance in &ended {
@@ -90,25 +90,25 @@ impl Fleet {
         self.program = Program::Generated(program.to_owned());
     }
 
-    /// Kills an instance as `kill -9` does, and starts it again.
+    /// Kills an instance with SIGKILL, and starts it again.
     pub(crate) fn kill(&mut self, instance: usize) {
         self.replace(instance, Service::kill);
     }
 
-    /// Asks an instance to end, waits for that, and starts it again.
+    /// Shuts an instance down gracefully, and starts it again.
     pub(crate) fn restart(&mut self, instance: usize) {
-        // The signal kills a process that has only just begun and does not listen for it yet.
+        // SIGTERM would kill a process that has only just started and has no signal handler yet.
         self.instances[instance].wait_ready();
         self.replace(instance, Service::end_well);
     }
 
-    /// Lets an instance stand still until others have its partitions, and then go on.
+    /// Suspends an instance until the others own its partitions, and then resumes it.
     pub(crate) fn freeze(&self, instance: usize) {
         let moves = || {
             let others = self.instances.iter().enumerate().filter(|(number, _)| *number != instance);
             others.map(|(_, other)| other.said().matches(" owns ").count()).sum::<usize>()
         };
-        // Nobody misses an instance that has not joined yet.
+        // Suspending an instance that has not joined the group would cause no rebalance.
         self.instances[instance].wait_ready();
         let before = moves();
         self.instances[instance].signal(Signal::STOP);
@@ -121,18 +121,18 @@ impl Fleet {
         self.said.extend(self.instances.drain(..).map(Service::kill));
     }
 
-    /// Starts so many instances, while none runs.
+    /// Starts `count` instances, after [`kill_all`](Self::kill_all).
     pub(crate) fn resume(&mut self, count: usize) {
         self.instances = (0..count).map(|instance| self.service(instance)).collect();
     }
 
-    /// Asks all to end, and gives everything that instances have ever said.
+    /// Shuts all instances down gracefully. Returns the output of all instances, including earlier ones.
     pub(crate) fn end(mut self) -> String {
         let said: String = self.instances.drain(..).map(Service::end_well).collect();
         self.said + &said
     }
 
-    /// What each instance said last.
+    /// The last lines of output of each instance, newest first.
     pub(crate) fn last_words(&self) -> String {
         let said = self.instances.iter().map(Service::said);
         said.map(|said| said.lines().rev().take(12).collect::<Vec<_>>().join("\n") + "\n--\n").collect()

@@ -1,4 +1,4 @@
-//! Gaps are loud: records that are deleted before they are read are reported, and a recreated topic is processed once.
+//! Records that are deleted before they are read are reported as a gap, and a recreated topic is processed once.
 
 use rdkafka::topic_partition_list::Offset;
 use rustix::process::Signal;
@@ -11,7 +11,7 @@ use crate::process::Service;
 
 const STOP: (&str, &str) = ("TOPOLOGY_ON_GAP", "stop");
 
-/// Writes so many orders, each a word and its number.
+/// Writes `count` orders with the values `WORD-NUMBER`.
 fn write(cluster: &dyn Servers, partition: i32, word: &str, count: usize) -> Vec<String> {
     let values: Vec<String> = (0..count).map(|number| format!("{word}-{number}")).collect();
     admin::write(cluster, "orders", partition, &values.iter().map(String::as_str).collect::<Vec<_>>());
@@ -66,7 +66,7 @@ pub(crate) fn records_deleted_under_a_running_service_are_reported() {
     let gate = folder.path().join("open");
     let reader = Service::start("reader", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
     admin::write(&cluster, "orders", 0, &["wait"]);
-    // More than the reader fetches ahead.
+    // More records than the reader prefetches.
     write(&cluster, 0, "order", 29_999);
     reader.ready_until("the reader waits at the first record", |ready| ready["lag"] == 30_000);
     admin::truncate(&cluster, "orders", 0, Offset::Offset(29_990));
@@ -114,7 +114,7 @@ pub(crate) fn a_recreated_topic_is_processed_once(cluster: &dyn Servers) {
         });
         admin::wait_done(cluster, "copiers", "orders");
     };
-    // The copier is frozen, so that it never finds the topic missing, and continues in the new one at its old offsets.
+    // The copier is frozen, so that it never sees the topic missing, and continues in the new topic at its old offsets.
     let recreate = || {
         first.signal(Signal::STOP);
         admin::delete(cluster, "orders");
@@ -126,7 +126,7 @@ pub(crate) fn a_recreated_topic_is_processed_once(cluster: &dyn Servers) {
     recreate();
     copy("shorter", 5);
     copy("second batch", 5);
-    // One partition stays, and is paused and resumed for the rebalance.
+    // The first instance retains one partition, which is paused and resumed during the rebalance.
     let second = Service::start("copier once", cluster, &[("TOPOLOGY_INSTANCE", "1")]);
     second.wait_for("owns orders[", 1);
     copy("last", 1);

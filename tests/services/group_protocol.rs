@@ -17,7 +17,7 @@ const SHORT_SESSIONS: [(&str, &str); 4] = [
     ("group.consumer.session.timeout.ms", "4000"),
 ];
 
-/// The bootstrap servers of a cluster whose services opt in.
+/// The bootstrap servers of a cluster whose services use the consumer protocol.
 struct OptedIn(String);
 
 impl Servers for OptedIn {
@@ -84,7 +84,7 @@ fn a_group_is_converted_and_seen_as_active(cluster: &dyn Servers) {
     run(&["apply", "--yes"]).expect_code(0);
     let classic = Service::start("reader", &servers, &[]);
     classic.wait_for("owns orders[0] orders[1]", 1);
-    // One instance gets no partition, and must be ready all the same.
+    // One instance is assigned no partition, and must still be ready.
     let instances = ["1", "2", "3"].map(|number| Service::start("reader", cluster, &[("TOPOLOGY_INSTANCE", number)]));
     instances.iter().for_each(Service::wait_ready);
     classic.end_well();

@@ -1,4 +1,4 @@
-//! Records that handlers do not come back from, and records that clients cannot read.
+//! Handlers that hang, and a header name that is not UTF-8.
 
 use std::fs;
 
@@ -43,7 +43,7 @@ pub(crate) fn handlers_that_block_every_thread_are_named() {
         ready["stuck"].as_array().is_some_and(|stuck| stuck.len() >= threads)
     });
     assert!(service.get("/metrics").is_ok_and(|text| text.contains("topology_consumer_lag")));
-    // The records in work get their 10 seconds, and the process ends all the same.
+    // The records in flight get 10 seconds to finish, and then the process exits anyway.
     assert_eq!(service.end(), 0);
 }
 

@@ -1,4 +1,4 @@
-//! Java beside our processors: each side joins what the other has written.
+//! Interoperability with Java: our processor and Kafka Streams each join what the other side has written.
 
 use std::process::{Command, Stdio};
 
@@ -14,13 +14,13 @@ fn java(words: &[&str]) -> Command {
     command
 }
 
-/// Has Java write the rate of each customer.
+/// Writes the rate of each customer with the Java producer.
 pub(crate) fn write_rates(cluster: &dyn Servers) {
     let written = java(&[&cluster.servers(), "write"]).status();
     assert!(written.expect("a JDK is needed").success(), "Java writes the topic `rates`");
 }
 
-/// Claims that Kafka Streams finds the rate for each of our counts.
+/// Asserts that Kafka Streams joins each of our counts with the rate of its customer.
 pub(crate) fn joins_what_we_have_written(cluster: &dyn Servers, counts: &[(String, i64)]) {
     admin::create(cluster, "joined", 1, &[]);
     let state = tempfile::tempdir().expect("a temporary folder can be made");
@@ -30,7 +30,7 @@ pub(crate) fn joins_what_we_have_written(cluster: &dyn Servers, counts: &[(Strin
         let joined = admin::committed_pairs(cluster, "joined");
         if joined.len() >= counts.len() { Ok(joined) } else { Err(format!("{} of {}", joined.len(), counts.len())) }
     });
-    // The end of its input ends it.
+    // The program exits when its stdin is closed.
     drop(streams.stdin.take());
     streams.wait().expect("it ends");
     let without_rate = |value: &[u8]| value.try_into().map(i64::from_be_bytes).is_ok_and(|count| count % 1000 == 0);

@@ -1,6 +1,6 @@
-//! Services and brokers that are killed at random under load, and an oracle that counts what became of each record.
+//! Kills services and brokers at random under load, and then accounts for every record.
 //!
-//! `TOPOLOGY_TEST_KILLS` is how many `kill -9` each cluster sees, and `TOPOLOGY_TEST_SEED` another order of them:
+//! `TOPOLOGY_TEST_KILLS` sets the number of kills on each cluster, and `TOPOLOGY_TEST_SEED` changes their order:
 //! `TOPOLOGY_TEST_KILLS=200 cargo test --package topology-tests --test services -- kills_lose`
 #![expect(clippy::print_stdout, reason = "a long run is made for its figures")]
 
@@ -18,10 +18,10 @@ use crate::exactly_once::each_is_there_once;
 use crate::fleet::Fleet;
 use crate::load::Load;
 
-/// The roles that read `orders`, and their groups. The first and the last write in transactions, the last two set aside what
-/// they cannot handle.
+/// The roles that consume `orders`, with their groups. The first and the last are exactly-once. The last two have retry
+/// topics and a dead-letter topic.
 const SERVICES: [(&str, &str); 3] = [("copier once", "copiers"), ("fragile", "fragile"), ("billing once", "billing")];
-/// The groups of those that set records aside.
+/// The groups that have retry topics and a dead-letter topic.
 const FRAGILE: &str = "fragile";
 const BILLING: &str = "billing";
 
@@ -33,8 +33,8 @@ pub(crate) fn kills_lose_and_double_nothing_on_apache_kafka() {
     survive("Apache Kafka", clusters::apache(), 5);
 }
 
-/// Kills so many processes under load, or a few more. Claims that nothing is lost, and that services with `exactly_once` double
-/// nothing of what they write, dead letters among it.
+/// Kills at least `kills` processes under load. Asserts that no record is lost, and that exactly-once services
+/// duplicate no output, including dead letters.
 fn survive(name: &str, cluster: impl Mortal, kills: usize) {
     let (kills, seed) = (number("TOPOLOGY_TEST_KILLS", kills), number("TOPOLOGY_TEST_SEED", 11));
     for topic in ["orders", "copies", "invoices"] {
@@ -54,7 +54,7 @@ fn survive(name: &str, cluster: impl Mortal, kills: usize) {
         && let Some(event) = events.next()
     {
         system.goes_on();
-        // The moment of the kill is what is tried.
+        // The pause randomizes the moment of the kill.
         thread::sleep(Duration::from_millis(random.u64(..300)));
         system.disturb(event, &mut random);
         if event % 4 == 0 {
@@ -66,14 +66,14 @@ fn survive(name: &str, cluster: impl Mortal, kills: usize) {
     println!("{name}, seed {seed}, {seen}, {} s: {fate}", began.elapsed().as_secs());
 }
 
-/// What was done to the system.
+/// The numbers of kills and other disruptions so far.
 #[derive(Clone, Copy, Default)]
 struct Seen {
     services: usize,
     brokers: usize,
-    /// Services that were frozen or restarted.
+    /// Freezes and graceful restarts of services.
     others: usize,
-    /// How often a service gave up by itself.
+    /// How often a service exited by itself.
     gave_up: usize,
 }
 
@@ -85,7 +85,7 @@ impl fmt::Display for Seen {
     }
 }
 
-/// Services of both guarantees that read the same topic, and their cluster.
+/// At-least-once and exactly-once services that consume the same topic, and their cluster.
 struct System<C> {
     cluster: C,
     fleets: [Fleet; 3],
@@ -98,7 +98,7 @@ impl<C: Mortal> System<C> {
         Self { cluster, fleets, seen: Seen::default() }
     }
 
-    /// Waits for something of the cluster, and starts services again that end meanwhile.
+    /// Polls the cluster until `probe` succeeds, and restarts the services that exit meanwhile.
     fn wait<T>(&mut self, what: &str, look: impl Fn(&C) -> Result<T, String>) -> T {
         poll::until(what, 120, || {
             self.seen.gave_up += self.fleets.iter_mut().map(Fleet::supervise).sum::<usize>();
@@ -107,7 +107,7 @@ impl<C: Mortal> System<C> {
         })
     }
 
-    /// Waits until all groups have committed something new.
+    /// Waits until the committed offsets of every group have advanced.
     fn goes_on(&mut self) {
         let position = |cluster: &C, group| admin::standing(cluster, group, "orders").map(|standing| standing.position);
         let before = SERVICES.map(|(_, group)| self.wait("the cluster answers", |cluster| position(cluster, group)));
@@ -119,7 +119,8 @@ impl<C: Mortal> System<C> {
         }
     }
 
-    /// Kills brokers one time in five, else an instance of each service, which some of the time is frozen or restarted instead.
+    /// Kills brokers in one round of five. In the other rounds, kills one instance of each service, or occasionally
+    /// freezes or restarts it.
     fn disturb(&mut self, event: usize, random: &mut Rng) {
         if event % 5 == 2 {
             self.cluster.kill(random.usize(..3));
@@ -137,7 +138,7 @@ impl<C: Mortal> System<C> {
         }
     }
 
-    /// Has services handle their dead letters again, as a person does.
+    /// Replays the dead letters with `topology dlq replay`, as an operator would.
     fn replay(&mut self) {
         let servers = self.cluster.servers();
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
@@ -150,26 +151,27 @@ impl<C: Mortal> System<C> {
         }
     }
 
-    /// Waits until nothing is left to do.
+    /// Waits until every record has been processed.
     fn settle(&mut self, written: &[String]) {
-        // In this order: what is set aside moves from each to the next.
+        // The order matters, because failed records move from each topic to the next.
         let set_aside = ["orders", "fragile-retry", "fragile-retry-1s"].map(|topic| (FRAGILE, topic));
         for (group, topic) in [("copiers", "orders"), (BILLING, "orders")].into_iter().chain(set_aside) {
             self.wait(&format!("`{group}` is done with `{topic}`"), |cluster| admin::is_done(cluster, group, topic));
         }
-        // Behind records of transactions are marks, so a position does not tell that all was read.
+        // Transaction markers follow the records in these retry topics, so the lag does not show that all records were
+        // read.
         self.wait("`billing` is done with what it has set aside", |cluster| {
             let lost = Balance::of(cluster, BILLING, written, admin::committed_records(cluster, "invoices")).lost;
             if lost.is_empty() {
                 return Ok(());
             }
-            // Reading everything takes from the services what they need to end.
+            // Pause, because reading all topics takes CPU time that the services need to finish.
             thread::sleep(Duration::from_millis(500));
             Err(format!("{} are missing: {:?}", lost.len(), first(&lost)))
         });
     }
 
-    /// Waits until everything is done, and looks for each record.
+    /// Waits until all records are processed, and accounts for each of them. Returns a summary.
     fn end(mut self, written: &[String]) -> String {
         self.settle(written);
         let letters = [FRAGILE, BILLING].map(|group| admin::committed_records(&self.cluster, &dead_letters(group)));
@@ -207,15 +209,15 @@ impl<C: Mortal> System<C> {
     }
 }
 
-/// Which records have ended more or less often than they have begun.
+/// The records that have fewer or more outcomes than inputs.
 struct Balance {
     lost: Vec<String>,
     doubled: Vec<String>,
 }
 
 impl Balance {
-    /// Of a group that sets records aside. Each begins when it is written and whenever it is sent back, and ends as an output
-    /// or as a dead letter.
+    /// The balance of a group with a dead-letter topic. A record is an input when it is written and whenever it is
+    /// replayed. Its outcome is an output record or a dead letter.
     fn of(cluster: &dyn Servers, group: &str, written: &[String], outputs: Vec<String>) -> Self {
         let letters = admin::committed_records(cluster, &dead_letters(group));
         let replays = admin::committed_records(cluster, &retry(group));
@@ -242,7 +244,7 @@ fn dead_letters(group: &str) -> String {
     format!("{group}-dead-letters")
 }
 
-/// Where a group finds what is sent back.
+/// The topic to which the dead letters of a group are replayed.
 fn retry(group: &str) -> String {
     format!("{group}-retry")
 }
@@ -251,7 +253,7 @@ pub(crate) fn number(variable: &str, default: usize) -> usize {
     std::env::var(variable).map_or(default, |text| text.parse().expect("the variable is a number"))
 }
 
-/// What is written: most can be handled, some only at times.
+/// The value of an order. Most orders always succeed, and some fail at random.
 fn order(number: usize) -> String {
     match number % 100 {
         10 | 20 | 30 | 40 | 50 => format!("shaky {number}"),
@@ -260,7 +262,7 @@ fn order(number: usize) -> String {
     }
 }
 
-/// The values that handlers say they have handled.
+/// The values that handlers have printed as handled.
 fn handled(said: &str) -> Vec<String> {
     said.lines().filter_map(|line| Some(line.strip_prefix("handled ")?.split_once(" at ")?.0.to_owned())).collect()
 }

@@ -22,7 +22,7 @@ fn start<const INSTANCES: usize>(cluster: &dyn Servers) -> (Proxy, [Service; INS
     (proxy, copiers, Load::begin(cluster, "orders", |number| format!("order-{number}")))
 }
 
-/// One request in five is held back until it times out, and the others lose their connection.
+/// Delays `late` requests. The client sees a timeout for one in five, and a disconnect for the others.
 fn copies_once<const INSTANCES: usize>(cluster: &dyn Servers, late: usize) {
     let (proxy, copiers, load) = start::<INSTANCES>(cluster);
     for (count, symptom) in [(late - late / 5, Symptom::Disconnect), (late / 5, Symptom::Timeout)] {
@@ -47,7 +47,7 @@ pub(crate) fn two_hundred_late_commits_double_nothing_on_apache_kafka() {
     copies_once::<8>(&Kafka::shared_exclusively(SharedCluster::Single), 200);
 }
 
-/// The client cannot know of a copy that the proxy makes.
+/// The proxy duplicates a request without any symptom, so the client cannot detect the copy.
 pub(crate) fn a_torn_transaction_stops_the_service() {
     let cluster = admin::cluster();
     let (proxy, [mut copier], load) = start(&cluster);

@@ -1,4 +1,4 @@
-//! Records that are written all the time, each once, whatever happens to the brokers.
+//! A background producer that writes each record exactly once, even while brokers fail.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,25 +12,25 @@ use rdkafka::types::RDKafkaErrorCode;
 
 use crate::admin::Servers;
 
-/// How many records are written at a time, and how long after them the next ones.
+/// The number of records in a burst, and the pause between bursts.
 const BURST: usize = 20;
 const PAUSE: Duration = Duration::from_millis(15);
-/// How long brokers may be away.
+/// The longest broker outage that the producer tolerates.
 const DELIVERY_TIMEOUT: Duration = Duration::from_mins(3);
 
-/// A thread that writes until it is told to end.
+/// A thread that produces records until it is stopped.
 pub(crate) struct Load {
     is_over: Arc<AtomicBool>,
     writer: JoinHandle<Vec<String>>,
 }
 
 impl Load {
-    /// Begins to write the values of 0, 1, 2, ... to a topic, about a thousand a second.
+    /// Starts to produce `value(0)`, `value(1)` and so on, at about a thousand records a second.
     pub(crate) fn begin(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String) -> Self {
         Self::with_pause(cluster, topic, value, PAUSE)
     }
 
-    /// Begins to write as fast as the cluster takes it.
+    /// Starts to produce as fast as the cluster accepts records.
     pub(crate) fn flood(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String) -> Self {
         Self::with_pause(cluster, topic, value, Duration::ZERO)
     }
@@ -50,7 +50,7 @@ impl Load {
         Self { is_over, writer }
     }
 
-    /// Everything that was written, once the cluster has it.
+    /// Stops the producer, and returns all values once they are acknowledged.
     pub(crate) fn end(self) -> Vec<String> {
         self.is_over.store(true, Ordering::Relaxed);
         self.writer.join().expect("the cluster takes all records")

@@ -1,7 +1,8 @@
-//! Runs services on the runtime, each in its own process, against clusters that inject the faults of real ones.
+//! Runs services on the runtime, each in its own process, against clusters that inject realistic faults.
 //!
-//! This binary has both sides: if its environment names a role, it is one of the services in `fixtures`; otherwise it runs the
-//! tests. Tests that kill processes are short, unless `TOPOLOGY_TEST_KILLS` sets the number of kills: see `kills`.
+//! This binary is both the tests and the services under test. If its environment names a role, it runs that service
+//! from `fixtures`; otherwise it runs the tests. Tests that kill processes are short, unless `TOPOLOGY_TEST_KILLS` sets
+//! the number of kills: see `kills`.
 
 mod accounts;
 #[cfg(feature = "tls")]

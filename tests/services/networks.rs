@@ -1,4 +1,4 @@
-//! Company networks: proxies, private CAs that are renewed, older broker certificates, and limits of processes.
+//! Corporate networks: proxies, renewed private CAs, legacy broker certificates, and the limit on open files.
 
 use std::fs;
 use std::io::Read as _;
@@ -76,7 +76,7 @@ impl Identity {
         Self::new(name, Kind::Authority, days, None)
     }
 
-    /// The certificate and the key.
+    /// The certificate and the private key.
     fn pem(&self) -> [String; 2] {
         [self.certificate.to_pem(), self.key.private_key_to_pem_pkcs8()]
             .map(|pem| String::from_utf8(pem.expect("it can be encoded")).expect("PEM is ASCII"))
@@ -87,7 +87,8 @@ impl Identity {
         Tls::from_pem(&certificate, &key)
     }
 
-    /// Starts a TLS server. Returns its port, and an event for each client that sends a request.
+    /// Starts a TLS server. Returns its port, and a channel that receives a message for each client that sends a
+    /// request.
     fn serve(&self) -> (u16, Receiver<()>) {
         let mut acceptor = SslAcceptor::mozilla_intermediate_v5(SslMethod::tls()).expect("OpenSSL works");
         acceptor.set_certificate(&self.certificate).and(acceptor.set_private_key(&self.key)).expect("they match");
@@ -179,7 +180,7 @@ pub(crate) fn a_renewed_ca_is_trusted_without_a_restart() {
     let report = binary::run(folder.path(), &["doctor"]).expect_code(0).stdout;
     assert!(report.contains("`CN=ca`, valid until") && report.contains("renew the CA"), "{report}");
 
-    // The last complete contents stay in use while the file is being replaced.
+    // The last complete CA certificate stays in use while the file is being replaced.
     fs::write(&file, &renewed.pem()[0][..100]).expect("the directory is writable");
     cluster.broker(1).stop().and_then(|()| cluster.broker(1).start()).expect("the broker restarts");
     admin::write(&cluster, "orders", 0, &["later"]);

@@ -1,4 +1,4 @@
-//! What clients that are not ours write and read around services.
+//! Records that third-party clients write to services and read from them.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -9,7 +9,7 @@ use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 use crate::admin::{self, Servers};
 use crate::process::Service;
 
-/// As the W3C's recommendation has it: version, trace, parent, flags.
+/// A W3C Trace Context header: version, trace id, parent id and flags.
 const TRACE: &str = "traceparent=00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
 pub(crate) fn kcat_finds_the_traceparent_that_it_wrote_behind_two_services() {

@@ -1,7 +1,8 @@
-//! Producers with an outbox: whatever is killed, Kafka has what the database has committed, once and in order.
+//! Producers with a transactional outbox: whatever is killed, Kafka receives each committed row once and in order.
 //!
-//! Customers of a bank pay at random, in transactions that overlap, wait and are often rolled back. Each payment counts up the
-//! payments of its account, and says its number in a record: committed ones have 1, 2, 3 and so on.
+//! The customers of a bank pay at random, in database transactions that overlap, wait and are often rolled back. Each
+//! payment increments a counter of its account, and writes the new value to a record. The committed records of an
+//! account must therefore be 1, 2, 3 and so on.
 
 use std::collections::BTreeMap;
 use std::env;
@@ -29,15 +30,15 @@ use crate::process::Service;
 
 const PAYMENTS: Topic<Utf8, Avro<Payment>> = Topic::new("payments");
 const ACCOUNTS: &str = "CREATE TABLE IF NOT EXISTS accounts (name text PRIMARY KEY, payments bigint NOT NULL)";
-/// Waits for every other transaction that does the same.
+/// Its row lock serializes the transactions that pay from the same account.
 const PAY: &str = "UPDATE accounts SET payments = payments + 1 WHERE name = $1 RETURNING payments";
-/// Where the database is.
+/// The variable with the URL of the database.
 pub(crate) const DATABASE: &str = "DATABASE";
-/// Set for the version of the bank that lists another topic first.
+/// A variable that selects the version of the bank that declares another topic first.
 const REFUNDS_FIRST: &str = "REFUNDS_FIRST";
 const REFUNDS: Topic<Utf8, Utf8> = Topic::new("refunds");
 
-/// The number of a payment.
+/// The sequence number of a payment in its account.
 struct Payment(i64);
 
 impl Event for Payment {
@@ -55,16 +56,16 @@ impl Event for Payment {
     }
 }
 
-/// A database that a bank can be on.
+/// A database on which the bank can run.
 trait Bank {
-    /// Makes the tables where they are missing, and says how many payments each account has.
+    /// Creates any missing tables, and returns the number of payments of each account.
     async fn payments(url: &str) -> sqlx::Result<BTreeMap<String, i64>>;
 
-    /// Is the service.
+    /// Runs the service.
     fn run(url: &str) -> ExitCode;
 }
 
-/// A bank is the same on each database; only the types of `sqlx` differ.
+/// Implements [`Bank`] for a database. Only the `sqlx` types differ between databases.
 macro_rules! bank {
     ($database:ty, $connection:ty, $begin:literal, $customers:literal) => {
         impl Bank for $database {
@@ -81,7 +82,7 @@ macro_rules! bank {
             }
 
             fn run(url: &str) -> ExitCode {
-                /// Pays until the service ends, whatever the database says.
+                /// Makes payments until the service stops, and continues after database errors.
                 async fn pay(outbox: Outbox<$database>, context: Context) {
                     while !context.is_stopping() {
                         if let Err(error) = try_pay(&outbox).await {
@@ -124,16 +125,16 @@ macro_rules! bank {
 }
 
 bank!(Postgres, PgConnection, "BEGIN", 6);
-// One transaction at a time: who waits for it does so in no order, and many would wait for long.
+// SQLite runs one transaction at a time, and its lock is not fair, so more customers would wait too long.
 bank!(Sqlite, SqliteConnection, "BEGIN IMMEDIATE", 2);
 
-/// Is a bank, on the database that is named.
+/// The role `bank`: runs the service on the database that [`DATABASE`] names.
 pub(crate) fn run() -> ExitCode {
     let url = env::var(DATABASE).expect("the test sets it");
     if url.starts_with("postgres") { Postgres::run(&url) } else { Sqlite::run(&url) }
 }
 
-/// In the order in which every transaction locks them.
+/// Two random accounts, in the order in which every transaction locks them.
 fn two_accounts() -> [String; 2] {
     let (first, second) = (fastrand::u8(..9), fastrand::u8(1..10));
     [first.min(second), first.max(second).max(first.min(second) + 1)].map(|number| format!("account-{number}"))
@@ -183,15 +184,15 @@ impl BankFixture {
         Service::start("bank", &self.cluster, &[environment[0], environment[1], ("TOPOLOGY_INSTANCE", &instance)])
     }
 
-    /// Lets a step of a transaction fail that may have been done.
+    /// Drops the response to one request of a Kafka transaction, so that the client cannot know its outcome.
     fn disturb(&self, random: &mut Rng) {
         const APIS: [&str; 5] = ["Produce", "AddPartitionsToTxn", "TxnOffsetCommit", "EndTxn", "InitProducerId"];
         let api = random.choice(APIS).expect("there are some");
-        // The same can be in force still.
+        // This fails if the same fault is still active.
         drop(self.cluster.inject(Fault::Requests(RequestFault::api(api, Mishap::LoseAnswer).times(1))));
     }
 
-    /// Waits until there are more payments than `seen`, and says how many.
+    /// Waits until the topic has more than `seen` payments, and returns their number.
     #[track_caller]
     fn goes_on(&self, seen: usize, banks: &[Service]) -> usize {
         poll::until("payments come", 60, || {
@@ -200,7 +201,7 @@ impl BankFixture {
         })
     }
 
-    /// Ends everything, and claims that each committed payment is there once, in order for each account.
+    /// Stops the instances, and asserts that the topic has each committed payment once, in order for each account.
     fn end<D: Bank>(self, banks: impl IntoIterator<Item = Service>) {
         banks.into_iter().for_each(|bank| drop(bank.end_well()));
         let mut found: BTreeMap<String, Vec<i64>> = BTreeMap::new();
@@ -216,8 +217,8 @@ impl BankFixture {
     }
 }
 
-/// Two instances, of which one is killed so many times, or stands still while another one takes its name and place. The registry
-/// is down when they start.
+/// Runs two instances, and replaces one of them `kills` times. The instance is either killed, or frozen while a
+/// successor with the same instance id takes over. The registry is down when they start.
 fn survive<D: Bank>(url: String, kills: usize) {
     payments::<D>(&url);
     let fixture = BankFixture::new::<D>(url);
@@ -228,7 +229,7 @@ fn survive<D: Bank>(url: String, kills: usize) {
         thread::sleep(Duration::from_millis(random.u64(..150)));
         fixture.registry.set_up(true);
         seen = fixture.goes_on(seen, &banks);
-        // The moment of the kill is what is tried.
+        // The pause randomizes the moment of the kill.
         thread::sleep(Duration::from_millis(random.u64(..150)));
         let (instance, freezes) = (random.usize(..2), kill % 4 == 3);
         banks[instance].signal(if freezes { Signal::STOP } else { Signal::KILL });
@@ -243,7 +244,8 @@ fn survive<D: Bank>(url: String, kills: usize) {
         std::mem::replace(&mut banks[instance], next).kill();
     }
     fixture.registry.set_up(true);
-    // Only the relay empties the outbox when it ends, and the last one may have been killed with a commit in flight.
+    // Only the active relay drains the outbox on shutdown, and the previous relay may have been killed with a commit in
+    // flight. Wait until a relay makes progress.
     for _ in 0..2 {
         fixture.goes_on(admin::committed_pairs(&fixture.cluster, "payments").len(), &banks);
     }
@@ -285,7 +287,7 @@ pub(crate) fn a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved() 
     let frozen = fixture.start(0);
     fixture.goes_on(0, slice::from_ref(&frozen));
 
-    // The relay is held up at the last statement of a transaction, and never comes to commit it.
+    // A row lock blocks the relay at the last statement of a transaction, where it is frozen before it can commit.
     let (mut holder, mut watcher) = (postgres.session(), postgres.session());
     holder.ask("BEGIN");
     let relayer = holder.ask("SELECT name FROM topology_outbox_relay FOR UPDATE");
@@ -332,7 +334,7 @@ pub(crate) fn an_outbox_in_postgres_works_through_pgbouncer() {
     fixture.end::<Postgres>([bank]);
 }
 
-/// Makes the tables of a bank in SQLite.
+/// Creates the tables of a bank in SQLite.
 #[cfg(feature = "tls")]
 pub(crate) fn prepare(url: &str) {
     payments::<Sqlite>(url);

@@ -1,4 +1,4 @@
-//! A PostgreSQL server of a test's own, in a temporary folder, which listens on a socket there.
+//! A private PostgreSQL server for one test, with its data and its Unix socket in a temporary directory.
 
 use std::os::unix::fs::chown;
 use std::os::unix::process::CommandExt as _;
@@ -11,10 +11,10 @@ use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 use topology_tests::poll;
 
-/// Who it runs as where this test is root, which the server refuses to be.
+/// The users to run the server as if the test runs as root, because PostgreSQL refuses to run as root.
 const USERS: [&str; 2] = ["postgres", "nobody"];
 
-/// A server. Dropping it kills it.
+/// A PostgreSQL server, which is stopped on drop.
 pub(crate) struct Postgres {
     folder: TempDir,
     user: Option<(u32, u32)>,
@@ -38,12 +38,12 @@ impl Postgres {
         postgres
     }
 
-    /// Starts the server, again if it was stopped.
+    /// Starts the server, or restarts it after [`stop`](Self::stop).
     pub(crate) fn serve(&mut self) {
         let mut command = self.command("postgres");
         command.arg("-k").arg(self.folder.path()).args(["-c", "listen_addresses=", "-D"]).arg(self.data());
         self.server = Some(command.spawn().expect("PostgreSQL's `postgres` is in the path"));
-        // The last line says how far it is.
+        // The last line of this file is the server's status.
         let state = self.folder.path().join("data/postmaster.pid");
         poll::until("the server is ready", 60, || {
             let state = std::fs::read_to_string(&state).map_err(|error| error.to_string())?;
@@ -51,7 +51,7 @@ impl Postgres {
         });
     }
 
-    /// Stops the server, with what is in work.
+    /// Stops the server with a fast shutdown, which aborts open transactions.
     pub(crate) fn stop(&mut self) {
         if let Some(mut server) = self.server.take() {
             kill_process(Pid::from_child(&server), Signal::INT).expect("it runs");
@@ -59,7 +59,7 @@ impl Postgres {
         }
     }
 
-    /// Starts `pgbouncer` with its default settings in front of the server, and gives its URL.
+    /// Starts `pgbouncer` with its default settings in front of the server, and returns its URL.
     pub(crate) fn start_pgbouncer(&mut self) -> String {
         let folder = self.folder.path().display().to_string();
         let settings = format!(
@@ -103,7 +103,7 @@ impl Drop for Postgres {
     }
 }
 
-/// The ids of a user that is not root, and of its group.
+/// The user id and the group id of an unprivileged user.
 fn unprivileged() -> (u32, u32) {
     let users = std::fs::read_to_string("/etc/passwd").expect("the system has users");
     let ids = |name: &str| {
@@ -114,14 +114,14 @@ fn unprivileged() -> (u32, u32) {
     USERS.iter().find_map(|name| ids(name)).expect("there is a user without privileges")
 }
 
-/// A connection of the test itself.
+/// The test's own connection to the database.
 pub(crate) struct Session {
     connection: PgConnection,
     runtime: Runtime,
 }
 
 impl Session {
-    /// The texts in the first column of what a statement gives.
+    /// Runs a statement, and returns the strings in the first column of its result.
     pub(crate) fn ask(&mut self, statement: &'static str) -> Vec<String> {
         let answer = sqlx::query_scalar(statement).fetch_all(&mut self.connection);
         self.runtime.block_on(answer).expect("the server answers")

@@ -1,4 +1,4 @@
-//! A running service: what it says, what its HTTP port answers, and how it ends.
+//! Runs a service as a child process, with access to its output, its HTTP port and its exit code.
 
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt as _;
@@ -13,14 +13,14 @@ use topology_tests::poll;
 
 use crate::admin::Servers;
 
-/// Which service this binary is, where it is one.
+/// The variable that makes this binary run as a service, and names that service.
 pub(crate) const ROLE: &str = "SERVICE_ROLE";
 
-/// A service as a process of its own. Dropping it kills it.
+/// A service in a child process, which is killed on drop.
 pub(crate) struct Service {
     child: Child,
     said: Arc<Mutex<String>>,
-    /// They end when it has.
+    /// The threads that collect stdout and stderr. They finish when the process exits.
     listeners: [Option<JoinHandle<()>>; 2],
 }
 
@@ -51,12 +51,12 @@ impl Service {
         Self { child, said, listeners: [Some(stdout), Some(stderr)] }
     }
 
-    /// Everything that it has said so far.
+    /// The lines of stdout and stderr so far.
     pub(crate) fn said(&self) -> String {
         self.said.lock().expect("nobody panics with it").clone()
     }
 
-    /// Waits until it has said `text` as often as `times`.
+    /// Waits until the output contains `text` at least `times` times.
     #[track_caller]
     pub(crate) fn wait_for(&self, text: &str, times: usize) {
         poll::until(&format!("the service says {text:?}"), 60, || {
@@ -65,26 +65,25 @@ impl Service {
         });
     }
 
-    /// Its HTTP port, as `host:port`.
+    /// The address of the HTTP port, as `host:port`.
     pub(crate) fn address(&self) -> Result<String, String> {
         let said = self.said();
         let address = said.split("listening on http://").nth(1).and_then(|rest| rest.split_whitespace().next());
         address.map(str::to_owned).ok_or_else(|| format!("no port yet: {said}"))
     }
 
-    /// Where a path of its HTTP port is.
     fn url(&self, path: &str) -> Result<String, String> {
         Ok(format!("http://{}{path}", self.address()?))
     }
 
-    /// What it answers at a path of its HTTP port.
+    /// Sends a GET request to the HTTP port, and returns the body of the response.
     pub(crate) fn get(&self, path: &str) -> Result<String, String> {
         let url = self.url(path)?;
         let mut answer = agent(5).get(&url).call().map_err(|error| format!("{url}: {error}"))?;
         answer.body_mut().read_to_string().map_err(|error| error.to_string())
     }
 
-    /// The status and the JSON that it answers to JSON.
+    /// Posts JSON to the HTTP port, and returns the status and the body of the response.
     #[track_caller]
     pub(crate) fn post(&self, path: &str, body: &Value) -> (u16, Value) {
         let url = self.url(path).expect("it has a port");
@@ -92,7 +91,7 @@ impl Service {
         (answer.status().as_u16(), answer.body_mut().read_json().expect("it answers with JSON"))
     }
 
-    /// Waits until `/ready` answers what `is_expected` holds for.
+    /// Polls `/ready` until `is_expected` accepts the response, and returns that response.
     #[track_caller]
     pub(crate) fn ready_until(&self, what: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
         poll::until(what, 60, || {
@@ -102,13 +101,13 @@ impl Service {
         })
     }
 
-    /// Waits until it does its work.
+    /// Waits until `/ready` reports that the service is ready.
     #[track_caller]
     pub(crate) fn wait_ready(&self) {
         self.ready_until("the service is ready", |ready| ready["ready"] == true);
     }
 
-    /// The most memory that it has had.
+    /// The peak resident memory of the process.
     pub(crate) fn most_megabytes(&self) -> u64 {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).expect("it runs");
         let line = status.lines().find(|line| line.starts_with("VmHWM:")).expect("memory is accounted");
@@ -120,14 +119,14 @@ impl Service {
         kill_process(Pid::from_child(&self.child), signal).expect("it runs");
     }
 
-    /// Asks it to end as a supervisor does, and gives the exit code.
+    /// Sends SIGTERM, as a supervisor does, and returns the exit code.
     #[track_caller]
     pub(crate) fn end(mut self) -> i32 {
         self.signal(Signal::TERM);
         self.wait_end()
     }
 
-    /// Asks it to end, claims that it ends well, and gives everything that it has said.
+    /// Sends SIGTERM, asserts that the exit code is 0, and returns the complete output.
     #[track_caller]
     pub(crate) fn end_well(mut self) -> String {
         self.signal(Signal::TERM);
@@ -135,19 +134,18 @@ impl Service {
         self.last_words()
     }
 
-    /// Whether it has ended by itself.
     pub(crate) fn has_ended(&mut self) -> bool {
         self.child.try_wait().expect("it can be waited for").is_some()
     }
 
-    /// Kills it as `kill -9` does, and gives everything that it has said.
+    /// Kills the process with SIGKILL, and returns the complete output.
     pub(crate) fn kill(mut self) -> String {
         self.child.kill().expect("it can be killed");
         self.child.wait().expect("it ends");
         self.last_words()
     }
 
-    /// Everything that it has said, once it has ended.
+    /// The complete output. Blocks until the process has exited.
     pub(crate) fn last_words(&mut self) -> String {
         for listener in self.listeners.iter_mut().filter_map(Option::take) {
             listener.join().expect("listening does not fail");
@@ -155,7 +153,7 @@ impl Service {
         self.said()
     }
 
-    /// Waits until it has ended by itself, and gives the exit code; after a signal, the negative of its number.
+    /// Waits for the process to exit. Returns the exit code, or the negated number of the signal that killed it.
     #[track_caller]
     pub(crate) fn wait_end(&mut self) -> i32 {
         let status = poll::until("the service ends", 60, || {
@@ -174,7 +172,7 @@ impl Drop for Service {
     }
 }
 
-/// A client that waits for so many seconds.
+/// An HTTP client with this timeout.
 fn agent(seconds: u64) -> ureq::Agent {
     let config = ureq::Agent::config_builder().http_status_as_error(false);
     config.timeout_global(Some(std::time::Duration::from_secs(seconds))).build().into()

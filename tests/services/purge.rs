@@ -1,4 +1,5 @@
-//! A repartition topic has no retention, so a service that may not delete its processed records says so.
+//! A repartition topic has unlimited retention, so a service reports it when it is not authorized to delete its
+//! processed records.
 
 use broker::{Fault, Mishap, RequestFault};
 use topology_tests::poll;

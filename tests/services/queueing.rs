@@ -1,4 +1,4 @@
-//! Records that a producer queues, and what it hears of those that are not written.
+//! Records that a producer queues, and how it learns of those that are not delivered.
 
 use rdkafka::message::{Headers, Message};
 
@@ -24,7 +24,7 @@ pub(crate) fn what_is_queued_arrives_as_it_was_given() {
 
 pub(crate) fn a_queued_record_that_is_lost_is_reported() {
     let cluster = admin::cluster();
-    // The service knows nothing of this limit.
+    // The service does not know this limit.
     admin::create(&cluster, "orders", 1, &[("max.message.bytes", "20000")]);
     let mut service = Service::start("losing", &cluster, &[("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "none")]);
     assert_eq!(service.wait_end(), 1);

@@ -1,4 +1,4 @@
-//! What a topic takes, and what is said about what it does not.
+//! Records around a topic's `max.message.bytes`, and the errors for those that exceed it.
 
 use crate::admin::{self, Servers};
 use crate::fixtures::WRITE;
@@ -6,7 +6,7 @@ use crate::process::Service;
 
 pub(crate) fn records_of_a_refused_batch_are_written_but_for_the_one_too_large() {
     let cluster = admin::cluster();
-    // The service knows nothing of this limit, as when somebody has lowered it by hand.
+    // The service does not know this limit, as when an operator has lowered it by hand.
     admin::create(&cluster, "orders", 1, &[("max.message.bytes", "20000")]);
     let uncompressed = ("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "none");
     let service = Service::start("writer", &cluster, &[(WRITE, "2000:100,1:30000,500:100"), uncompressed]);
@@ -74,7 +74,7 @@ pub(crate) fn records_close_to_the_limit_do_not_hold_up_a_transaction() {
     admin::create(&cluster, "orders", 1, &[("max.message.bytes", "4000000")]);
     admin::create(&cluster, "copies", 1, &[]);
     let copier = Service::start("copier once", &cluster, &[("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "none")]);
-    // The client counts more than the key and the value, and a broker more than the client.
+    // The client adds overhead to the size of the key and the value, and the broker adds more than the client.
     let values: Vec<String> = (1_048_400..1_048_640).step_by(12).map(|length| "x".repeat(length)).collect();
     let values: Vec<&str> = values.iter().map(String::as_str).chain(["last"]).collect();
     admin::write(&cluster, "orders", 0, &values);

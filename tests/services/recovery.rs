@@ -1,4 +1,5 @@
-//! Brokers that fence a producer, time out or hang: services recover in process, say so in `/ready`, and end in time.
+//! When brokers fence a producer, time out or hang, services recover without a restart, report the problem in `/ready`,
+//! and shut down in time.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +15,7 @@ use crate::process::Service;
 
 const REPLACED: &str = "the transactional producer has failed and is replaced";
 
-/// Runs a copier under load while `disturb` does its work, and claims that it copies each record once.
+/// Runs a copier under load while `disrupt` injects faults, and asserts that it copies each record once.
 fn copies_once_despite(environment: &[(&str, &str)], disturb: impl FnOnce(&Cluster, &Service)) {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 2, &[]);
@@ -42,7 +43,7 @@ fn commits_again(cluster: &Cluster, copier: &Service) {
 pub(crate) fn a_copier_that_is_fenced_again_and_again_goes_on() {
     copies_once_despite(&[], |cluster, copier| {
         poll::until("it was fenced three times", 120, || {
-            // As after a pause: the transaction that is open, if there is one, has timed out.
+            // Simulate a long pause, after which any open transaction has timed out.
             cluster.perform(Action::ShiftClock { millis: 60_000 }).expect("the clock can jump");
             commits_again(cluster, copier);
             if copier.said().matches(REPLACED).count() >= 3 { Ok(()) } else { Err(copier.said()) }

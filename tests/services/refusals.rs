@@ -1,4 +1,4 @@
-//! Output and state that a broker refuses: the input record behind it fails, and no other.
+//! When a broker refuses an output or changelog record, only the input record that caused it fails.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -25,13 +25,13 @@ const CHANGELOG: &str = "scribes-texts-changelog";
 const DEAD_LETTERS: &str = "scribes-dead-letters";
 const GROUP: &str = "scribes";
 
-/// Which kind of service the role is.
+/// The variable that selects the kind of service for the role `scribe`.
 const KIND: &str = "SCRIBE_KIND";
 const HOUR: i64 = 3_600_000;
 const TIMESTAMP_LIMITS: [(&str, &str); 2] =
     [("message.timestamp.before.max.ms", "86400000"), ("message.timestamp.after.max.ms", "3600000")];
 
-/// All notes of each key, concatenated.
+/// The notes of each key, concatenated.
 struct Texts(Table<Utf8, String>);
 
 impl State for Texts {
@@ -137,7 +137,7 @@ pub(crate) fn state_that_outgrows_its_changelog_fails_only_its_record(cluster: &
     assert_eq!(dead_offsets(cluster), [10, 11, 12], "{}", scribe.said());
     scribe.wait_for("the state of key `home` would have 1100008 bytes", 3);
 
-    // Only the broker knows this limit, and the state of one key is above it already.
+    // Only the broker knows this limit, and the state of one key already exceeds it.
     admin::limit(cluster, CHANGELOG, "20000");
     write(cluster, [note("home", 1), note("other", 15_000), note("other", 15_000), note("other", 2)]);
     admin::wait_done(cluster, GROUP, NOTES.name());
@@ -207,7 +207,7 @@ fn delete_topics(cluster: &dyn Servers) {
     }
 }
 
-/// Writes notes: a key, a value, and how many milliseconds the timestamp is from now.
+/// Writes notes, each a key, a value, and the distance of its timestamp from now in milliseconds.
 fn write(cluster: &dyn Servers, notes: impl IntoIterator<Item = (String, String, i64)>) {
     let producer: BaseProducer =
         ClientConfig::new().set("bootstrap.servers", cluster.servers()).create().expect("a client can be made");

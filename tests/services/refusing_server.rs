@@ -1,4 +1,5 @@
-//! An HTTP server that records each request and refuses it, with its headers in the message. It also serves as a proxy.
+//! An HTTP server that records each request and refuses it, echoing the request's headers in the error. It also serves
+//! as a proxy.
 
 use std::sync::{Arc, Mutex};
 
@@ -6,7 +7,7 @@ use serde_json::json;
 use topology_tests::mock_server::{MockServer, Request, Response};
 use topology_tests::poll;
 
-/// The secret that no output may contain. The target of a redirect has it in its query.
+/// The secret that no output may contain. The server's redirects have it in their query string.
 pub(crate) const MARKER: &str = "s3cret-marker";
 
 pub(crate) struct RefusingServer {

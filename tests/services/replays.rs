@@ -1,4 +1,5 @@
-//! What a processor keeps, made anew by a process beside it: replaced at a word, and not at all where nobody waits any more.
+//! A replay rebuilds a processor's state in a separate process. It replaces the state once the CLI confirms, and
+//! changes nothing if the CLI has gone.
 
 use std::io::{BufRead as _, BufReader, Lines, Write as _};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -12,12 +13,12 @@ use crate::process::ROLE;
 
 const CHANGELOG: &str = "counters-orders-changelog";
 
-/// A process that is ready to replace what is kept. Dropping it kills it.
+/// A replay process that waits for confirmation to replace the state. It is killed on drop.
 struct Replay {
     child: Child,
     stdin: Option<ChildStdin>,
     answers: Lines<BufReader<ChildStdout>>,
-    /// Where it has what it makes.
+    /// The state directory of the replay.
     _folder: TempDir,
 }
 
@@ -35,7 +36,7 @@ impl Replay {
         replay
     }
 
-    /// The next thing that it says.
+    /// The next reply on the process's stdout.
     fn answer(&mut self) -> Value {
         let line = self.answers.next().expect("it says more").expect("it can be read");
         serde_json::from_str(&line).expect("it is JSON")

@@ -1,4 +1,4 @@
-//! Services that reach Apache Kafka over TLS and say who they are with SCRAM.
+//! Services that connect to Apache Kafka over TLS, and authenticate with SCRAM.
 //!
 //! `cargo test --workspace --features topology-tests/tls --test services -- scram`
 
@@ -54,7 +54,7 @@ pub(crate) fn services_work_over_tls_with_scram() {
     }
 }
 
-/// One certificate for the loopback address, which is its own authority.
+/// Creates a self-signed certificate for the loopback address.
 fn make_certificate(authority: &Path, keystore: &Path) {
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("the system has randomness");
     let certificate = made.cert.pem();

@@ -1,4 +1,5 @@
-//! A marker in every place that takes a secret appears in no output, no file, no route and no log.
+//! Puts a marker in every setting that takes a secret, and asserts that it appears in no output, file, HTTP response or
+//! log.
 
 mod interfaces;
 
@@ -59,10 +60,10 @@ environments:
     services: *services
 "#;
 
-/// For every environment.
+/// The commands that run in every environment.
 const RESOLVING: &str = "lint --emit resolved; doctor; plan --output plan.json; graph; env log; env log --format java; \
     env log --format json; env log --format dotenv; export kubernetes --console; export compose; export systemd; export asyncapi";
-/// For the environments whose registry responds.
+/// The commands that run in the environments whose registry responds.
 const CONNECTING: &str = "plan --format json; plan --format markdown; apply --yes; drift; runs --format json; runs show none; \
     undo none; release sales --yes; adopt sales --yes; access why log; access who-can read sales; \
     topic produce sales --key a {\"id\":1}; topic tail sales --from earliest --until-end; topic elect --dry-run; \
@@ -70,7 +71,7 @@ const CONNECTING: &str = "plan --format json; plan --format markdown; apply --ye
     offsets export log --file offsets.json; offsets import --file offsets.json --dry-run; dlq list log; dlq show log; \
     dlq replay log --dry-run; dlq purge log --yes; replay log --from earliest; \
     schema check order.avsc --against registry --subject sales-value";
-/// These end early, because a processor would have to be compiled.
+/// These commands fail early, because running them in full would require compiling a processor.
 const PROCESSING: &str = "processors describe log; processors reset log; processors repartition log; query log; \
     aggregates send log a {}; aggregates verify log; aggregates rebuild log; history log a";
 const OTHERS: &str = "lint --format json; lint --format sarif; lint --format github; lint --fix; generate; build; test; cost; \
@@ -81,15 +82,15 @@ const RUNNING: &str =
     "up --detach --wait; status; status --format json; plan; logs; stop log; start log; restart log; scale log=1; down";
 const FAULTS: &str = "move-leader sales 0; forget-coordinator group a; delay 1ms; fail NOT_CONTROLLER; disconnect; lose-answer; \
     list; clear; fill-disk; free-disk; jump-clock 1s; clean; freeze 1; thaw 1; isolate 1; rejoin 1; stop 1; start 1";
-/// The pages that show little without a query.
+/// The console pages that need a query string to show their content.
 const QUERIES: [&str; 4] =
     ["/search?q=a", "/follow?key=a", "/actions/move?name=shop-log&to=earliest", "/actions/restart?name=log"];
 
-/// A project, and a shell with secrets in its variables.
+/// A project, and a shell with secrets in its environment variables.
 struct Shell {
     folder: TempDir,
     variables: Vec<(&'static str, String)>,
-    /// The command lines that have run, each with a final space.
+    /// The command lines that have run, each with a trailing space.
     lines: Vec<String>,
 }
 
@@ -104,7 +105,7 @@ impl Shell {
         let outcome = binary::run_with(self.folder.path(), &words, &self.variables());
         assert!(!outcome.stderr.contains("try '--help'"), "`{line}`: {}", outcome.stderr);
         assert_clean(line, &outcome.transcript());
-        // Some commands remove what others have written.
+        // Check the files now, because some commands remove files that others have written.
         if ["plan", "status", "destroy"].contains(&words[0]) {
             assert_files_clean(self.folder.path());
         }
@@ -123,7 +124,7 @@ impl Shell {
         Service::start_command(command.args(&words).current_dir(self.folder.path()), &String::new(), &self.variables())
     }
 
-    /// Also checks the help of every command, which can show the values of variables.
+    /// Also checks the help of every command for secrets, because it can show the values of variables.
     fn assert_every_command_has_run(&mut self) {
         let mut lines = std::mem::take(&mut self.lines);
         lines.retain(|line| !line.contains("--help"));

@@ -1,13 +1,13 @@
-//! A handler that is slower than the stream: neither memory nor membership suffers.
+//! A handler that is slower than its input neither exhausts memory nor loses its group membership.
 
 use crate::admin;
 use crate::fleet::SESSION;
 use crate::load::Load;
 use crate::process::Service;
 
-/// How many records wait at the end, each of about a kilobyte.
+/// The lag at the end of the test. Each record has about a kilobyte.
 const BACKLOG: u64 = 60_000;
-/// How much memory the backlog may cost, in megabytes: what is fetched ahead for four partitions, and what that takes.
+/// The memory that the backlog may cost: the prefetched records of four partitions, and their overhead.
 const ALLOWED: u64 = 40;
 
 pub(crate) fn a_handler_slower_than_the_stream_keeps_its_memory_and_its_partitions() {

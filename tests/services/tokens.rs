@@ -12,7 +12,7 @@ const TOKEN: &str = "TOPOLOGY_HTTP_TOKEN";
 const OLD: &str = "old-token-0123456789";
 const NEW: &str = "new-token-0123456789";
 
-/// The two instances are halfway through a rotation, and forward requests to each other.
+/// The two instances are halfway through a token rotation, and forward requests to each other.
 pub(crate) fn state_and_commands_need_the_token() {
     let cluster = admin::cluster();
     make_topics(&cluster);

@@ -1,4 +1,4 @@
-//! Topics that grow, go and come back while services run.
+//! Topics that gain partitions, lose records, or are deleted and recreated while services run.
 
 use std::time::{Duration, Instant};
 
@@ -12,10 +12,10 @@ use crate::fixtures::WRITE;
 use crate::process::Service;
 use crate::record_sizes;
 
-/// What "within seconds" means, on a machine that does other things too.
+/// The time within which a service must notice a new partition. It allows for a busy machine.
 const SECONDS: Duration = Duration::from_secs(30);
 
-/// The claims about topics that change, one after the other on Apache Kafka.
+/// Runs the tests of changing topics on Apache Kafka, one after another.
 pub(crate) fn topics_change_under_services_on_apache_kafka() {
     let cluster = clusters::apache();
     let tests: [fn(&dyn Servers); 6] = [
@@ -41,7 +41,7 @@ pub(crate) fn new_partitions_are_counted_read_and_written(cluster: &dyn Servers)
     let reader = Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     reader.wait_for("owns orders[0]", 1);
     admin::grow(cluster, "orders", 2);
-    // Nothing of the new partition is ever committed before its lag is looked at.
+    // The handler hangs at the first record, so the new partition has no committed offset when its lag is checked.
     admin::write(cluster, "orders", 1, &["wait", "second", "third"]);
     let began = Instant::now();
     reader.ready_until("what waits in the new partition counts", |ready| ready["lag"] == 3);
@@ -61,7 +61,7 @@ pub(crate) fn what_waits_behind_a_full_queue_is_counted() {
     let gate = folder.path().join("open");
     let reader = Service::start("reader", &cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     reader.wait_ready();
-    // A partition with 10,000 records in its queue is not fetched from.
+    // The consumer stops fetching from a partition that has 10,000 records in its queue.
     let mut many = vec!["next"; 12_001];
     many[0] = "wait";
     admin::write(&cluster, "orders", 0, &many);
@@ -85,7 +85,7 @@ pub(crate) fn a_topic_that_is_gone_stays_gone() {
     writer.wait_for("written 1,", 1);
     reader.wait_for("handled ", 1);
     admin::delete(&cluster, "orders");
-    // The reader gives the partition up once it has asked again, and so has asked without making the topic.
+    // The reader releases the partition after a metadata refresh, so by now it has requested the topic's metadata.
     reader.wait_for("owns no partition", 1);
     assert!(!admin::topics(&cluster).contains(&"orders".to_owned()), "it is not made anew by who used it");
     assert_eq!((writer.end(), reader.end()), (0, 0));
@@ -132,7 +132,8 @@ pub(crate) fn a_topic_made_anew_is_copied_once(cluster: &dyn Servers) {
                 admin::delete(cluster, "orders");
                 admin::create(cluster, "orders", 1, &[]);
                 if new > old {
-                    // Records behind the old position would be read before the copier knows that they are others.
+                    // Otherwise the copier could read records past its old offset before it notices that the topic is
+                    // new.
                     copier.wait_for("the topic was deleted and recreated", 1);
                 }
             }
@@ -172,7 +173,7 @@ pub(crate) fn records_that_are_deleted_under_a_transaction_are_passed_over(clust
     admin::wait_done(cluster, "patient", "orders");
     copier.end_well();
     let copies = admin::committed_records(cluster, "copies");
-    // What was fetched already is copied, too.
+    // The prefetched records are copied too, so compare only the last ones.
     let left = many[29_990..].iter().map(String::as_str).chain(["last"]);
     assert!(copies[copies.len() - 11..].iter().map(String::as_str).eq(left), "{:?}", &copies[copies.len() - 11..]);
     each_is_there_once(cluster, "copies", &copies);
@@ -184,7 +185,7 @@ pub(crate) fn records_that_are_deleted_before_they_are_read_are_passed_over(clus
     let gate = folder.path().join("open");
     let reader = Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
     reader.wait_ready();
-    // More than the reader fetches ahead, so that it finds its next record gone.
+    // More records than the reader prefetches, so that its next fetch is out of range.
     let mut many = vec!["next"; 30_000];
     many[0] = "wait";
     admin::write(cluster, "orders", 0, &many);
@@ -192,7 +193,7 @@ pub(crate) fn records_that_are_deleted_before_they_are_read_are_passed_over(clus
     admin::truncate(cluster, "orders", 0, Offset::Offset(29_990));
     std::fs::write(&gate, "").expect("the folder is writable");
     reader.wait_for("handled next at 0[29999]", 1);
-    // Nothing is left of the partition, and it goes on.
+    // The reader also continues after all records of the partition are deleted.
     admin::truncate(cluster, "orders", 0, Offset::End);
     admin::write(cluster, "orders", 0, &["last"]);
     reader.wait_for("handled last at 0[30000]", 1);

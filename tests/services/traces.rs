@@ -45,7 +45,7 @@ web: request
   web: look up
   web: process orders";
 
-/// The other tests of this module, with a real collector between the services and the receiver.
+/// Runs the other tests of this module with a real collector between the services and the receiver.
 pub(crate) fn spans_pass_through_jaeger() {
     one_trace_follows_a_record_through_every_service(&Receiver::behind_jaeger());
     an_embedded_service_joins_the_trace_of_its_application(&Receiver::behind_jaeger());

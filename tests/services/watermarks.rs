@@ -1,8 +1,8 @@
 //! Runs the code generated from `tests/fixtures/watermarks`, and compares its results with a batch computation.
 //!
-//! * [`batch`]: the input, and the results that it must have.
+//! * [`batch`]: the input, and its expected results.
 //! * [`backlog`]: a day of records on Apache Kafka, with kills.
-//! * [`disk`]: the same with all state on disk, whose files are damaged too.
+//! * [`disk`]: kills with all state on disk, and corrupted files.
 //! * [`inputs`]: bad and missing input.
 //! * [`manifest`]: `topology test`.
 //! * [`producers`]: batching, pauses, transactions and wrong clocks.
@@ -37,7 +37,7 @@ use crate::executables::{self, build};
 use crate::process::Service;
 
 const GROUP: &str = "sales-tally";
-/// The repartition topic of the window, the deduplication and the timers, and that of the join.
+/// Two repartition topics: one for the window, the deduplication and the timers, and one for the join.
 const REPARTITION_TOPICS: [&str; 2] = ["sales-tally-buyers-repartition", "sales-tally-debtors-repartition"];
 const WRITE_TIMEOUT: Duration = Duration::from_mins(1);
 
@@ -49,7 +49,7 @@ struct Project {
 }
 
 impl Project {
-    /// The one that all claims share; built on first use.
+    /// The project that all tests share, which is built on first use.
     fn shared() -> &'static Self {
         static SHARED: OnceLock<Project> = OnceLock::new();
         SHARED.get_or_init(|| {
@@ -68,7 +68,7 @@ impl Project {
         executables::run(&self.folder, words)
     }
 
-    /// Creates its topics.
+    /// Creates the project's topics.
     fn apply(&self, cluster: &dyn Servers) {
         self.run(&["apply", "--yes", "--bootstrap-servers", &cluster.servers()]).expect_code(0);
     }
@@ -90,7 +90,7 @@ fn write(producer: &BaseProducer, input: &Input) {
     producer.flush(WRITE_TIMEOUT).expect("the records are written");
 }
 
-/// Sends the orders to the partitions that they name, and the payments to those of their customers.
+/// Sends each order to the partition that it names, and each payment to the partition of its customer.
 fn enqueue(producer: &BaseProducer, input: &Input) {
     for Order { partition, time, customer } in &input.orders {
         let id = format!("order-{time}");
@@ -115,7 +115,7 @@ fn expect_results(cluster: &dyn Servers, input: &Input, log: impl Fn() -> String
     }
 }
 
-/// The committed records of an output topic, sorted, without those of the order that closes the input.
+/// The committed records of an output topic, sorted, without the results of the closing order.
 fn rows(cluster: &dyn Servers, topic: &str) -> Vec<Row> {
     let rows = admin::committed_messages(cluster, topic).into_iter().map(|record| {
         let customer = String::from_utf8_lossy(record.key().unwrap_or_default()).into_owned();
@@ -140,7 +140,7 @@ fn difference(expected: &[Row], found: &[Row]) -> String {
     format!("{counts}; missing: {missing:?}; unexpected: {unexpected:?}")
 }
 
-/// The sum of the samples of a metric whose name and labels begin with `prefix`; none without any.
+/// The sum of the samples whose name and labels start with `prefix`. `None` if there is no such sample.
 #[track_caller]
 fn metric(service: &Service, prefix: &str) -> Option<usize> {
     let metrics = poll::until("the service has metrics", 60, || service.get("/metrics"));

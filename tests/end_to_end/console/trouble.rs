@@ -14,7 +14,7 @@ struct Suspended(u32);
 
 impl Drop for Suspended {
     fn drop(&mut self) {
-        // The supervisor may have replaced it.
+        // The supervisor may have replaced the process.
         if std::fs::exists(format!("/proc/{}", self.0)).unwrap_or_default() {
             send(self.0, Signal::CONT);
         }
@@ -33,7 +33,7 @@ pub(crate) fn the_console_explains_a_system_in_trouble(scenario: &mut Scenario) 
     browser.wait_until("document.querySelector('.reasons')?.innerText.includes('broker 3 at 127.0.0.1:')");
     are_sound(browser, &console.address, &[&COMMON_PAGES[..], &SHOP_PAGES].concat(), |_| Vec::new());
 
-    // The reason why billing is behind is one click from the overview.
+    // The cause of the lag of `billing` is one click from the overview.
     browser.open(&console.address);
     click(browser, ".reasons a[href='/services/billing']");
     wait_for_text(browser, "is unreachable");

@@ -5,7 +5,7 @@ use super::extremes::by_prefix;
 use super::queries::{Expected, Query, counts, each, minutes, select, sums};
 
 pub(super) const QUERIES: &[Query] = &[
-    // An empty group would divide by zero.
+    // If an empty group were emitted, this flow would divide by zero.
     Query {
         stages: &[
             "by-rest: { from: stock, key_by: event % 4 }",
@@ -14,7 +14,7 @@ pub(super) const QUERIES: &[Query] = &[
         ],
         batch: |input| by_rest(input, |rows| rows.iter().sum::<i64>() / size(rows)),
     },
-    // No function counts every row, and a sum of 0 is a result.
+    // None of these functions reveals the number of rows, so a result of 0 does not mean that the group is empty.
     Query {
         stages: &["rest-zero: { from: by-rest, aggregate: sum(event * 0), into: long }"],
         batch: |input| by_rest(input, |_| 0),
@@ -58,7 +58,7 @@ pub(super) const QUERIES: &[Query] = &[
     },
 ];
 
-/// Groups the stock by its remainder.
+/// Groups the stock rows by their value modulo 4.
 fn by_rest(input: &Input, result: fn(&[i64]) -> i64) -> Expected {
     let group = |rest: i64| {
         let rows: Vec<i64> = input.stock.values().copied().filter(|row| row % 4 == rest).collect();

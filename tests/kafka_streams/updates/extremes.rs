@@ -71,7 +71,7 @@ pub(super) const QUERIES: &[Query] = &[
     },
 ];
 
-/// Groups rows by the first letters of their keys.
+/// Groups rows by the first `length` characters of their keys.
 pub(super) fn by_prefix(rows: &Rows, length: usize, result: fn(&[i64]) -> Option<i64>) -> Expected {
     let mut groups = Rows::<Vec<i64>>::new();
     for (key, value) in rows {

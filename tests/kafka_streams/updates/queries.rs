@@ -4,7 +4,7 @@ use super::{Input, KEYS, Rows, START};
 
 /// A flow, and the last value that each key must have in its output.
 pub(super) struct Query {
-    /// The last one is the result.
+    /// The last stage is the result.
     pub(super) stages: &'static [&'static str],
     pub(super) batch: fn(&Input) -> Expected,
 }
@@ -159,7 +159,7 @@ pub(super) const QUERIES: &[Query] = &[
             groups(input.sales.iter().map(|(key, time, value)| (window_key(key, (time + 23) / 60 * 60 - 23), *value)))
         },
     },
-    // Filters, ranks and extremes. `digits` puts several results into one number.
+    // Filters, ranks and extremes. `digits` packs several results into one number.
     Query {
         stages: &[
             "chosen: { from: sales, into: ranks, aggregate: { low: 'sum(event, filter = event < -6)', high: 'min(event, filter = event > 5)', n: count(filter = event % 2 == 0) } }",
@@ -328,7 +328,7 @@ pub(super) const QUERIES: &[Query] = &[
         stages: &["boss-sales: { from: bosses, join: sums, on: event, map: other, into: long }"],
         batch: |input| each(|key| sums(input).get(input.bosses.get(key)?).copied()),
     },
-    // A table has a record before the same record looks it up.
+    // A record updates a table before the same record looks that table up.
     Query {
         stages: &["ordinal: { from: sales, join: counts, kind: left, map: other.unwrap_or(0), into: long }"],
         batch: |input| select(&counts(input), |_| true),
@@ -344,7 +344,7 @@ pub(super) const QUERIES: &[Query] = &[
     },
 ];
 
-/// A test of every record that is written: one change at the top of a diamond is one change at its bottom.
+/// A test that checks every output record: one change at the top of a diamond gives one change at its bottom.
 pub(super) const SEQUENCES: &str = "      a diamond emits no intermediate result:
         given:
           - { in: stock, key: a1, value: 1 }
@@ -408,7 +408,8 @@ fn times(input: &Input, key: &str) -> Vec<i64> {
     times
 }
 
-/// The size of each session by its start. No session starts at the time of any other record.
+/// The size of each session, by its start time. The times of all other records map to `None`, because no session starts
+/// there.
 fn sessions(input: &Input) -> Expected {
     let mut expected: Expected = input.sales.iter().map(|(key, time, _)| (window_key(key, *time), None)).collect();
     for key in KEYS {

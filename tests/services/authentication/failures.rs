@@ -1,4 +1,4 @@
-//! What one-off commands report when their login fails.
+//! The errors that one-off commands report when their login fails.
 
 use std::net::TcpListener;
 use std::process::Command;

@@ -73,7 +73,7 @@ fn unusable_certificates_are_named(project: &Project, server: &String) {
     expired.wait_for("it expired at 2020-01-01", 1);
 }
 
-/// The ACLs that `doctor` prints, once applied, are enough to apply and destroy the manifest.
+/// The ACLs that `doctor` prints are sufficient to apply and destroy the manifest.
 fn doctor_prints_the_missing_acls(project: &Project, server: &str) {
     project.declare(server, &security("intern", "intern"), "none");
     let report = project.run("doctor").expect_code(3).stdout;

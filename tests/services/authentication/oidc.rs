@@ -53,7 +53,7 @@ pub(crate) fn tokens_outlast_an_outage_of_the_oidc_provider() {
 
     let console = project.console();
     let mut counters = Counters::start(&kafka, &variables(&endpoint, "counter", "kafka"));
-    // Each instance gets a token every half lifetime.
+    // Each instance refreshes its token after half of the token's lifetime.
     counters.feed_until(&kafka, "three lifetimes pass", |_| {
         control("issued").parse::<u32>().is_ok_and(|count| count >= 12)
     });

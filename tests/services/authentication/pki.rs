@@ -6,7 +6,7 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, 
 
 use super::{Project, SECRET};
 
-/// A root and an intermediate. Servers know only the root, so clients must send their chain.
+/// A root CA and an intermediate CA. Servers know only the root, so clients must send their chain.
 pub(super) struct Authority {
     pub(super) root: String,
     intermediate: String,

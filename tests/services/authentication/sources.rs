@@ -1,4 +1,4 @@
-//! What clients send for each token source, recorded on its way to the embedded cluster.
+//! The login that clients send for each token source, recorded by a proxy in front of the embedded cluster.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -19,7 +19,7 @@ use crate::process::Service;
 const OAUTHBEARER: &str = "protocol: sasl_plaintext, mechanism: oauthbearer";
 const SASL: (&str, &str) = ("TOPOLOGY_SECURITY_PROTOCOL", "sasl_plaintext");
 
-/// Made-up credentials. Every other source of the machine is switched off.
+/// Fake credentials. The other variables disable the machine's own credential sources.
 const AWS: [(&str, &str); 7] = [
     ("AWS_ACCESS_KEY_ID", "MADEUPKEY"),
     ("AWS_SECRET_ACCESS_KEY", "hunter2/made+up"),
@@ -118,7 +118,8 @@ pub(crate) fn iam_tokens_equal_those_of_the_aws_signer() {
     assert!(compared.status.success(), "{}", String::from_utf8_lossy(&compared.stderr));
 }
 
-/// Answers one request as a container's credential endpoint and one as STS, if they present the projected token.
+/// Serves one request as a container credential endpoint and one as STS, provided that each presents the projected
+/// token.
 fn credential_server() -> String {
     let [(_, id), (_, secret), (_, token), ..] = AWS;
     let of_container =
@@ -134,7 +135,7 @@ fn credential_server() -> String {
     server.url + "/"
 }
 
-/// A proxy for a cluster that rejects these tokens, so that clients keep logging in.
+/// A proxy that records logins. Its cluster rejects the tokens, so clients keep logging in.
 struct Tap {
     address: String,
     logins: Receiver<String>,

@@ -1,4 +1,5 @@
-//! Edits the flow `ledger` between two runs: the results stay right, or everything refuses until the state is rebuilt.
+//! Edits the flow `ledger` between two runs. Either the results stay correct, or `plan` and the service refuse the edit
+//! until the state is rebuilt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
@@ -15,7 +16,8 @@ use crate::admin::{self, Servers};
 use crate::fleet::{Fleet, SESSION};
 use crate::process::Service;
 
-/// The replacements in the manifest of the new version. The first retains the fingerprint of its store, and the second does not.
+/// The replacements in the manifest of the new version. The first leaves the fingerprint of its store unchanged, and
+/// the second changes it.
 pub(super) const REORDERED: [(&str, &str); 2] = [
     (
         "total: sum(event), distinct: count_distinct(event), hundreds: count_distinct(event / 100), digits: sum(event % 10)",
@@ -77,7 +79,7 @@ pub(crate) fn an_edited_flow_is_right_or_refused_until_a_replay() {
     amounts.expect_results(&earlier, 1000, || fleet.last_words());
     fleet.end();
 
-    // An earlier release has left this state without an identity. Its input is copied too, for the replay.
+    // Simulate state without an identity, as an earlier release leaves it. The input is copied too, for the replay.
     let changelogs = ["amounts", "sums", "spans"].map(|stage| format!("site-ledger-{stage}-changelog"));
     for topic in changelogs.iter().map(String::as_str).chain(["amounts"]) {
         let mut records = admin::committed_messages(&earlier, topic);

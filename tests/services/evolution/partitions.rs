@@ -1,4 +1,4 @@
-//! Adds partitions under state, and moves the state into them.
+//! Adds partitions to the source of a stateful processor, and moves the state into them.
 
 use std::fs;
 
@@ -11,7 +11,7 @@ use crate::admin::{self, Servers};
 use crate::fleet::Fleet;
 use crate::kills::number;
 
-/// The manifest of the new version, with so many partitions of the source.
+/// The manifest of the new version, with `count` partitions in the source.
 fn with_partitions(name: &str, count: u32) -> Version {
     let version = Version::of(&format!("{name}-{count}"), super::OPTIONAL_FIELD);
     project::edit(
@@ -19,7 +19,8 @@ fn with_partitions(name: &str, count: u32) -> Version {
         r#""Visitors, by page.","#,
         &format!(r#""Visitors.", partitions: {count},"#),
     );
-    // `plan` refuses to leave records of the old count to the processor that a test does not run.
+    // `plan` refuses to add partitions while a processor has unread records, so the processor that this test does not
+    // run starts at `latest`.
     let idle = if name == "live" { "  tracker:\n" } else { "  counter:\n" };
     project::edit(&version.0.join("topology.yaml"), idle, &format!("{idle}    start: latest\n"));
     fs::hard_link(versions()[1].program("tracker"), version.program("tracker")).expect("the folder is writable");
@@ -70,7 +71,7 @@ pub(crate) fn state_follows_its_keys_into_added_partitions_on_apache_kafka() {
     assert!(code == 3 && output.contains("has records from before it got more partitions"), "{output}");
 }
 
-/// Clients are anonymous, and may do anything with a resource until it has an ACL.
+/// Clients are anonymous, and every operation on a resource is allowed until the resource has an ACL.
 pub(crate) fn the_derived_acls_suffice_to_move_state() {
     let cluster = admin::cluster_with(&[
         ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
@@ -102,7 +103,7 @@ pub(crate) fn nothing_is_processed_without_its_state() {
     visits.write(&cluster, 1000);
     visits.expect_results(&cluster, || fleet.last_words());
 
-    // Another tool adds the partitions, without those of the changelogs.
+    // Another tool adds partitions to the source, but not to the changelogs.
     admin::grow(&cluster, "visits", 8);
     fleet.instance(0).wait_for("topic `visits` has 8 partitions, but its state is in 4", 1);
     fleet.stop();
@@ -121,7 +122,7 @@ pub(crate) fn nothing_is_processed_without_its_state() {
             .expect_code(0);
     };
     skip_refused_record(1);
-    // After two additions, an added partition has such records too.
+    // If partitions are added twice, an added partition can have such misplaced records too.
     admin::write_keyed(&cluster, "visits", 6, "ada", "1");
     skip_refused_record(6);
     grown.admin(&cluster, "tracker", &["repartition"]);
@@ -158,7 +159,7 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     let mut fleet = Fleet::start_program(&new.program("counter"), 2, &cluster);
     visits.write(&cluster, 2000);
     admin::wait_done(&cluster, "site-counter", "visits");
-    // These are placed by the old count, and still unread when the partitions are added.
+    // These records are partitioned by the old count, and are still unread when the partitions are added.
     fleet.stop();
     visits.write(&cluster, 2000);
     grown.apply(&cluster);
@@ -177,7 +178,7 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     });
     assert_eq!(admin::committed(&cluster, "site-counter", "visits", 4), None);
     fleet.stop();
-    // The first partition's commit is sent twice, so the others need a new producer epoch.
+    // The first partition's commit is sent twice, so the other partitions need a new producer epoch.
     let lost = RequestFault::api("EndTxn", Mishap::LoseAnswer).times(1);
     cluster.inject(Fault::Requests(lost)).expect("a fault can be injected");
     // The command builds the services, and runs one from the target directory.

@@ -13,7 +13,7 @@ use crate::fleet::Fleet;
 
 const REGISTRY: &str = "TOPOLOGY_SCHEMA_REGISTRY_URL";
 
-/// Bootstrap servers, and the variable that names a registry.
+/// Bootstrap servers, and the variable with the URL of a registry.
 struct WithRegistry(String, &'static [(&'static str, &'static str)]);
 
 impl Servers for WithRegistry {
@@ -26,7 +26,8 @@ impl Servers for WithRegistry {
     }
 }
 
-/// Instances of both versions exchange rows. Most rows do not change afterwards, and must still follow the rows that they refer to.
+/// Instances of both versions exchange rows. Most rows do not change afterwards, and must still be updated when the
+/// rows that they refer to change.
 pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows_on_apache_kafka() {
     let [old, new] = [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {
         let folder = project::fixture("retractions", &format!("services-retractions-{name}"));

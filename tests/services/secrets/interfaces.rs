@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use topology_tests::binary;
 
-/// The values of a path parameter, by the segment before it.
+/// The values to try for a path parameter, by the segment that precedes it.
 const PARAMETERS: [(&str, &str); 7] = [
     ("actions", "move restart replay elect reassign cancel"),
     ("groups", "shop-log"),
@@ -35,7 +35,8 @@ pub(super) fn commands(mut help: impl FnMut(&str) -> String) -> Vec<String> {
     found
 }
 
-/// A path for every route in the source of a crate. A running router cannot list them.
+/// A path for every route in the source of a crate. The source is searched because a running router cannot list its
+/// routes.
 pub(super) fn routes(directory: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for file in files(&binary::repository().join(directory).join("src")) {

@@ -7,14 +7,14 @@ use std::process::{Command, Stdio};
 use topology_tests::process::ChildGuard;
 use topology_tests::{poll, ports};
 
-/// Listens until it is dropped.
+/// A Jaeger process, which is killed on drop.
 pub(super) struct Jaeger {
     pub(super) address: SocketAddr,
     _process: ChildGuard,
 }
 
 impl Jaeger {
-    /// It has no queue, so it acknowledges a request only after `target` has.
+    /// Jaeger runs without a queue, so it acknowledges a request only after `target` has.
     pub(super) fn start(program: &OsStr, target: &str) -> Self {
         let address = ports::free_address();
         let config = format!(

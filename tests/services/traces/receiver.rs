@@ -13,7 +13,7 @@ use tokio::runtime::Runtime;
 
 use super::jaeger::Jaeger;
 
-/// Listens until it is dropped.
+/// A receiver, which listens until it is dropped.
 pub(crate) struct Receiver {
     pub(super) url: String,
     spans: Arc<Mutex<Vec<Span>>>,
@@ -39,7 +39,7 @@ impl Receiver {
         Self { url, spans, _jaeger: None, _runtime: runtime }
     }
 
-    /// A receiver whose URL is that of Jaeger, which forwards what it accepts.
+    /// A receiver behind Jaeger. Its URL is that of Jaeger, which forwards the spans that it accepts.
     pub(super) fn behind_jaeger() -> Self {
         let program = std::env::var_os("TOPOLOGY_TEST_JAEGER");
         let program = program.expect("TOPOLOGY_TEST_JAEGER names a Jaeger binary; `cargo xtask test soak` sets it");

@@ -1,4 +1,4 @@
-//! The services that the tests of tracing start.
+//! The services that the tracing tests start.
 
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
@@ -51,7 +51,7 @@ pub(crate) fn checkout() -> ExitCode {
     })
 }
 
-/// Always fails for the first customer, and starts a span of its own for the others.
+/// Always fails for the first customer, and starts a custom span for each of the others.
 pub(crate) fn board() -> ExitCode {
     const BACKOFF: Duration = Duration::from_millis(10);
     Consumer::new(info("board"), "board")
@@ -69,7 +69,7 @@ pub(crate) fn board() -> ExitCode {
         .run()
 }
 
-/// An application with its own provider, whose spans come from `tracing`.
+/// An application with its own tracer provider, whose spans come from `tracing`.
 pub(crate) fn application() -> ExitCode {
     let provider = SdkTracerProvider::builder().with_batch_exporter(Exporter).build();
     global::set_tracer_provider(provider.clone());

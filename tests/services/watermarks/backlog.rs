@@ -1,4 +1,4 @@
-//! Processes a day of backlog on Apache Kafka, with three instances that are killed meanwhile.
+//! Processes a day of backlog on Apache Kafka, while three instances are killed in turn.
 
 use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
@@ -24,7 +24,7 @@ pub(crate) fn a_day_of_backlog_has_the_results_of_a_batch_on_apache_kafka() {
             let has_advanced = progress() > before + 500 || admin::is_done(&kafka, GROUP, "payments").is_ok();
             if has_advanced { Ok(()) } else { Err(fleet.last_words()) }
         });
-        // Its counters end with it.
+        // Check the instance's counters now, because the kill resets them.
         assert_eq!(late_records(fleet.instance(instance)), [0, 0], "{}", fleet.last_words());
         fleet.kill(instance);
         at_kills.push(progress());

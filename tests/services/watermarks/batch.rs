@@ -1,6 +1,7 @@
-//! Draws input for the fixture, and computes its results from the complete input.
+//! Generates input for the fixture, and computes the expected results from the complete input.
 //!
-//! The computation knows nothing of partitions, watermarks or the runtime: it goes by what `docs/reference/processors.md` says of each stage.
+//! The computation knows nothing of partitions, watermarks or the runtime. It follows the description of each stage in
+//! `docs/reference/processors.md`.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,8 @@ pub(super) const MINUTE: i64 = 60 * SECOND;
 pub(super) const HOUR: i64 = 60 * MINUTE;
 /// 2026-01-01T00:00:00Z.
 pub(super) const START: i64 = 1_767_225_600_000;
-/// Whose order advances event time past all others. Its own results are not compared.
+/// The customer of the final order, which advances event time past all others. This customer's results are not
+/// compared.
 pub(super) const CLOSING_CUSTOMER: &str = "closing";
 
 /// The settings of the stages in the manifest.
@@ -19,7 +21,7 @@ const DEDUPE_WITHIN: i64 = 5 * MINUTE;
 const JOIN_WITHIN: i64 = 2 * MINUTE;
 const VISIT_GAP: i64 = 10 * MINUTE;
 
-/// A result: its customer, its time, and its number.
+/// A result: its customer, timestamp and value.
 pub(super) type Row = (String, i64, i64);
 
 /// The records of both source topics, each in event-time order.
@@ -74,7 +76,7 @@ impl Input {
         Self { orders: orders.into_iter().collect(), payments: Vec::new() }
     }
 
-    /// The same with one more order, in partition 0 and so much later that every window closes and every timer fires.
+    /// Appends an order in partition 0 that is late enough in event time to close every window and fire every timer.
     pub(super) fn closed(mut self) -> Self {
         let last = self.orders.iter().map(|order| order.time).max().unwrap_or(START);
         self.orders.push(Order::new(0, last + HOUR, CLOSING_CUSTOMER));
@@ -110,26 +112,27 @@ impl Input {
     }
 }
 
-/// The start of each minute that has orders, and how many.
+/// The start of each minute that has orders, and its number of orders.
 fn counts(orders: &[i64]) -> Vec<(i64, i64)> {
     let minutes = orders.chunk_by(|one, next| one / MINUTE == next / MINUTE);
     minutes.map(|minute| (minute[0] - minute[0] % MINUTE, count(minute))).collect()
 }
 
-/// The orders that do not repeat the last one that was emitted.
+/// The orders that deduplication emits: those more than [`DEDUPE_WITHIN`] after the last emitted order.
 fn firsts(orders: &[i64]) -> Vec<(i64, i64)> {
     let mut firsts = orders.to_vec();
     firsts.dedup_by(|order, emitted| *order - *emitted <= DEDUPE_WITHIN);
     firsts.into_iter().map(|time| (time, 0)).collect()
 }
 
-/// When the timer fires after each run of orders, and how many those were.
+/// The time at which the timer fires after each run of orders, and the number of orders in that run.
 fn visits(orders: &[i64]) -> Vec<(i64, i64)> {
     let visits = orders.chunk_by(|one, next| next - one < VISIT_GAP);
     visits.map(|visit| (visit[visit.len() - 1] + VISIT_GAP, count(visit))).collect()
 }
 
-/// The receipt of each payment near each order, at the later of their times; 0 for an order without any.
+/// The receipt of each payment within the join window of each order, at the later of their timestamps. An order without
+/// a payment has the receipt 0.
 fn paid(orders: &[i64], payments: &[&Payment]) -> Vec<(i64, i64)> {
     let pairs = orders.iter().flat_map(|order| {
         let near = payments.iter().filter(|payment| (payment.time - order).abs() <= JOIN_WITHIN);

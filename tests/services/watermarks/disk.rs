@@ -19,7 +19,7 @@ use crate::kills::number;
 const COPY: &str = "services-watermarks-disk";
 const PROCESSOR: &str = "tally-on-disk";
 
-/// A copy of the fixture with only that processor, under a name of its own.
+/// A copy of the fixture that has only this processor, renamed.
 fn on_disk() -> &'static Project {
     static SHARED: OnceLock<Project> = OnceLock::new();
     SHARED.get_or_init(|| Project::at(project::once(COPY, build_on_disk), PROCESSOR))
@@ -28,7 +28,7 @@ fn on_disk() -> &'static Project {
 fn build_on_disk() -> PathBuf {
     let folder = project::fixture("watermarks", COPY);
     let path = folder.join("topology.yaml");
-    // With other package names, this build does not invalidate that of the original.
+    // With different package names, this build does not invalidate the build of the original fixture.
     project::edit(&path, "topology: sales\n", "topology: stored\n");
     project::edit(&path, "  tally:\n", &format!("  {PROCESSOR}:\n    store: disk\n    group: {GROUP}\n"));
     let manifest = fs::read_to_string(&path).expect("the manifest can be read");
@@ -74,7 +74,7 @@ fn survive(project: &Project, cluster: &dyn Servers) {
 /// Flips a bit in every data file of a third of the stores, whether they are open or not.
 fn damage(fleet: &Fleet, random: &mut Rng) {
     for path in fleet.store_files().into_iter().step_by(3).flatten() {
-        // A compaction may have deleted it since.
+        // A compaction may have deleted the file.
         let Ok(file) = File::options().read(true).write(true).open(path) else { continue };
         let (at, mut byte) = (random.u64(..=file.metadata().expect("it is open").len()), [0]);
         if file.read_exact_at(&mut byte, at).is_ok() {

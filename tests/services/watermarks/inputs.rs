@@ -1,4 +1,5 @@
-//! Gives the fixture bad or missing input on the embedded cluster: it says so, and no other record is lost.
+//! Gives the fixture bad or missing input on the embedded cluster. The processor reports the problem, and loses no
+//! other record.
 
 use std::time::{Duration, Instant, SystemTime};
 
@@ -24,7 +25,7 @@ fn prepared() -> (Cluster, BaseProducer) {
     (cluster, producer)
 }
 
-/// Writes two hours of input with `bad` written after the first, and starts the processor.
+/// Writes two hours of input, calls `write_bad` between the two hours, and starts the processor.
 fn start_around(bad: impl FnOnce(&BaseProducer)) -> (Cluster, Input, Service) {
     let (cluster, producer) = prepared();
     let input = Input::draw(2 * HOUR, 10 * SECOND, 40).closed();
@@ -66,7 +67,7 @@ pub(crate) fn a_malformed_watermark_is_skipped_with_a_warning() {
     });
     expect_results(&cluster, &input, || service.said());
     assert_eq!(late_records(&service), [0, 0], "{}", service.said());
-    // `on_error` has not seen them: with `then: stop` the processor would go on too.
+    // The markers bypass `on_error`, so the processor would also continue with `then: stop`.
     assert_eq!(metric(&service, "topology_records_failed_total"), Some(0), "{}", service.said());
     let log = service.end_well();
     for topic in REPARTITION_TOPICS {
@@ -85,7 +86,8 @@ pub(crate) fn partitions_that_never_receive_a_record_stall_nothing() {
     describe_shows_the_watermarks(&cluster, service, START + 2 * HOUR);
 }
 
-/// Every partition of the window is shown with a watermark of at least `earliest`; without an instance, none is.
+/// Asserts that `describe` shows a watermark of at least `earliest` for every partition of the window, and no
+/// watermarks once the instance has stopped.
 fn describe_shows_the_watermarks(cluster: &Cluster, service: Service, earliest: i64) {
     let (servers, address) = (cluster.servers(), service.address().expect("it has a port"));
     let describe = |more: &[&str]| {
@@ -119,7 +121,8 @@ pub(crate) fn a_partition_that_is_added_while_running_loses_nothing() {
     poll::until("the first windows close", 60, || rows(&cluster, "counts").pop().ok_or_else(|| service.said()));
 
     admin::grow(&cluster, "orders", 7);
-    // They are written at once, before the processor can know of the partition; the old ones go on in the same hour.
+    // These orders are written before the processor can discover the partition. The old partitions then continue in the
+    // same hour.
     let orders = Input::draw(2 * HOUR, 10 * SECOND, 40).during(&(START + HOUR..)).orders.into_iter();
     let added = Input::of(orders.map(|order| Order { partition: 6, ..order }));
     write(&super::producer(&cluster), &added);
@@ -148,21 +151,21 @@ pub(crate) fn a_short_producer_delay_closes_a_window_within_a_second() {
     let service = Project::shared().start(&cluster, &[("TOPOLOGY_MAX_PRODUCER_DELAY", "300ms")]);
     service.wait_ready();
 
-    // Each order closes the window of the one before, which is of another customer and arrived in another partition.
+    // Each order closes the window of the previous order, which has another customer and another partition.
     let order = |minute: i32| Order::new(minute % 2, START + i64::from(minute) * MINUTE, &format!("customer-{minute}"));
     write(&producer, &Input::of([order(0)]));
     poll::until("the first order is processed", 60, || rows(&cluster, "firsts").pop().ok_or_else(|| service.said()));
     let delays = (1..=5).map(|minute| {
         let began = Instant::now();
         write(&producer, &Input::of([order(minute)]));
-        // A poll also returns nothing after an event of the client, such as an offset commit.
+        // A poll also returns `None` after a client event, such as an offset commit.
         let mut polls = std::iter::repeat_with(|| consumer.poll(Duration::from_secs(1)));
         let window = polls.find(|window| window.is_some() || began.elapsed() > Duration::from_secs(30)).flatten();
         assert!(matches!(window, Some(Ok(_))), "minute {minute}: {window:?}\n{}", service.said());
         began.elapsed()
     });
     let delays: Vec<Duration> = delays.collect();
-    // Other tests share the machine, so the shortest delay is the one that says something about the processor.
+    // Other tests share the machine, so only the shortest delay measures the processor.
     assert!(delays.iter().any(|delay| *delay < Duration::from_millis(1200)), "{delays:?}");
     service.end_well();
 }

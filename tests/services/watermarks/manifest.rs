@@ -1,4 +1,4 @@
-//! Runs the tests in the fixture's manifest: on declared partitions, on one, and as a backlog.
+//! Runs the tests in the fixture's manifest: on the declared partitions, on one partition, and as a backlog.
 
 use serde_json::Value;
 use topology_tests::project;

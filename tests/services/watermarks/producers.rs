@@ -51,7 +51,7 @@ fn send(producer: &BaseProducer, (topic, partition): (&str, i32), (key, value): 
     producer.flush(WRITE_TIMEOUT).expect("the record is written");
 }
 
-/// Waits until a topic begins with these values. `meanwhile` runs before each look.
+/// Waits until a topic starts with these values. `before_poll` runs before each check.
 #[track_caller]
 fn expect_values(cluster: &Cluster, (topic, expected): (&str, &[i64]), service: &Service, mut meanwhile: impl FnMut()) {
     poll::until(&format!("`{topic}` has {expected:?}"), 90, || {
@@ -89,7 +89,7 @@ fn batching_and_a_fast_clock_make_no_record_late(cluster: &dyn Servers) {
         if second == 5 * 60 {
             write(&producers[0], &Input::of([Order::new(0, now() + HOUR, CLOSING_CUSTOMER)]));
         }
-        // This paces the input; it waits for nothing.
+        // This sleep only paces the input.
         thread::sleep((Duration::from_secs(second.unsigned_abs()) / 60).saturating_sub(began.elapsed()));
     }
     let input = input.closed();
@@ -108,11 +108,11 @@ pub(crate) fn a_quiet_partition_follows_its_peers() {
     for hour in (0..=4 * 24).step_by(12) {
         send(&producer, ("readings", 1), ("active", Some(10)), START + hour * HOUR);
     }
-    // No partition may follow an aborted record, which would close the fifth day too early.
+    // An idle partition must not follow the timestamp of an aborted record, which would close the fifth day too early.
     let aborting = producer_with(&cluster, ("transactional.id", "aborting"));
     aborting.init_transactions(WRITE_TIMEOUT).expect("it has a coordinator");
     aborting.begin_transaction().expect("a transaction begins");
-    // There are more of them than a first look at the end of a partition covers.
+    // There are more aborted records than the first read of a partition's tail covers.
     for _ in 0..40 {
         send(&aborting, ("readings", 1), ("active", Some(100)), START + 30 * 24 * HOUR);
     }

@@ -1,7 +1,9 @@
-//! Feeds the fixture from Java and librdkafka producers that batch, through a rolling upgrade and a leader election on Apache Kafka.
+//! Feeds the fixture from Java and librdkafka producers that batch, through a rolling upgrade and a leader election on
+//! Apache Kafka.
 //!
-//! The earlier release takes a partition for idle after 0.3 s, so it is sure to be right only if no record arrives after a later one. The
-//! producers keep to that for as long as such an instance can run. From the moment when the last one has stopped, they do not.
+//! The earlier release considers a partition idle after 0.3 s, so its results are correct only if records arrive in
+//! timestamp order across partitions. The producers guarantee that order while such an instance can run, and stop
+//! guaranteeing it once the last one has stopped.
 //!
 //! * [`feed`]: the producers.
 //! * [`release`]: the processor of the earlier release.
@@ -37,8 +39,9 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
         group.wait_for_progress(&kafka, &feed);
     }
 
-    // Both are upgraded, and the first is rolled back. An instance has owned every partition while the other was away, so its
-    // successor finds snapshots of the other version, and then changelog records that the remaining instance has written.
+    // Upgrade both instances, and then roll back the first. While one instance is down, the other owns every partition.
+    // The restarted instance therefore restores from snapshots of the other version, and then from changelog records
+    // that the remaining instance has written.
     for (instance, program) in [(0, new), (1, new), (0, old)] {
         group.stop(instance);
         group.wait_for_progress(&kafka, &feed);
@@ -50,8 +53,8 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
     feed.run_freely();
     group.start(&kafka, 0, new);
     group.wait_for_restore(0);
-    // Only the end of a window can make a record late. These also take longer than `max_producer_delay`, before which a new instance
-    // takes no partition for idle.
+    // Only a closing window can make a record late, so wait for several. Together they take longer than
+    // `max_producer_delay`, before which a new instance considers no partition idle.
     for _ in 0..6 {
         group.wait_for_progress(&kafka, &feed);
     }
@@ -81,7 +84,8 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
     }
 }
 
-/// Two instances of the processor, each with a state directory that outlasts it. Either has at least three stateful tasks.
+/// Two instances of the processor, each with a state directory that survives restarts. Each has at least three stateful
+/// tasks.
 struct Group {
     instances: [Option<Service>; 2],
     directories: [TempDir; 2],
@@ -108,7 +112,7 @@ impl Group {
         });
     }
 
-    /// Stops an instance with SIGTERM. Its counters end with it, but its log has the first late record.
+    /// Stops an instance with SIGTERM. Its counters are lost, but its log would report the first late record.
     fn stop(&mut self, instance: usize) {
         let service = self.instances[instance].take().expect("it runs");
         assert_nothing_is_dropped(&service);
@@ -132,14 +136,15 @@ impl Group {
         let service = self.instances[instance].as_ref().expect("it runs");
         poll::until("state is restored from snapshots and changelogs", 60, || {
             let log = service.said();
-            // The released version has the second wording.
+            // The earlier release logs the second wording.
             let wordings = [" keys) and ", " keys from snapshots and "];
             let mut changelog_records = wordings.iter().flat_map(|wording| log.split(*wording).skip(1));
             if changelog_records.any(|count| !count.starts_with("0 ")) { Ok(()) } else { Err(log) }
         });
     }
 
-    /// Waits until a window closes that only records which are still to be sent can close. That takes every upstream task.
+    /// Waits for a window to close that only records sent after this call can close. That requires progress in every
+    /// upstream task.
     #[track_caller]
     fn wait_for_progress(&self, kafka: &Kafka, feed: &Feed) {
         let time = feed.time();
@@ -150,7 +155,7 @@ impl Group {
     }
 }
 
-/// The earlier release has no counter of dropped records.
+/// The earlier release has no counter of dropped records, so a missing metric counts as 0.
 #[track_caller]
 fn assert_nothing_is_dropped(instance: &Service) {
     let dropped = metric(instance, "topology_records_dropped_total").unwrap_or_default();

@@ -1,4 +1,5 @@
-//! `SERVICE admin ...` with only the binary and its variables, and the settings that these commands see.
+//! Runs `SERVICE admin ...` with only the binary and its environment variables, and checks the settings that these
+//! commands see.
 
 use std::process::Command;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use super::{Project, producer};
 use crate::admin::{self, Servers};
 use crate::process::Service;
 
-/// A generated binary on a cluster.
+/// A generated binary with its cluster and variables, as a container would run it.
 #[derive(Clone, Copy)]
 struct Image<'a> {
     name: &'a str,
@@ -111,7 +112,7 @@ pub(crate) fn a_processor_is_replayed(cluster: &dyn Servers) {
     expect_total(950);
 }
 
-/// A service needs only `Write` on its output, so its own principal may not be enough.
+/// A service has only the `Write` ACL on its output, so its own principal may be unable to run a replay.
 pub(crate) fn a_denied_read_is_an_error() {
     let cluster = admin::cluster_with(&[
         ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),

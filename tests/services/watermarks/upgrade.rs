@@ -26,12 +26,13 @@ use crate::executables::build;
 use crate::fleet::SESSION;
 use crate::process::Service;
 
-/// Up to when the input is in the state files, in the changelogs, and in the repartition topics. None is the end of a window.
+/// The event times up to which the input is in the state files, in the changelogs, and in the repartition topics. None
+/// is a window boundary.
 const IN_FILES: i64 = START + 20 * MINUTE + 30 * SECOND;
 const IN_CHANGELOGS: i64 = START + 24 * MINUTE + 30 * SECOND;
 const REPARTITIONED: i64 = START + 30 * MINUTE + 30 * SECOND;
 
-/// Where a state file of format 1 has the time at which it was written.
+/// The position of the write timestamp in a state file of format 1.
 const WRITTEN_AT: std::ops::Range<usize> = 36..44;
 
 pub(crate) fn released_state_is_read_in_full() {
@@ -54,7 +55,8 @@ fn input() -> Input {
     input
 }
 
-/// Lets this build process the rest of the input, once `prepare` has seen the state directory. Gives its log.
+/// Unpacks the archive, calls `prepare` on the state directory, and processes the rest of the input with this build.
+/// Returns the log.
 fn finish(prepare: impl FnOnce(&Path)) -> String {
     let project = Project::shared();
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
@@ -74,7 +76,8 @@ fn finish(prepare: impl FnOnce(&Path)) -> String {
     service.end_well()
 }
 
-/// State files are ignored after 20 hours. This sets their time to now and renews their checksum; the state stays as it was written.
+/// State files are ignored after 20 hours. This sets their timestamp to now and recomputes their checksum, without
+/// changing the state.
 fn renew_state_files(state: &Path) {
     let now = SystemTime::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis();
     for entry in fs::read_dir(state).expect("the archive has state files") {
@@ -92,10 +95,10 @@ fn renew_state_files(state: &Path) {
 /// Runs the released binary's processor over the first half of the input, and writes the archive.
 fn record() {
     let copy = project::fixture("watermarks", "services-watermarks-released");
-    // Without this key the project gets the runtime that the binary carries.
+    // Without this key, the project uses the runtime that is embedded in the binary.
     let path = copy.join("topology.yaml");
     project::edit(&path, "runtime: { path: ../.. }", "");
-    // The release does not know all keys of the tests, which come last.
+    // Remove the tests, which come last, because the release does not know all of their keys.
     let manifest = fs::read_to_string(&path).expect("the manifest can be read");
     fs::write(&path, manifest.split_once("    tests:").expect("it has tests").0).expect("the copy is writable");
     let project = Project::at(build(copy, &["tally"]), "tally");
@@ -110,7 +113,7 @@ fn record() {
     let service = start(&project, &cluster, folder.path());
     write_one_by_one(&cluster, &input.during(&(IN_FILES..IN_CHANGELOGS)), &service);
 
-    // The orders are repartitioned and committed, and the process is killed before its next fetch is answered.
+    // Delay fetches, so that the process repartitions and commits the orders, but is killed before it reads them back.
     cluster.inject(Fault::Requests(RequestFault::api("Fetch", Mishap::Delay { millis: 5000 }))).expect("it is new");
     let orders: Vec<Order> = input.during(&(IN_CHANGELOGS..REPARTITIONED)).orders;
     write(&producer(&cluster), &Input::of(orders));
@@ -126,7 +129,8 @@ fn record() {
     archive.into_inner().and_then(GzEncoder::finish).expect("the repository is writable");
 }
 
-/// Writes the records of each second and waits until they are processed: without watermarks, only that gives the right results.
+/// Writes the records of each second, and waits until they are processed. Without watermarks, only this pace gives
+/// correct results.
 fn write_one_by_one(cluster: &Cluster, input: &Input, service: &Service) {
     let (producer, mut expected) = (producer(cluster), 0);
     for second in 0..HOUR / SECOND {
@@ -144,7 +148,7 @@ fn write_one_by_one(cluster: &Cluster, input: &Input, service: &Service) {
     }
 }
 
-/// Each repartition topic is at least as far ahead of the group as there are orders that were to stay in it.
+/// Asserts that the lag of each repartition topic is at least the number of orders that must remain unread in it.
 fn assert_unread_records(cluster: &Cluster) {
     let unread = input().during(&(IN_CHANGELOGS..REPARTITIONED)).orders.len();
     for topic in REPARTITION_TOPICS {

@@ -1,8 +1,12 @@
-//! Six producers that write the input in the background: librdkafka and the Java client, each with three values of `linger.ms`.
+//! Six producers that write the input in the background: librdkafka and the Java client, each with three values of
+//! `linger.ms`.
 //!
-//! Each writes one partition of both source topics, so every partition is in event-time order. All records of a round have the same time.
-//! The producers begin in lockstep, where a round starts once the last one is acknowledged. When they run freely, event time follows the
-//! wall clock around the end of each minute, and skips the rest. Batches then arrive after later records have passed the end of their window.
+//! Each producer writes one partition of both source topics, so every partition is in event-time order. All records of
+//! a round have the same timestamp.
+//!
+//! The producers start in lockstep: a round begins once the previous round is acknowledged. When they run freely, event
+//! time follows the wall clock around the end of each minute, and skips the rest of the minute. A batch can then arrive
+//! after later records have passed the end of its window.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::ops::Range;
@@ -23,23 +27,25 @@ use crate::watermarks::producers::producer_with;
 
 const LINGER_MS: [&str; 3] = ["5", "200", "1000"];
 const PARTITIONS: i32 = 6;
-/// The event time of a round in lockstep, which takes the longest `linger.ms`.
+/// The event time that passes in a lockstep round. On the wall clock, such a round lasts as long as the longest
+/// `linger.ms`.
 const LOCKSTEP_ROUND: i64 = 30 * SECOND;
 /// The duration of a round of free-running producers, in event time and on the wall clock.
 const FREE_ROUND: i64 = 50;
-/// The part of each minute that they skip. If event time ran faster throughout, the earlier release would take it for a bulk load, and be right.
+/// The part of each minute that free-running producers skip. If event time ran faster throughout, the earlier release
+/// would treat the input as a bulk load, and would have correct results too.
 const SKIPPED: Range<i64> = SECOND..58 * SECOND;
 
-/// The running producers. Dropping it stops them.
+/// The running producers, which are stopped on drop.
 pub(super) struct Feed {
     control: Arc<Control>,
     thread: Option<JoinHandle<Input>>,
     java: Child,
 }
 
-/// What the test shares with the thread that sends the records.
+/// The state that the test shares with the sending thread.
 struct Control {
-    /// No record that has been sent is later.
+    /// An upper bound on the timestamps of the records sent so far.
     time: AtomicI64,
     is_free: AtomicBool,
     is_stopped: AtomicBool,
@@ -98,7 +104,7 @@ impl Producers {
         let (mut drawn_until, mut time) = (START, START);
         while !control.is_stopped.load(Ordering::SeqCst) {
             let is_free = control.is_free.load(Ordering::SeqCst);
-            // One order is drawn for each second.
+            // The generated input has one order for each second.
             let drawn = drawn_until..drawn_until + if is_free { 2 * SECOND } else { LOCKSTEP_ROUND };
             let mut round = input.during(&drawn);
             drawn_until = drawn.end;
@@ -109,7 +115,7 @@ impl Producers {
             sent.orders.extend(round.orders);
             sent.payments.extend(round.payments);
             if is_free {
-                // This paces the input; it waits for nothing.
+                // This sleep only paces the input.
                 thread::sleep(Duration::from_millis(FREE_ROUND.unsigned_abs()));
                 time += if SKIPPED.contains(&(time % MINUTE)) { SKIPPED.end - time % MINUTE } else { FREE_ROUND };
             } else {
@@ -145,7 +151,7 @@ impl Producers {
         }
     }
 
-    /// A flush would send the batches early.
+    /// Waits without flushing, because a flush would send the batches early.
     fn wait_for_acknowledgements(&mut self) {
         writeln!(self.to_java).expect("the Java producers run");
         let answer = self.from_java.read_line(&mut String::new()).expect("the pipe can be read");

@@ -27,7 +27,7 @@ pub(super) fn build() -> PathBuf {
     }
     extract_runtime(&checkout);
 
-    // At this depth, the generated code finds that runtime.
+    // At this depth, the relative path in the generated code leads to the extracted runtime.
     let folder = checkout.join("target/watermarks");
     let file = File::open(repository().join(format!("tests/fixtures/released/{COMMIT}/tally.tar.gz")));
     let mut generated = tar::Archive::new(GzDecoder::new(file.expect("it is committed")));
@@ -44,7 +44,7 @@ pub(super) fn build() -> PathBuf {
     folder.join("target/debug/tally")
 }
 
-/// The files have the time of the commit, so Cargo compiles them only once.
+/// The extracted files have the modification time of the commit, so Cargo compiles them only once.
 fn extract_runtime(checkout: &Path) {
     let git = Command::new("git").args(["archive", COMMIT, "runtime", "codec"]).current_dir(repository()).output();
     let output = git.expect("git starts");
