@@ -10,7 +10,7 @@ use crate::clients::values;
 use crate::scenario::Scenario;
 
 /// Asserts that every order paid so far eventually has a payment. Returns the number of orders.
-pub(crate) fn nothing_is_lost(scenario: &mut Scenario) -> usize {
+pub(crate) fn assert_no_order_is_lost(scenario: &mut Scenario) -> usize {
     let is_paid = |order: &&Value| order["status"] == "PAID" && order["amount"].as_f64() > Some(0.0);
     let orders = poll::until("an order is paid", 90, || {
         let orders = values(scenario, "orders")?;
@@ -18,7 +18,7 @@ pub(crate) fn nothing_is_lost(scenario: &mut Scenario) -> usize {
     });
     let mut missing: BTreeSet<&str> =
         orders.iter().filter(is_paid).map(|order| order["id"].as_str().expect("an order has an id")).collect();
-    poll::until("every paid order is a payment", 90, || {
+    poll::until("every paid order has a payment", 90, || {
         for payment in values(scenario, "payments")? {
             missing.remove(payment["order_id"].as_str().expect("a payment names its order"));
         }
@@ -28,24 +28,24 @@ pub(crate) fn nothing_is_lost(scenario: &mut Scenario) -> usize {
 }
 
 /// Asserts that every paid order has a payment, with Python's client and Avro deserializer.
-pub(crate) fn python_finds_nothing_lost(scenario: &mut Scenario) {
-    poll::until("every paid order is a payment", 90, || {
+pub(crate) fn assert_no_order_is_lost_with_python(scenario: &mut Scenario) {
+    poll::until("every paid order has a payment", 90, || {
         let audit = python(scenario, "audit.py", &[]);
-        let is_whole = audit["missing"].as_array().is_some_and(Vec::is_empty) && audit["paid"].as_u64() > Some(0);
-        if is_whole { Ok(()) } else { Err(audit.to_string()) }
+        let is_complete = audit["missing"].as_array().is_some_and(Vec::is_empty) && audit["paid"].as_u64() > Some(0);
+        if is_complete { Ok(()) } else { Err(audit.to_string()) }
     });
 }
 
 /// Runs a script of `tests/peers/python` against the running system, and returns the JSON that it prints.
-pub(crate) fn python(scenario: &mut Scenario, script: &str, words: &[&str]) -> Value {
+pub(crate) fn python(scenario: &mut Scenario, script: &str, arguments: &[&str]) -> Value {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON")
         .unwrap_or_else(|_| binary::repository().join("target/python/bin/python").to_string_lossy().into_owned());
     let mut command = Command::new(python);
-    command.arg(binary::repository().join("tests/peers/python").join(script)).args(words);
+    command.arg(binary::repository().join("tests/peers/python").join(script)).args(arguments);
     command.env("BOOTSTRAP_SERVERS", scenario.endpoint("bootstrap_servers"));
     command.env("REGISTRY_URL", scenario.endpoint("schema_registry"));
     let output = command.output().expect("python starts; `cargo xtask test interop` installs its packages");
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{script} {words:?}: {}\n{stdout}\n{stderr}", output.status);
+    assert!(output.status.success(), "{script} {arguments:?}: {}\n{stdout}\n{stderr}", output.status);
     serde_json::from_str(&stdout).unwrap_or_else(|error| panic!("{script}: {error}\n{stdout}\n{stderr}"))
 }

@@ -5,7 +5,7 @@ use topology_tests::project::{edit, example};
 
 use crate::scenario::Scenario;
 
-pub(crate) fn a_build_takes_nothing_from_another_checkout(_: &mut Scenario) {
+pub(crate) fn a_build_reuses_no_artifact_of_another_checkout(_: &mut Scenario) {
     let [one, other] = ["checkout-one", "checkout-other"].map(|name| example("parcels", name));
     edit(&other.join("schemas/sent.avsc"), "A parcel is on its way.", "A parcel is elsewhere.");
     // Build the edited checkout first, so that its artifacts are newer than every file of the unedited one.

@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Produces one paid order, and returns the id of its schema.
 pub(crate) fn produce_order(scenario: &mut Scenario, id: &str) -> u32 {
     let (schema_id, schema) = latest_schema(scenario, "orders");
-    let now = UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis();
+    let now = UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_millis();
     let fields = [
         ("id", Avro::String(id.to_owned())),
         ("customer", Avro::String("test".to_owned())),
@@ -34,7 +34,7 @@ pub(crate) fn produce_order(scenario: &mut Scenario, id: &str) -> u32 {
         ("amount", Avro::Double(12.5)),
         ("lines", Avro::Array(Vec::new())),
         ("note", Avro::Union(1, Box::new(Avro::String("from another client".to_owned())))),
-        ("created_at", Avro::TimestampMillis(i64::try_from(now).expect("it fits"))),
+        ("created_at", Avro::TimestampMillis(i64::try_from(now).expect("the timestamp fits"))),
     ];
     let order = Avro::Record(fields.map(|(name, value)| (name.to_owned(), value)).into());
     let writer = GenericDatumWriter::builder(&schema).build().expect("the schema resolves");
@@ -95,9 +95,12 @@ fn payloads(scenario: &mut Scenario, topic: &str) -> Result<Vec<Vec<u8>>, String
 }
 
 fn produce(config: &ClientConfig, topic: &str, records: &[(&str, Vec<u8>)]) {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it starts");
-    let producer: FutureProducer =
-        config.clone().set("message.timeout.ms", TIMEOUT.as_millis().to_string()).create().expect("it can be created");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
+    let producer: FutureProducer = config
+        .clone()
+        .set("message.timeout.ms", TIMEOUT.as_millis().to_string())
+        .create()
+        .expect("a client can be created");
     for (key, payload) in records {
         let record = FutureRecord::to(topic).key(*key).payload(payload);
         runtime.block_on(producer.send(record, TIMEOUT)).expect("the cluster accepts the record");
@@ -113,12 +116,12 @@ fn config(scenario: &mut Scenario) -> ClientConfig {
 /// The id and the definition of the latest schema of a topic's values.
 fn latest_schema(scenario: &mut Scenario, topic: &str) -> (u32, Schema) {
     let url = format!("{}/subjects/{topic}-value/versions/latest", scenario.endpoint("schema_registry"));
-    let latest: Value = poll::until("the registry answers", 60, || {
+    let latest: Value = poll::until("the registry responds", 60, || {
         let response = ureq::get(&url).call();
         response.and_then(|mut response| response.body_mut().read_json()).map_err(|error| error.to_string())
     });
     let id = latest["id"].as_u64().and_then(|id| u32::try_from(id).ok()).expect("a schema has an id");
-    (id, Schema::parse_str(latest["schema"].as_str().expect("it is a string")).expect("it is an Avro schema"))
+    (id, Schema::parse_str(latest["schema"].as_str().expect("the schema is a string")).expect("the schema is Avro"))
 }
 
 /// A datum in Confluent's wire format.

@@ -1,14 +1,14 @@
 //! The console in a browser: in light and dark mode, on a phone, without JavaScript, and while the system is degraded.
 
-mod trouble;
+mod degraded;
 
 use serde_json::json;
 use topology_tests::browser::{Browser, package};
 use topology_tests::console::Console;
 use topology_tests::poll;
 
-pub(crate) use self::trouble::the_console_explains_a_system_in_trouble;
-use crate::audit::nothing_is_lost;
+pub(crate) use self::degraded::the_console_diagnoses_a_degraded_system;
+use crate::audit::assert_no_order_is_lost;
 use crate::scenario::Scenario;
 
 /// The pages that every system has.
@@ -64,22 +64,24 @@ const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
 
 pub(crate) fn the_console_works_in_a_browser(scenario: &mut Scenario) {
     // The pages need payments to show.
-    nothing_is_lost(scenario);
+    assert_no_order_is_lost(scenario);
     let (console, mut browser) = (&address(scenario), Browser::start());
     let pages = [&COMMON_PAGES[..], &SHOP_PAGES, &ACTION_PAGES].concat();
-    are_sound(&mut browser, console, &pages, |browser| [violations(browser, "dark"), on_a_phone(browser)].concat());
+    assert_pages_pass(&mut browser, console, &pages, |browser| {
+        [violations(browser, "dark"), phone_overflow(browser)].concat()
+    });
     the_search_opens_with_a_slash(&mut browser, console);
     the_graph_fits_and_zooms(&mut browser, console);
-    an_order_and_the_readers_of_payments_are_three_clicks_away(&mut browser, console);
-    figures_change_without_a_new_picture(&mut browser, console);
+    an_order_and_the_acls_of_a_topic_are_three_clicks_away(&mut browser, console);
+    metrics_update_without_redrawing_the_graph(&mut browser, console);
     a_tail_survives_a_pause_and_reports_an_interruption(&mut browser, console);
-    works_without_its_script(&mut browser, console);
-    restarts_what_somebody_confirms(&mut browser, console);
+    works_without_javascript(&mut browser, console);
+    restarts_a_service_after_confirmation(&mut browser, console);
 }
 
 /// Checks the pages on another kind of cluster, whose overview describes the controller as `controller`. Dark mode and
 /// phone widths are skipped, because they do not depend on the cluster.
-pub(crate) fn the_console_shows_it(scenario: &mut Scenario, controller: &str) {
+pub(crate) fn the_console_shows_the_cluster(scenario: &mut Scenario, controller: &str) {
     let console = address(scenario);
     poll::until("the overview names the controller", 30, || {
         let page = ureq::get(&console).call().and_then(|mut page| page.body_mut().read_to_string());
@@ -87,7 +89,7 @@ pub(crate) fn the_console_shows_it(scenario: &mut Scenario, controller: &str) {
         if page.contains(&format!("<dt>Controller</dt><dd>{controller} ")) { Ok(()) } else { Err(page) }
     });
     let pages = [&COMMON_PAGES[..], &["/topics/orders", "/topics/orders/config", "/groups/shop-billing"]].concat();
-    are_sound(&mut Browser::start(), &console, &pages, |_| Vec::new());
+    assert_pages_pass(&mut Browser::start(), &console, &pages, |_| Vec::new());
 }
 
 /// Checks the pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.
@@ -95,7 +97,7 @@ pub(crate) fn the_console_shows_the_bank(bank: &mut Scenario) {
     let (console, mut browser) = (Console::start(&bank.shop(), &[], &[]), Browser::start());
     let entity = "/services/account?tab=events&id=eve";
     let pages = [&COMMON_PAGES[..], &["/topics/account-events", "/services/account", entity]].concat();
-    are_sound(&mut browser, &console.address, &pages, |_| Vec::new());
+    assert_pages_pass(&mut browser, &console.address, &pages, |_| Vec::new());
     let balances = browser.evaluate(
         "[...document.querySelectorAll('.entity-state')].map((state) => Number(state.innerText.match(/balance\\D*(\\d+)/)[1]))",
     );
@@ -120,24 +122,30 @@ fn wait_for_text(browser: &mut Browser, text: &str) {
 }
 
 fn address(scenario: &mut Scenario) -> String {
-    let status =
-        scenario.status_until("the console has verdicts", 60, |status| status["groups"][0]["verdict"].is_string());
-    status["endpoints"]["console"].as_str().expect("it is a text").to_owned()
+    let status = scenario.status_until("the console has computed the consumer status", 60, |status| {
+        status["groups"][0]["verdict"].is_string()
+    });
+    status["endpoints"]["console"].as_str().expect("the field is a string").to_owned()
 }
 
 /// Asserts that no page has an accessibility violation, logs an error or loads from another origin, and that
 /// `extra_checks` reports nothing.
-fn are_sound(browser: &mut Browser, console: &str, pages: &[&str], more: fn(&mut Browser) -> Vec<String>) {
-    let (rules, mut wrong) = (package("axe-core/axe.min.js"), Vec::new());
+fn assert_pages_pass(
+    browser: &mut Browser,
+    console: &str,
+    pages: &[&str],
+    extra_checks: fn(&mut Browser) -> Vec<String>,
+) {
+    let (rules, mut problems) = (package("axe-core/axe.min.js"), Vec::new());
     for page in pages {
         browser.open(&format!("{console}{page}"));
         browser.evaluate(&rules);
-        let found = [violations(browser, "light"), more(browser)].concat();
-        wrong.extend(found.iter().map(|found| format!("{page}: {found}")));
+        let found = [violations(browser, "light"), extra_checks(browser)].concat();
+        problems.extend(found.iter().map(|found| format!("{page}: {found}")));
     }
-    wrong.append(&mut browser.errors);
-    wrong.extend(browser.requests.iter().filter(|address| !is_own(console, address)).cloned());
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    problems.append(&mut browser.errors);
+    problems.extend(browser.requests.iter().filter(|address| !is_same_origin(console, address)).cloned());
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
 fn violations(browser: &mut Browser, scheme: &str) -> Vec<String> {
@@ -146,7 +154,7 @@ fn violations(browser: &mut Browser, scheme: &str) -> Vec<String> {
     browser.evaluate(VIOLATIONS).as_array().into_iter().flatten().map(|found| format!("{scheme}: {found}")).collect()
 }
 
-fn on_a_phone(browser: &mut Browser) -> Vec<String> {
+fn phone_overflow(browser: &mut Browser) -> Vec<String> {
     let phone = json!({ "width": 360, "height": 740, "deviceScaleFactor": 1, "mobile": true });
     browser.call("Emulation.setDeviceMetricsOverride", &phone);
     let width = browser.evaluate("document.documentElement.scrollWidth");
@@ -154,7 +162,7 @@ fn on_a_phone(browser: &mut Browser) -> Vec<String> {
     (width != 360).then(|| format!("{width} wide on a phone with 360")).into_iter().collect()
 }
 
-fn is_own(console: &str, address: &str) -> bool {
+fn is_same_origin(console: &str, address: &str) -> bool {
     address.starts_with(console) || address.starts_with("data:")
 }
 
@@ -181,9 +189,10 @@ fn the_graph_fits_and_zooms(browser: &mut Browser, console: &str) {
     browser.wait_until(&format!("!{overflows}"));
 }
 
-fn an_order_and_the_readers_of_payments_are_three_clicks_away(browser: &mut Browser, console: &str) {
+fn an_order_and_the_acls_of_a_topic_are_three_clicks_away(browser: &mut Browser, console: &str) {
     let records = ureq::get(format!("{console}/api/topics/payments/records?from=earliest")).call();
-    let records: serde_json::Value = records.and_then(|mut page| page.body_mut().read_json()).expect("it is JSON");
+    let records: serde_json::Value =
+        records.and_then(|mut page| page.body_mut().read_json()).expect("the response is JSON");
     let order = records["records"][0]["key"].as_str().expect("an order was paid");
     browser.open(console);
     click(browser, "#search input");
@@ -201,10 +210,10 @@ fn an_order_and_the_readers_of_payments_are_three_clicks_away(browser: &mut Brow
     wait_for_text(browser, "billing");
 }
 
-fn figures_change_without_a_new_picture(browser: &mut Browser, console: &str) {
+fn metrics_update_without_redrawing_the_graph(browser: &mut Browser, console: &str) {
     browser.open(&format!("{console}/graph"));
     browser.evaluate(OBSERVE);
-    poll::until("a figure changes, and nothing is drawn for it", 60, || {
+    poll::until("a metric changes without a redraw", 60, || {
         let seen = browser.evaluate("seen");
         if seen["drawn"] != 0 {
             // The labels of an edge are drawn once, when its metrics first become known. Count again from here.
@@ -232,7 +241,7 @@ fn a_tail_survives_a_pause_and_reports_an_interruption(browser: &mut Browser, co
     }
 }
 
-fn works_without_its_script(browser: &mut Browser, console: &str) {
+fn works_without_javascript(browser: &mut Browser, console: &str) {
     browser.call("Emulation.setScriptExecutionDisabled", &json!({ "value": true }));
     browser.open(&format!("{console}/graph"));
     browser.wait_until("document.querySelectorAll('.picture [data-node]').length > 5");
@@ -244,7 +253,7 @@ fn works_without_its_script(browser: &mut Browser, console: &str) {
 }
 
 /// JavaScript is still disabled: the action needs only an HTML form.
-fn restarts_what_somebody_confirms(browser: &mut Browser, console: &str) {
+fn restarts_a_service_after_confirmation(browser: &mut Browser, console: &str) {
     browser.open(&format!("{console}/services"));
     browser.evaluate("document.querySelector('[aria-label=\"Restart report\"]').click()");
     wait_for_text(browser, "would restart report");

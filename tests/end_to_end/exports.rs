@@ -44,7 +44,7 @@ pub(crate) fn the_shop_starts_from_its_kubernetes_export(scenario: &mut Scenario
     let container = |name: &str| {
         let mut workloads = all.iter().filter(|resource| resource["spec"]["template"].is_object());
         let workload = workloads.find(|resource| resource["metadata"]["labels"]["app.kubernetes.io/name"] == name);
-        Specification::of_workload(workload.expect("it is exported"), &all, &|secret, key| {
+        Specification::of_workload(workload.expect("the service is exported"), &all, &|secret, key| {
             assert!(exported.contains(&format!("create secret generic {secret} --from-literal={key}=")), "{secret}");
             TOKEN.to_owned()
         })
@@ -53,7 +53,7 @@ pub(crate) fn the_shop_starts_from_its_kubernetes_export(scenario: &mut Scenario
     // Kubernetes starts pods in any order, so the services must wait for their schemas.
     let processes = infrastructure.run_all(|name| (name.to_owned(), container(name)), hosts);
     infrastructure.register(&container("schemas"), hosts);
-    infrastructure.orders_flow(&processes);
+    infrastructure.assert_orders_flow(&processes);
 }
 
 pub(crate) fn the_shop_starts_from_its_compose_export(scenario: &mut Scenario) {
@@ -68,7 +68,7 @@ pub(crate) fn the_shop_starts_from_its_compose_export(scenario: &mut Scenario) {
         container
             .arguments
             .extend(items(&service["command"]).iter().map(text).filter(|word| *word != "sh").map(str::to_owned));
-        for (name, value) in service["environment"].as_object().expect("it has variables") {
+        for (name, value) in service["environment"].as_object().expect("the service has variables") {
             let value = if text(value).starts_with("${") { TOKEN } else { text(value) };
             container.variables.insert(name.clone(), value.to_owned());
         }
@@ -76,7 +76,7 @@ pub(crate) fn the_shop_starts_from_its_compose_export(scenario: &mut Scenario) {
             container.directories.insert(target.to_owned(), Vec::new());
         }
         for mount in items(&service["configs"]) {
-            let (directory, name) = text(&mount["target"]).rsplit_once('/').expect("it is absolute");
+            let (directory, name) = text(&mount["target"]).rsplit_once('/').expect("the path is absolute");
             container
                 .directories
                 .entry(directory.to_owned())
@@ -87,7 +87,7 @@ pub(crate) fn the_shop_starts_from_its_compose_export(scenario: &mut Scenario) {
     };
     let hosts = ["kafka-1:9092,kafka-2:9092,kafka-3:9092", "registry:8081"];
     infrastructure.register(&container("schemas"), hosts);
-    infrastructure.orders_flow(&infrastructure.run_all(|name| (name.to_owned(), container(name)), hosts));
+    infrastructure.assert_orders_flow(&infrastructure.run_all(|name| (name.to_owned(), container(name)), hosts));
 }
 
 pub(crate) fn the_shop_starts_from_its_systemd_export(scenario: &mut Scenario) {
@@ -97,25 +97,26 @@ pub(crate) fn the_shop_starts_from_its_systemd_export(scenario: &mut Scenario) {
     let unit = |name: &str| {
         let unit =
             exported.split("# /etc/systemd/system/").find(|unit| unit.starts_with(&format!("shop-{name}.service")));
-        let values =
-            |key: &'static str| unit.expect("it is exported").lines().filter_map(move |line| line.strip_prefix(key));
-        let mut words = values("ExecStart=/usr/local/lib/shop/").flat_map(|line| line.split(' '));
-        let program = words.next().expect("it has a program");
+        let values = |key: &'static str| {
+            unit.expect("the service is exported").lines().filter_map(move |line| line.strip_prefix(key))
+        };
+        let mut arguments = values("ExecStart=/usr/local/lib/shop/").flat_map(|line| line.split(' '));
+        let program = arguments.next().expect("the unit has a command");
         let secrets = values("# This file must define ").flat_map(|line| line.split(", "));
         let secrets = secrets.filter(|name| name.starts_with("TOPOLOGY_")).map(|name| (name, TOKEN));
         let variables = values("Environment=").filter_map(|line| line.split_once('=')).chain(secrets);
         let unit = Specification {
-            arguments: words.map(str::to_owned).collect(),
+            arguments: arguments.map(str::to_owned).collect(),
             variables: variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             directories: values("StateDirectory=").map(|path| (format!("/var/lib/{path}"), Vec::new())).collect(),
         };
         (program.to_owned(), unit)
     };
-    infrastructure.orders_flow(&infrastructure.run_all(unit, ["localhost:9092", "localhost:8081"]));
+    infrastructure.assert_orders_flow(&infrastructure.run_all(unit, ["localhost:9092", "localhost:8081"]));
 }
 
 fn yaml(text: &str) -> Value {
-    serde_yaml::from_str(text).expect("it is YAML")
+    serde_yaml::from_str(text).expect("the export is YAML")
 }
 
 impl Infrastructure {
@@ -125,7 +126,7 @@ impl Infrastructure {
         let (shop, project) = (scenario.shop(), tempfile::tempdir().expect("a temporary directory can be created"));
         let dockerfile = scenario.run(&["export", "dockerfile", "--console"]).expect_code(0).stdout;
         let copy = dockerfile.split_once("cd /context && ").and_then(|(_, rest)| rest.split_once("/project\n"));
-        let script = format!("{} \"$0\"", copy.expect("it copies the project").0);
+        let script = format!("{} \"$0\"", copy.expect("the Dockerfile copies the project").0);
         let copied = Command::new("sh").args(["-c", &script]).arg(project.path()).current_dir(&shop).status();
         assert!(copied.is_ok_and(|status| status.success()), "{script}");
         let cluster = broker::Cluster::builder().brokers(3).config("auto.create.topics.enable", "false");
@@ -136,14 +137,14 @@ impl Infrastructure {
     }
 
     /// Creates a topic from its name, partition count and replication factor, followed by `key=value` configs.
-    fn create_topic(&self, words: impl Iterator<Item = String>) {
-        let words: Vec<String> = words.collect();
-        let [partitions, replicas] = [1, 2].map(|index| words[index].parse().expect("it is a number"));
-        let mut topic = NewTopic::new(&words[0], partitions, TopicReplication::Fixed(replicas));
-        topic.config.extend(words[3..].iter().filter_map(|pair| pair.split_once('=')));
+    fn create_topic(&self, fields: impl Iterator<Item = String>) {
+        let fields: Vec<String> = fields.collect();
+        let [partitions, replicas] = [1, 2].map(|index| fields[index].parse().expect("the value is a number"));
+        let mut topic = NewTopic::new(&fields[0], partitions, TopicReplication::Fixed(replicas));
+        topic.config.extend(fields[3..].iter().filter_map(|pair| pair.split_once('=')));
         let client = ClientConfig::new().set("bootstrap.servers", self.cluster.bootstrap_servers()).create();
         let client: AdminClient<_> = client.expect("the configuration is valid");
-        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("it starts");
+        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime can be created");
         let created = runtime.block_on(client.create_topics([&topic], &AdminOptions::new()));
         assert!(created.as_ref().is_ok_and(|topics| topics[0].is_ok()), "{created:?}");
     }
@@ -182,13 +183,13 @@ impl Infrastructure {
         assert!(job.succeeds(), "{}", job.log());
     }
 
-    fn topology(&self, words: &[&str]) -> String {
+    fn topology(&self, arguments: &[&str]) -> String {
         let servers = self.cluster.bootstrap_servers();
-        let words = [words, &["--bootstrap-servers", &servers, "--registry-url", &self.registry.url]].concat();
-        binary::run(&self.shop, &words).expect_code(0).stdout
+        let arguments = [arguments, &["--bootstrap-servers", &servers, "--registry-url", &self.registry.url]].concat();
+        binary::run(&self.shop, &arguments).expect_code(0).stdout
     }
 
-    fn orders_flow(&self, processes: &BTreeMap<&str, Process>) {
+    fn assert_orders_flow(&self, processes: &BTreeMap<&str, Process>) {
         for (_, service) in processes.iter().filter(|(name, _)| **name != "console") {
             service.wait_for("/ready", "", |_| true);
             service.wait_for("/health", "", |_| true);

@@ -5,19 +5,19 @@ use std::process::Command;
 use serde_json::Value;
 use topology_tests::{binary, kafka, poll};
 
-use crate::audit::{nothing_is_lost, python, python_finds_nothing_lost};
+use crate::audit::{assert_no_order_is_lost, assert_no_order_is_lost_with_python, python};
 use crate::scenario::{Scenario, pid_in, process};
 
 const PROCESSES: [&str; 8] = ["billing", "board", "checkout", "cluster", "console", "registry", "report", "revenue"];
 
-pub(crate) fn up_brings_orders_from_the_producer_to_the_handler(scenario: &mut Scenario) {
+pub(crate) fn orders_flow_from_the_producer_to_the_handler(scenario: &mut Scenario) {
     let up = scenario.up();
     let started = up.lines().len();
     up.wait_for("billing  | ", started, 30);
     for part in ["Checked", "Cluster", "Built", "Services", "brokers", "registry", "console"] {
-        assert!(up.text().contains(part), "`up` does not say {part}:\n{}", up.text());
+        assert!(up.text().contains(part), "`up` does not print {part}:\n{}", up.text());
     }
-    nothing_is_lost(scenario);
+    assert_no_order_is_lost(scenario);
 }
 
 pub(crate) fn status_shows_every_process_ready_and_the_lag(scenario: &mut Scenario) {
@@ -27,7 +27,7 @@ pub(crate) fn status_shows_every_process_ready_and_the_lag(scenario: &mut Scenar
         ready && status["groups"].as_array().is_some_and(|groups| groups.len() == 4 && groups.iter().all(has_lag))
     });
     for name in PROCESSES {
-        let found = process(&status, name).expect("it is there");
+        let found = process(&status, name).expect("the status lists the process");
         assert!(pid_in(&status, name).is_some(), "{found:#}");
         assert!(found["usage"]["resident_bytes"].as_u64() > Some(1_000_000), "{found:#}");
         assert!(found["uptime_ms"].is_u64() && found["restarts"] == 0, "{found:#}");
@@ -36,15 +36,16 @@ pub(crate) fn status_shows_every_process_ready_and_the_lag(scenario: &mut Scenar
     let console = status["endpoints"]["console"].as_str().expect("the console has an address");
     let page = ureq::get(console).call().and_then(|mut page| page.body_mut().read_to_string());
     assert!(page.is_ok_and(|page| page.contains("<svg") && page.contains(console)));
-    poll::until("the console says what the processor has counted, written and kept", 60, || {
-        let answer = ureq::get(format!("{console}/api/services/report?stage=counts")).call();
-        let text =
-            answer.and_then(|mut answer| answer.body_mut().read_to_string()).map_err(|error| error.to_string())?;
-        let report: Value = serde_json::from_str(&text).expect("it is JSON");
+    poll::until("the console shows the processor's metrics, log and state", 60, || {
+        let response = ureq::get(format!("{console}/api/services/report?stage=counts")).call();
+        let text = response
+            .and_then(|mut response| response.body_mut().read_to_string())
+            .map_err(|error| error.to_string())?;
+        let report: Value = serde_json::from_str(&text).expect("the response is JSON");
         let has_rows = report["state"]["rows"].as_array().is_some_and(|rows| !rows.is_empty());
         let has_lines = report["log"].as_array().is_some_and(|lines| !lines.is_empty());
-        let is_told = has_rows && has_lines && report["metrics"]["topology_records_consumed_total"].is_object();
-        if is_told { Ok(()) } else { Err(format!("{report:#}")) }
+        let is_complete = has_rows && has_lines && report["metrics"]["topology_records_consumed_total"].is_object();
+        if is_complete { Ok(()) } else { Err(format!("{report:#}")) }
     });
     let text = scenario.run(&["status"]).expect_code(0).stdout;
     for expected in ["shop-billing", "shop-revenue", "payments", "LAG", "broker-3"] {
@@ -68,11 +69,11 @@ pub(crate) fn logs_follow_one_service(scenario: &mut Scenario) {
     follow.args(["logs", "billing", "--follow", "-n", "0"]).current_dir(&shop).stdout(std::process::Stdio::piped());
     let mut child = follow.spawn().expect("the binary starts");
     let mut lines = std::io::BufRead::lines(std::io::BufReader::new(child.stdout.take().expect("stdout is piped")));
-    assert!(lines.next().is_some_and(|line| line.is_ok()), "a new line comes");
-    child.kill().and_then(|()| child.wait()).expect("the follower ends");
+    assert!(lines.next().is_some_and(|line| line.is_ok()), "a new line is printed");
+    child.kill().and_then(|()| child.wait()).expect("the follower exits");
 }
 
-pub(crate) fn kafkas_own_tool_sees_the_topics_as_declared(scenario: &mut Scenario) {
+pub(crate) fn kafka_topics_describes_the_topics_as_declared(scenario: &mut Scenario) {
     let status = scenario.status_until("the endpoints are known", 30, |status| status["endpoints"].is_object());
     let servers = status["endpoints"]["bootstrap_servers"].as_str().expect("brokers are known");
     let kafka = kafka::distribution();
@@ -97,7 +98,7 @@ pub(crate) fn a_plan_after_up_is_empty(scenario: &mut Scenario) {
     assert_eq!(plan["steps"].as_array().map(Vec::len), Some(0), "{plan:#}");
 }
 
-pub(crate) fn a_second_client_library_exchanges_records(scenario: &mut Scenario) {
+pub(crate) fn the_python_client_exchanges_records_with_the_shop(scenario: &mut Scenario) {
     let sent = python(scenario, "order.py", &["python-1"]);
     assert_eq!(sent["unsent"], 0, "{sent}");
     let shop = scenario.shop();
@@ -106,5 +107,5 @@ pub(crate) fn a_second_client_library_exchanges_records(scenario: &mut Scenario)
         if log.contains("python-1") { Ok(()) } else { Err(log.lines().rev().take(3).collect()) }
     });
     // The other direction: Python's unmodified Avro deserializer decodes the records of our services.
-    python_finds_nothing_lost(scenario);
+    assert_no_order_is_lost_with_python(scenario);
 }

@@ -7,19 +7,19 @@ use std::path::Path;
 use topology_tests::poll;
 use topology_tests::project::fixture;
 
-use crate::scenario::{Scenario, started};
+use crate::scenario::{Scenario, start_up};
 
 /// The number of input records, which is the default of the setting `steps` in the manifest.
 const STEPS: usize = 4000;
 
-pub(crate) fn handlers_write_once_run_side_by_side_and_take_many(_: &mut Scenario) {
+pub(crate) fn exactly_once_concurrent_and_batch_handlers_keep_their_guarantees(_: &mut Scenario) {
     let folder = fixture("handlers", "live-handlers");
-    let mut handlers = Scenario::of(folder.clone(), started(&folder, &[]));
-    let before = copies(&folder).concat().len();
+    let mut handlers = Scenario::new(folder.clone(), start_up(&folder, &[]));
+    let before = copied_batches(&folder).concat().len();
     handlers.kill("once");
-    assert!(before < STEPS, "it was killed in the middle of its work");
+    assert!(before < STEPS, "the copier was killed before it had finished");
     let batches = poll::until("every step is copied", 60, || {
-        let batches = copies(&folder);
+        let batches = copied_batches(&folder);
         let count = batches.concat().len();
         if count >= STEPS { Ok(batches) } else { Err(format!("{count} copies")) }
     });
@@ -27,7 +27,7 @@ pub(crate) fn handlers_write_once_run_side_by_side_and_take_many(_: &mut Scenari
     numbers.sort_unstable();
     assert!(numbers.iter().copied().eq(0..STEPS), "each is copied once, though the copier was killed: {numbers:?}");
     let largest = batches.iter().map(Vec::len).max();
-    assert!((2..=50).contains(&largest.unwrap_or_default()), "many come together: {largest:?}");
+    assert!((2..=50).contains(&largest.unwrap_or_default()), "records arrive in batches: {largest:?}");
 
     let steps = poll::until("every step is done", 60, || {
         let steps = steps(&folder);
@@ -37,15 +37,23 @@ pub(crate) fn handlers_write_once_run_side_by_side_and_take_many(_: &mut Scenari
     for step in &steps {
         let before = last.insert(&step.key, step.number);
         assert!(before < Some(step.number), "steps of {} are done in order: {before:?}, {}", step.key, step.number);
-        assert_eq!(step.attempt, if step.number == 100 { 2 } else { 1 }, "one hangs in its first try: {}", step.number);
+        assert_eq!(
+            step.attempt,
+            if step.number == 100 { 2 } else { 1 },
+            "only step 100 exceeds the deadline, once: {}",
+            step.number
+        );
     }
-    let most = steps.iter().map(|step| step.others).max();
-    assert!((2..16).contains(&most.unwrap_or_default()), "they are done side by side: {most:?}");
+    let max_concurrent = steps.iter().map(|step| step.others).max();
+    assert!(
+        (2..16).contains(&max_concurrent.unwrap_or_default()),
+        "steps are handled concurrently: {max_concurrent:?}"
+    );
     handlers.take_up().stop();
 }
 
 /// The step numbers in each batch that the service `batches` has received.
-fn copies(folder: &Path) -> Vec<Vec<usize>> {
+fn copied_batches(folder: &Path) -> Vec<Vec<usize>> {
     let numbers = |line: &str| line.split_once("together: ")?.1.split(' ').map(|number| number.parse().ok()).collect();
     log(folder, "batches").lines().filter_map(numbers).collect()
 }

@@ -7,30 +7,30 @@ use topology_tests::project::edit;
 use topology_tests::scenarios::{acls, ownership, renames, risks, users};
 use topology_tests::{binary, project};
 
-use crate::audit::{nothing_is_lost, python_finds_nothing_lost};
-use crate::console::the_console_shows_it;
-use crate::faults::orders_flow_again;
-use crate::replicas::replicas_come_and_go;
-use crate::scenario::{SHOP, Scenario, started_with_console};
+use crate::audit::{assert_no_order_is_lost, assert_no_order_is_lost_with_python};
+use crate::console::the_console_shows_the_cluster;
+use crate::faults::wait_for_new_orders;
+use crate::replicas::replication_factor_changes_lose_nothing;
+use crate::scenario::{SHOP, Scenario, start_up_with_console};
 
 pub(crate) fn the_shop_runs_on_apache_kafka(_: &mut Scenario) {
     let shop = project::shop(SHOP);
-    let up = started_with_console(&shop, &["--env", "kafka"]);
-    let mut scenario = Scenario::of(shop.clone(), up);
-    the_console_shows_it(&mut scenario, "node");
-    replicas_come_and_go(&mut scenario, "kafka");
-    let before = nothing_is_lost(&mut scenario);
-    a_run_is_remembered_and_undone(&shop);
+    let up = start_up_with_console(&shop, &["--env", "kafka"]);
+    let mut scenario = Scenario::new(shop.clone(), up);
+    the_console_shows_the_cluster(&mut scenario, "node");
+    replication_factor_changes_lose_nothing(&mut scenario, "kafka");
+    let before = assert_no_order_is_lost(&mut scenario);
+    a_run_is_recorded_and_undone(&shop);
     scenario.kill("broker-2");
-    orders_flow_again(&mut scenario, before);
-    python_finds_nothing_lost(&mut scenario);
+    wait_for_new_orders(&mut scenario, before);
+    assert_no_order_is_lost_with_python(&mut scenario);
     let mut up = scenario.take_up();
     up.stop();
     binary::run(&shop, &["down", "--purge", "--env", "kafka"]).expect_code(0);
 }
 
-fn a_run_is_remembered_and_undone(shop: &Path) {
-    let run = |words: &[&str]| binary::run(shop, &[words, &["--env", "kafka"]].concat()).expect_code(0).stdout;
+fn a_run_is_recorded_and_undone(shop: &Path) {
+    let run = |arguments: &[&str]| binary::run(shop, &[arguments, &["--env", "kafka"]].concat()).expect_code(0).stdout;
     let manifest = shop.join("topology.yaml");
     edit(&manifest, "retention: 30d", "retention: 31d");
     run(&["apply", "--yes"]);
@@ -46,24 +46,24 @@ pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Scenario) {
     let shop = project::shop(SHOP);
     // `up` enables the authorizer of the brokers only if the manifest has an `access` section.
     edit(&shop.join("topology.yaml"), "\ntopics:\n", "\naccess: {}\ntopics:\n");
-    let mut up = started_with_console(&shop, &["--env", "legacy"]);
-    let said = up.lines().len();
-    up.wait_for("billing  | ", said, 60);
+    let mut up = start_up_with_console(&shop, &["--env", "legacy"]);
+    let printed_lines = up.lines().len();
+    up.wait_for("billing  | ", printed_lines, 60);
     let text = binary::run(&shop, &["status"]).expect_code(0).stdout;
     assert!(text.contains("zookeeper"), "{text}");
-    let mut scenario = Scenario::of(shop.clone(), up);
-    the_console_shows_it(&mut scenario, "broker");
-    access_and_replicas_come_and_go(&shop);
+    let mut scenario = Scenario::new(shop.clone(), up);
+    the_console_shows_the_cluster(&mut scenario, "broker");
+    access_and_replica_changes_are_applied_and_undone(&shop);
     scenario.take_up().stop();
     binary::run(&shop, &["down", "--purge", "--env", "legacy"]).expect_code(0);
 }
 
 /// Covers the operations that brokers implement differently with `ZooKeeper` than with `KRaft`: users, quotas, ACLs and
 /// reassignments.
-fn access_and_replicas_come_and_go(shop: &Path) {
-    let run = |words: &[&str]| {
+fn access_and_replica_changes_are_applied_and_undone(shop: &Path) {
+    let run = |arguments: &[&str]| {
         let password = [("ANALYST_PASSWORD", "first-of-them")];
-        binary::run_with(shop, &[words, &["--env", "legacy"]].concat(), &password).expect_code(0).stdout
+        binary::run_with(shop, &[arguments, &["--env", "legacy"]].concat(), &password).expect_code(0).stdout
     };
     let manifest = shop.join("topology.yaml");
     let text = std::fs::read_to_string(&manifest).expect("the manifest can be read");
@@ -89,17 +89,17 @@ topics:
     }
     let who = run(&["access", "who-can", "read", "note-words"]);
     assert!(who.contains("User:analyst") && who.contains("allowed"), "{who}");
-    let back = run(&["undo", &runs[1], "--yes"]);
-    assert!(back.contains("3 -> 1"), "{back}");
-    let gone = run(&["undo", &runs[0], "--yes"]);
-    for what in ["- user analyst", "- quota of user analyst", "User:analyst", "- topic ledger"] {
-        assert!(gone.contains(what), "{what:?} is missing: {gone}");
+    let reverted = run(&["undo", &runs[1], "--yes"]);
+    assert!(reverted.contains("3 -> 1"), "{reverted}");
+    let removed = run(&["undo", &runs[0], "--yes"]);
+    for expected in ["- user analyst", "- quota of user analyst", "User:analyst", "- topic ledger"] {
+        assert!(removed.contains(expected), "{expected:?} is missing: {removed}");
     }
     std::fs::write(&manifest, &text).expect("the manifest can be written");
     run(&["plan", "--detailed-exitcode"]);
 }
 
-pub(crate) fn a_user_comes_and_goes_on_apache_kafka(_: &mut Scenario) {
+pub(crate) fn provisioning_scenarios_pass_on_apache_kafka(_: &mut Scenario) {
     let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
     users::a_user_is_created_changed_and_deleted(&kafka.addresses()[0], &kafka.sasl_addresses()[0]);
     ownership::resources_change_owners(&kafka.addresses()[0]);

@@ -45,74 +45,74 @@ macro_rules! scenarios {
 
 const SCENARIOS: &[(&str, &[TestCase])] = scenarios! {
     startup {
-        startup::up_says_who_has_a_port_that_is_taken,
-        startup::up_on_kafka_without_java_says_what_was_looked_for,
-        startup::up_on_an_unwritable_folder_says_so,
+        startup::up_names_the_process_that_holds_a_port,
+        startup::up_on_kafka_without_java_lists_where_it_searched,
+        startup::up_reports_an_unwritable_directory,
     }
     shop {
         // These two need no running system.
-        manifest_tests::tests_of_the_manifest_pass_or_show_what_came,
-        manifest_tests::tests_of_services_pass,
-        flow::up_brings_orders_from_the_producer_to_the_handler,
+        manifest_tests::manifest_tests_pass_or_show_the_actual_output,
+        manifest_tests::service_unit_tests_pass,
+        flow::orders_flow_from_the_producer_to_the_handler,
         flow::status_shows_every_process_ready_and_the_lag,
         flow::logs_follow_one_service,
         flow::a_plan_after_up_is_empty,
         exports::the_shop_starts_from_its_systemd_export,
-        changes::a_change_is_planned_applied_and_gone,
+        changes::a_change_is_planned_and_applied,
         changes::an_expression_that_rustc_rejects_is_shown_in_the_manifest,
-        changes::up_again_restarts_only_what_changed,
-        changes::a_service_comes_and_goes_while_the_system_runs,
-        services::a_consumer_that_was_stopped_starts_again,
-        services::a_schema_waits_for_the_services_that_use_it,
+        changes::a_second_up_restarts_only_changed_services,
+        changes::a_service_is_added_and_removed_while_the_system_runs,
+        services::a_stopped_consumer_can_be_restarted,
+        services::a_schema_is_not_registered_until_its_services_compile,
         services::partitions_that_up_adds_are_read_within_seconds,
-        services::logs_show_every_instance_that_runs,
-        services::a_renamed_service_goes_on_where_it_was,
-        operations::a_service_has_more_instances_until_the_next_up,
-        operations::a_service_is_moved_while_it_is_down,
+        services::logs_show_every_running_instance,
+        services::a_renamed_service_retains_its_consumer_group,
+        operations::scaling_a_service_lasts_until_the_next_up,
+        operations::offsets_are_reset_only_while_the_service_is_stopped,
         operations::a_console_that_is_stopped_during_a_reset_restarts_the_service,
         operations::a_record_that_stops_a_service_is_skipped,
-        processors::a_processor_forgets_what_it_has_counted,
-        operations::dead_letters_go_back,
+        processors::a_processor_is_described_queried_and_reset,
+        operations::dead_letters_are_replayed,
         changes::another_environment_is_refused_while_one_runs,
-        faults::poison_records_are_given_up_and_counted,
-        faults::an_expression_that_panics_costs_one_record,
+        faults::poison_records_are_logged_and_counted,
+        faults::a_panicking_expression_fails_only_its_record,
     }
     shop_faults {
-        faults::a_broker_stopped_while_orders_flow_loses_nothing,
-        faults::a_cluster_killed_while_orders_flow_loses_nothing,
-        faults::a_registry_that_is_killed_comes_back_with_its_ids,
-        faults::a_service_that_is_killed_loses_nothing,
+        faults::stopping_a_broker_loses_no_order,
+        faults::killing_the_cluster_loses_no_order,
+        faults::schema_ids_survive_killing_the_registry,
+        faults::killing_a_service_loses_no_order,
         shutdown::ctrl_c_leaves_no_process_and_keeps_the_data,
-        shutdown::up_continues_where_it_was,
-        shutdown::orphans_of_a_killed_supervisor_are_ended,
+        shutdown::up_resumes_from_the_committed_offsets,
+        shutdown::orphans_of_a_killed_supervisor_are_stopped,
         shutdown::purge_removes_the_data,
-        shutdown::ctrl_c_in_every_phase_leaves_nothing,
+        shutdown::ctrl_c_in_any_startup_phase_leaves_no_process,
     }
     shop_clients {
-        flow::a_second_client_library_exchanges_records,
-        flow::kafkas_own_tool_sees_the_topics_as_declared,
+        flow::the_python_client_exchanges_records_with_the_shop,
+        flow::kafka_topics_describes_the_topics_as_declared,
         console::the_console_works_in_a_browser,
         exports::the_shop_starts_from_its_kubernetes_export,
         exports::the_shop_starts_from_its_compose_export,
-        console::the_console_explains_a_system_in_trouble,
+        console::the_console_diagnoses_a_degraded_system,
     }
     shop_kafka { kafka::the_shop_runs_on_apache_kafka }
     shop_zookeeper { kafka::the_shop_runs_on_zookeeper }
-    kafka { kafka::a_user_comes_and_goes_on_apache_kafka }
+    kafka { kafka::provisioning_scenarios_pass_on_apache_kafka }
     parcels {
-        operations::a_system_becomes_a_project_whose_plan_is_empty,
-        formats::parcels_of_every_format_come_from_and_go_to_a_foreign_client,
-        formats::parcels_whose_bytes_do_not_fit_are_skipped_and_counted,
-        formats::parcels_of_a_wrong_schema_are_refused_by_the_broker,
-        formats::parcels_newer_than_the_services_are_read,
-        formats::parcels_older_than_the_services_are_read,
+        operations::an_imported_project_has_an_empty_plan,
+        formats::every_format_is_exchanged_with_the_python_client,
+        formats::undecodable_records_are_skipped_and_counted,
+        formats::the_broker_rejects_records_with_a_wrong_schema,
+        formats::services_read_records_with_a_newer_schema,
+        formats::services_read_records_with_an_older_schema,
     }
-    parcels_kafka { formats::parcels_of_every_format_pass_apache_kafka }
-    warehouse { warehouse::rows_find_those_that_they_refer_to }
-    bank { bank::accounts_are_what_their_history_says }
-    handlers { handlers::handlers_write_once_run_side_by_side_and_take_many }
+    parcels_kafka { formats::every_format_is_exchanged_on_apache_kafka }
+    warehouse { warehouse::joins_follow_updates_of_referenced_rows }
+    bank { bank::account_state_matches_its_event_history }
+    handlers { handlers::exactly_once_concurrent_and_batch_handlers_keep_their_guarantees }
     storefront { storefront::an_application_produces_through_a_generated_client }
-    checkouts { checkouts::a_build_takes_nothing_from_another_checkout }
+    checkouts { checkouts::a_build_reuses_no_artifact_of_another_checkout }
     new_project { shutdown::a_new_project_runs_without_java }
 };
 
@@ -136,7 +136,7 @@ fn main() {
         }
     }
     let conclusion = libtest_mimic::run(&arguments, trials);
-    current.lock().unwrap_or_else(PoisonError::into_inner).1.end();
+    current.lock().unwrap_or_else(PoisonError::into_inner).1.stop();
     conclusion.exit();
 }
 

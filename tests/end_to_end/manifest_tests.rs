@@ -9,7 +9,7 @@ use topology_tests::project::edit;
 use crate::scenario::Scenario;
 
 /// Adds dead-lettering to the processor `revenue`, with tests for an invalid record and a late one.
-const LETTERS: &str = "\
+const DEAD_LETTERS: &str = "\
 doc: Turns paid orders into payments.
     on_error: { then: dead_letter }
     tests:
@@ -79,45 +79,45 @@ a payment that is corrected counts once:
 ";
 
 /// The output from the first test result on. Earlier lines depend on what was already built.
-fn verdicts(outcome: &Outcome) -> String {
-    let is_verdict = |line: &&str| line.trim_start().starts_with("Passed ") || line.trim_start().starts_with("Failed ");
-    let lines = outcome.stderr.lines().skip_while(|line| !is_verdict(line));
+fn test_results(outcome: &Outcome) -> String {
+    let is_result = |line: &&str| line.trim_start().starts_with("Passed ") || line.trim_start().starts_with("Failed ");
+    let lines = outcome.stderr.lines().skip_while(|line| !is_result(line));
     let lines: Vec<&str> = lines.collect();
     assert!(!lines.is_empty(), "no test was run: {}", outcome.transcript());
     format!("exit code: {}\n{}\n", outcome.code, lines.join("\n"))
 }
 
-pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(scenario: &mut Scenario) {
+pub(crate) fn manifest_tests_pass_or_show_the_actual_output(scenario: &mut Scenario) {
     let manifest = scenario.shop().join("topology.yaml");
-    let written = std::fs::read_to_string(&manifest).expect("the manifest can be read");
-    edit(&manifest, "doc: Turns paid orders into payments.\n", LETTERS);
+    let original = std::fs::read_to_string(&manifest).expect("the manifest can be read");
+    edit(&manifest, "doc: Turns paid orders into payments.\n", DEAD_LETTERS);
     edit(
         &manifest,
         "topics:\n",
         "topics:\n  late-payments: { key: string, value: payment }\n  products: { key: string, value: long }\n",
     );
-    std::fs::write(scenario.shop().join("schemas/buyer.avsc"), BUYER).expect("the folder is writable");
+    std::fs::write(scenario.shop().join("schemas/buyer.avsc"), BUYER).expect("the directory is writable");
     edit(&manifest, "schemas:\n", "schemas:\n  buyer: schemas/buyer.avsc\n");
     edit(&manifest, "topics:\n", "topics:\n  habits: { key: buyer, value: long }\n");
     edit(&manifest, "out:    { from: payment, sink: payments }\n", HABITS);
     edit(&manifest, "revenue:   { from: minutes, sink: revenue-per-minute }\n", LATE);
     edit(&manifest, "orders:    { source: orders }\n", PRODUCTS);
     edit(&manifest, "word counts ignore case:\n", CORRECTED);
-    let left_out = "revenue-per-minute: []";
+    let no_revenue = "revenue-per-minute: []";
     let late = "{ revenue-per-minute: [], late-payments: [{ key: EU, value: { order_id: o1 } }] }";
-    edit(&manifest, &format!("expect:\n          {left_out}"), &format!("expect: {late}"));
-    insta::assert_snapshot!("passing_tests", verdicts(&scenario.run(&["test"])));
+    edit(&manifest, &format!("expect:\n          {no_revenue}"), &format!("expect: {late}"));
+    insta::assert_snapshot!("passing_tests", test_results(&scenario.run(&["test"])));
 
     edit(&manifest, "total: 20, payments: 2", "total: 21, payments: 2");
     edit(&manifest, "revenue-per-minute: []", "revenue-per-minute: [{ key: US, value: { total: 1 } }]");
     edit(&manifest, "tea: 2, and: 1, coffee: null", "tea: 3, and: 1, coffee: 1");
     edit(&manifest, "dead_letters: [{ in: orders, key: o1, error: it is null }]", "dead_letters: []");
-    insta::assert_snapshot!("failing_tests", verdicts(&scenario.run(&["test"])));
-    std::fs::write(&manifest, written).expect("the manifest can be written");
+    insta::assert_snapshot!("failing_tests", test_results(&scenario.run(&["test"])));
+    std::fs::write(&manifest, original).expect("the manifest can be written");
     scenario.run(&["generate"]).expect_code(0);
 }
 
-pub(crate) fn tests_of_services_pass(scenario: &mut Scenario) {
+pub(crate) fn service_unit_tests_pass(scenario: &mut Scenario) {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["test", "--package", "billing", "--package", "board", "--package", "checkout"]);
     cargo.args(["--package", topology_tests::project::FEATURES_PACKAGE]);

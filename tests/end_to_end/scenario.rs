@@ -11,7 +11,7 @@ use topology_tests::up::Up;
 use topology_tests::{poll, project};
 
 /// The timeout, in seconds, for a cold build of the services and the start of the cluster.
-pub(crate) const COLD: u64 = 900;
+pub(crate) const COLD_START_SECONDS: u64 = 900;
 
 /// The directory that all shop scenarios share. A build in another directory would first clean the shop's packages.
 pub(crate) const SHOP: &str = "live-shop";
@@ -33,7 +33,7 @@ pub(crate) struct Scenario {
 
 impl Scenario {
     /// A scenario for a system that is already running.
-    pub(crate) fn of(shop: PathBuf, up: Up) -> Self {
+    pub(crate) fn new(shop: PathBuf, up: Up) -> Self {
         Self { shop: Some(shop), up: Some(up), ..Self::default() }
     }
 
@@ -52,13 +52,13 @@ impl Scenario {
         let shop = self.shop();
         // The console runs until a test runs `up` again, which disables it.
         let environment = [&self.environment[..], &[WITH_CONSOLE]].concat();
-        self.up.get_or_insert_with(|| ready(Up::start_with(&shop, &["--allow-writes"], &environment)))
+        self.up.get_or_insert_with(|| wait_ready(Up::start_with(&shop, &["--allow-writes"], &environment)))
     }
 
     /// Takes the running system out of the scenario, so that the test can stop it.
     pub(crate) fn take_up(&mut self) -> Up {
         self.up();
-        self.up.take().expect("it runs")
+        self.up.take().expect("the system is running")
     }
 
     /// Hands a system that a test has started to the scenario.
@@ -70,33 +70,33 @@ impl Scenario {
     pub(crate) fn parcels(&mut self) -> &mut Scenario {
         self.parcels.get_or_insert_with(|| {
             let folder = project::example("parcels", PARCELS);
-            let up = started(&folder, &[]);
-            Box::new(Self::of(folder, up))
+            let up = start_up(&folder, &[]);
+            Box::new(Self::new(folder, up))
         })
     }
 
     /// Runs a command in the project directory.
-    pub(crate) fn run(&mut self, words: &[&str]) -> Outcome {
+    pub(crate) fn run(&mut self, arguments: &[&str]) -> Outcome {
         let shop = self.shop();
         let target = binary::target();
-        binary::run_with(&shop, words, &[("CARGO_TARGET_DIR", &target), ("TOPOLOGY_ANY_PORT", "1")])
+        binary::run_with(&shop, arguments, &[("CARGO_TARGET_DIR", &target), ("TOPOLOGY_ANY_PORT", "1")])
     }
 
     /// Runs a command that builds the services, and sends it SIGINT once the build is done. Returns its stderr from
     /// then on.
-    pub(crate) fn interrupt(&mut self, words: &[&str]) -> String {
+    pub(crate) fn interrupt(&mut self, arguments: &[&str]) -> String {
         let mut command = binary::command();
-        command.args(words).current_dir(self.shop()).env("CARGO_TARGET_DIR", binary::target());
+        command.args(arguments).current_dir(self.shop()).env("CARGO_TARGET_DIR", binary::target());
         let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the binary starts");
-        let mut lines = BufReader::new(child.stderr.take().expect("it is piped")).lines();
-        while !lines.next().expect("it builds").expect("it is text").contains("Built") {}
-        let status = poll::until("the command ends", 60, || {
+        let mut lines = BufReader::new(child.stderr.take().expect("stderr is piped")).lines();
+        while !lines.next().expect("the command reports its build").expect("the bytes are UTF-8").contains("Built") {}
+        let status = poll::until("the command exits", 60, || {
             // Repeat the signal, because one that arrives before the command handles signals is lost.
             send(child.id(), Signal::INT);
-            child.try_wait().expect("it can be waited for").ok_or_else(|| "it runs".to_owned())
+            child.try_wait().expect("the process can be waited for").ok_or_else(|| "it runs".to_owned())
         });
         assert_eq!(status.code(), Some(3));
-        lines.map(|line| line.expect("it is text") + "\n").collect()
+        lines.map(|line| line.expect("the bytes are UTF-8") + "\n").collect()
     }
 
     /// Polls `status --format json` until `is_expected` accepts the status, and returns that status.
@@ -118,7 +118,7 @@ impl Scenario {
     /// The process id of a running process.
     pub(crate) fn pid(&mut self, name: &str) -> u32 {
         let status = self.status_until(&format!("{name} runs"), 60, |status| pid_in(status, name).is_some());
-        pid_in(&status, name).expect("it runs")
+        pid_in(&status, name).expect("the process is running")
     }
 
     /// Kills a process with SIGKILL, and waits until its replacement is ready.
@@ -133,30 +133,30 @@ impl Scenario {
     /// The base URL of a process's HTTP port.
     pub(crate) fn http(&mut self, name: &str) -> String {
         let status = self.status_until(&format!("{name} has a port"), 60, |status| process(status, name).is_some());
-        let ports = &process(&status, name).expect("it is there")["ports"];
+        let ports = &process(&status, name).expect("the status lists the process")["ports"];
         let http = ports.as_array().into_iter().flatten().find(|port| port["label"] == "http");
-        format!("http://127.0.0.1:{}", http.expect("it serves HTTP")["number"])
+        format!("http://127.0.0.1:{}", http.expect("the process serves HTTP")["number"])
     }
 
     /// Stops all systems that are still running.
-    pub(crate) fn end(&mut self) {
+    pub(crate) fn stop(&mut self) {
         self.up = None;
         self.parcels = None;
     }
 }
 
 /// Starts `up`, and waits until it reports that everything is ready.
-pub(crate) fn started(folder: &Path, words: &[&str]) -> Up {
-    ready(Up::start(folder, words))
+pub(crate) fn start_up(folder: &Path, arguments: &[&str]) -> Up {
+    wait_ready(Up::start(folder, arguments))
 }
 
 /// Like [`start_up`], with the console, which most tests do not need.
-pub(crate) fn started_with_console(folder: &Path, words: &[&str]) -> Up {
-    ready(Up::start_with(folder, words, &[WITH_CONSOLE]))
+pub(crate) fn start_up_with_console(folder: &Path, arguments: &[&str]) -> Up {
+    wait_ready(Up::start_with(folder, arguments, &[WITH_CONSOLE]))
 }
 
-fn ready(mut up: Up) -> Up {
-    up.wait_for("in another terminal shows more", 0, COLD);
+fn wait_ready(mut up: Up) -> Up {
+    up.wait_for("in another terminal shows more", 0, COLD_START_SECONDS);
     up
 }
 
@@ -182,7 +182,7 @@ pub(crate) fn phase_in<'a>(status: &'a Value, name: &str) -> &'a str {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Identity {
     pid: u32,
-    began: u64,
+    start_time: u64,
 }
 
 impl Identity {
@@ -192,8 +192,8 @@ impl Identity {
         // The name, in parentheses, may contain any character, so count the fields after it. Field 3 is the state, and
         // field 22 the start time.
         let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
-        let is_over = fields.first().is_none_or(|state| *state == "Z" || *state == "X");
-        (!is_over).then_some(Self { pid, began: fields.get(19)?.parse().ok()? })
+        let is_stopped = fields.first().is_none_or(|state| *state == "Z" || *state == "X");
+        (!is_stopped).then_some(Self { pid, start_time: fields.get(19)?.parse().ok()? })
     }
 
     fn is_alive(self) -> bool {
@@ -210,7 +210,7 @@ pub(crate) fn processes(status: &Value) -> Vec<Identity> {
 
 /// Asserts that none of these processes is alive.
 #[track_caller]
-pub(crate) fn all_gone(processes: &[Identity]) {
+pub(crate) fn assert_all_exited(processes: &[Identity]) {
     let command = |process: &Identity| std::fs::read_to_string(format!("/proc/{}/cmdline", process.pid));
     let alive = processes.iter().filter(|process| process.is_alive());
     let alive: Vec<String> = alive.map(|process| format!("{process:?} {:?}", command(process))).collect();
@@ -218,7 +218,7 @@ pub(crate) fn all_gone(processes: &[Identity]) {
 }
 
 pub(crate) fn send(pid: u32, signal: Signal) {
-    kill_process(pid_of(pid).expect("a process id"), signal).expect("the process lives");
+    kill_process(pid_of(pid).expect("a process id"), signal).expect("the process is alive");
 }
 
 fn pid_of(pid: u32) -> Option<Pid> {

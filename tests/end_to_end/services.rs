@@ -7,7 +7,7 @@ use topology_tests::{binary, poll};
 
 use crate::scenario::{Scenario, phase_in, pid_in, send, status};
 
-pub(crate) fn a_consumer_that_was_stopped_starts_again(scenario: &mut Scenario) {
+pub(crate) fn a_stopped_consumer_can_be_restarted(scenario: &mut Scenario) {
     send(scenario.pid("billing"), Signal::TERM);
     let is_stopped = |status: &Value| phase_in(status, "billing") == "stopped";
     scenario.status_until("billing has stopped", 30, is_stopped);
@@ -17,7 +17,7 @@ pub(crate) fn a_consumer_that_was_stopped_starts_again(scenario: &mut Scenario) 
 
     scenario.run(&["stop", "billing"]).expect_code(0);
     let text = scenario.run(&["status"]).expect_code(0).stdout;
-    assert!(text.contains("topology start billing"), "it says what starts it:\n{text}");
+    assert!(text.contains("topology start billing"), "the status names the command that starts the service:\n{text}");
     scenario.run(&["start", "billing"]).expect_code(0);
     let before = scenario.pid("billing");
     scenario.run(&["restart", "billing"]).expect_code(0);
@@ -26,17 +26,17 @@ pub(crate) fn a_consumer_that_was_stopped_starts_again(scenario: &mut Scenario) 
     assert!(unknown.stderr.contains("billing"), "{}", unknown.transcript());
 }
 
-pub(crate) fn a_schema_waits_for_the_services_that_use_it(scenario: &mut Scenario) {
+pub(crate) fn a_schema_is_not_registered_until_its_services_compile(scenario: &mut Scenario) {
     scenario.up();
     let schema = scenario.shop().join("schemas/order.avsc");
-    let text = std::fs::read_to_string(&schema).expect("the schema is there");
+    let text = std::fs::read_to_string(&schema).expect("the schema can be read");
     let (before, lines) = text.split_once(r#"    {"name": "lines","#).expect("orders have lines");
-    let (_, after) = lines.split_once("\"default\": []},\n").expect("they may have none");
+    let (_, after) = lines.split_once("\"default\": []},\n").expect("the field has a default");
     std::fs::write(&schema, format!("{before}{after}")).expect("the schema is writable");
     let outcome = scenario.run(&["up"]).expect_code(1);
-    assert!(outcome.stderr.contains("lines"), "the code still sets them: {}", outcome.transcript());
+    assert!(outcome.stderr.contains("lines"), "the code still sets the removed field: {}", outcome.transcript());
     let plan = scenario.run(&["plan", "--detailed-exitcode"]).expect_code(2);
-    assert!(plan.stdout.contains("orders-value"), "it is not registered: {}", plan.transcript());
+    assert!(plan.stdout.contains("orders-value"), "the schema is not registered: {}", plan.transcript());
     std::fs::write(&schema, text).expect("the schema is writable");
     scenario.run(&["up"]).expect_code(0);
 }
@@ -57,7 +57,7 @@ pub(crate) fn partitions_that_up_adds_are_read_within_seconds(scenario: &mut Sce
     });
 }
 
-pub(crate) fn logs_show_every_instance_that_runs(scenario: &mut Scenario) {
+pub(crate) fn logs_show_every_running_instance(scenario: &mut Scenario) {
     scenario.up();
     let manifest = scenario.shop().join("topology.yaml");
     edit(&manifest, "  billing: { ", "  billing: { instances: 2, ");
@@ -65,7 +65,7 @@ pub(crate) fn logs_show_every_instance_that_runs(scenario: &mut Scenario) {
     assert!(outcome.stderr.contains("Built 5 services"), "instances are not counted: {}", outcome.transcript());
     let logs = scenario.run(&["logs", "billing", "-n", "1"]).expect_code(0).stdout;
     let names: Vec<&str> = logs.lines().filter_map(|line| line.split(" | ").next()).collect();
-    assert_eq!(names, ["billing-1", "billing-2"], "not the process before them:\n{logs}");
+    assert_eq!(names, ["billing-1", "billing-2"], "the earlier single process is not shown:\n{logs}");
 
     scenario.run(&["stop", "billing"]).expect_code(0);
     let stopped = status(&scenario.shop());
@@ -78,14 +78,14 @@ pub(crate) fn logs_show_every_instance_that_runs(scenario: &mut Scenario) {
     assert!(!alone.contains(" | "), "one process needs no name:\n{alone}");
 }
 
-pub(crate) fn a_renamed_service_goes_on_where_it_was(scenario: &mut Scenario) {
+pub(crate) fn a_renamed_service_retains_its_consumer_group(scenario: &mut Scenario) {
     scenario.up();
     let shop = scenario.shop();
     let manifest = shop.join("topology.yaml");
     let before = status(&shop);
     edit(&manifest, "  billing: { ", "  invoicing: { group: shop-invoices, ");
-    let asks = scenario.run(&["up"]).expect_code(1);
-    assert!(asks.stderr.contains("was: billing"), "{}", asks.transcript());
+    let refused = scenario.run(&["up"]).expect_code(1);
+    assert!(refused.stderr.contains("was: billing"), "{}", refused.transcript());
     assert_eq!(pid_in(&before, "billing"), pid_in(&status(&shop), "billing"), "nothing was stopped");
 
     edit(&manifest, "group: shop-invoices, ", "was: billing, ");
@@ -93,12 +93,12 @@ pub(crate) fn a_renamed_service_goes_on_where_it_was(scenario: &mut Scenario) {
     let after = status(&shop);
     assert!(pid_in(&after, "billing").is_none() && phase_in(&after, "invoicing") == "ready", "{after:#}");
     let groups: Vec<&Value> = after["groups"].as_array().into_iter().flatten().map(|group| &group["group"]).collect();
-    assert!(groups.iter().any(|group| *group == "shop-billing"), "its progress is kept: {groups:?}");
+    assert!(groups.iter().any(|group| *group == "shop-billing"), "the consumer group is retained: {groups:?}");
 
     edit(&manifest, "  invoicing: { was: billing, ", "  billing: { was: invoicing, group: shop-billing, ");
     scenario.run(&["up"]).expect_code(0);
     edit(&manifest, "was: invoicing, group: shop-billing, ", "");
-    let back = scenario.run(&["up"]).expect_code(0);
-    assert_eq!(phase_in(&status(&shop), "billing"), "ready", "{}", back.transcript());
+    let renamed_back = scenario.run(&["up"]).expect_code(0);
+    assert_eq!(phase_in(&status(&shop), "billing"), "ready", "{}", renamed_back.transcript());
     binary::run(&shop, &["generate", "--check"]).expect_code(0);
 }

@@ -7,86 +7,88 @@ use topology_tests::binary;
 use topology_tests::project::lock;
 use topology_tests::up::Up;
 
-use crate::audit::nothing_is_lost;
-use crate::scenario::{COLD, Scenario, all_gone, processes, started, status};
+use crate::audit::assert_no_order_is_lost;
+use crate::scenario::{COLD_START_SECONDS, Scenario, assert_all_exited, processes, start_up, status};
 
 pub(crate) fn ctrl_c_leaves_no_process_and_keeps_the_data(scenario: &mut Scenario) {
     let mut up = scenario.take_up();
     let shop = scenario.shop();
     let running = processes(&status(&shop));
     up.stop();
-    all_gone(&running);
-    assert!(up.text().contains("Waiting for"), "it says whom it waits for:\n{}", up.text());
-    assert!(shop.join(".topology/local/cluster").exists(), "the data stays");
+    assert_all_exited(&running);
+    assert!(up.text().contains("Waiting for"), "`up` names the processes that it waits for:\n{}", up.text());
+    assert!(shop.join(".topology/local/cluster").exists(), "the data is retained");
 }
 
-pub(crate) fn up_continues_where_it_was(scenario: &mut Scenario) {
+pub(crate) fn up_resumes_from_the_committed_offsets(scenario: &mut Scenario) {
     let shop = scenario.shop();
-    let seen = invoices(&fs::read_to_string(shop.join(".topology/local/logs/billing.log")).expect("the log stays"));
-    let mut up = started(&shop, &[]);
-    let said = up.lines().len();
-    up.wait_for("billing  | ", said, 30);
-    up.wait_for("invoice to ", said, 60);
+    let seen =
+        invoices(&fs::read_to_string(shop.join(".topology/local/logs/billing.log")).expect("the log is retained"));
+    let mut up = start_up(&shop, &[]);
+    let printed_lines = up.lines().len();
+    up.wait_for("billing  | ", printed_lines, 30);
+    up.wait_for("invoice to ", printed_lines, 60);
     scenario.put_up(up);
-    nothing_is_lost(scenario);
+    assert_no_order_is_lost(scenario);
     let mut up = scenario.take_up();
     up.stop();
-    let all = invoices(&fs::read_to_string(shop.join(".topology/local/logs/billing.log")).expect("the log stays"));
-    let again: Vec<&String> = all[seen.len()..].iter().filter(|order| seen.contains(order)).collect();
+    let all =
+        invoices(&fs::read_to_string(shop.join(".topology/local/logs/billing.log")).expect("the log is retained"));
+    let restarted: Vec<&String> = all[seen.len()..].iter().filter(|order| seen.contains(order)).collect();
     assert!(all.len() > seen.len(), "payments are handled again after the restart");
-    assert!(again.is_empty(), "committed before the stop and handled again: {again:?}");
+    assert!(restarted.is_empty(), "committed before the stop and handled again: {restarted:?}");
 }
 
-pub(crate) fn orphans_of_a_killed_supervisor_are_ended(scenario: &mut Scenario) {
+pub(crate) fn orphans_of_a_killed_supervisor_are_stopped(scenario: &mut Scenario) {
     let shop = scenario.shop();
     let mut up = scenario.take_up();
     let running = processes(&status(&shop));
     up.signal(Signal::KILL);
     assert_eq!(up.wait_exit(10), -1);
-    let mut again = started(&shop, &[]);
-    all_gone(&running);
-    assert!(again.text().contains("left behind by a killed `up`"), "{}", again.text());
+    let mut restarted = start_up(&shop, &[]);
+    assert_all_exited(&running);
+    assert!(restarted.text().contains("left behind by a killed `up`"), "{}", restarted.text());
 
     let running = processes(&status(&shop));
-    again.signal(Signal::KILL);
-    assert_eq!(again.wait_exit(10), -1);
+    restarted.signal(Signal::KILL);
+    assert_eq!(restarted.wait_exit(10), -1);
     binary::run(&shop, &["down"]).expect_code(0);
-    all_gone(&running);
+    assert_all_exited(&running);
 }
 
 pub(crate) fn purge_removes_the_data(scenario: &mut Scenario) {
-    scenario.end();
+    scenario.stop();
     let shop = scenario.shop();
     assert!(shop.join(".topology/local/cluster").exists(), "there is data");
     binary::run(&shop, &["down", "--purge"]).expect_code(0);
     assert!(!shop.join(".topology/local").exists(), "the data is gone");
 }
 
-pub(crate) fn ctrl_c_in_every_phase_leaves_nothing(scenario: &mut Scenario) {
-    scenario.end();
+pub(crate) fn ctrl_c_in_any_startup_phase_leaves_no_process(scenario: &mut Scenario) {
+    scenario.stop();
     let shop = scenario.shop();
     for phase in ["Checked", "Generated", "Ready cluster", "Ready registry", "Cluster", "Built", "Topics"] {
         let mut up = Up::start(&shop, &[]);
-        let seen = up.wait_for(phase, 0, COLD);
+        let seen = up.wait_for(phase, 0, COLD_START_SECONDS);
         let running = processes(&status(&shop));
         up.interrupt();
         let code = up.wait_exit(60);
         // An interrupt during startup gives exit code 3. Once the system runs, it shuts down gracefully with 0.
         assert!([0, 3].contains(&code), "{phase} (line {seen}): {code}\n{}", up.text());
-        all_gone(&running);
+        assert_all_exited(&running);
     }
     binary::run(&shop, &["down", "--purge"]).expect_code(0);
 }
 
 pub(crate) fn a_new_project_runs_without_java(_: &mut Scenario) {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     binary::run(folder.path(), &["new", "shop2"]).expect_code(0);
     let shop = folder.path().join("shop2");
     lock(&shop);
     let programs = binary::path_without_java();
     let path = programs.path().to_string_lossy();
     let mut up = Up::start_with(&shop, &[], &[("PATH", &*path), ("JAVA_HOME", "")]);
-    up.wait_for("in another terminal shows more", 0, COLD);
+    up.wait_for("in another terminal shows more", 0, COLD_START_SECONDS);
     up.stop();
 }
 

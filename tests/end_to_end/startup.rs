@@ -7,23 +7,23 @@ use topology_tests::{binary, project};
 
 use crate::scenario::Scenario;
 
-pub(crate) fn up_says_who_has_a_port_that_is_taken(_: &mut Scenario) {
+pub(crate) fn up_names_the_process_that_holds_a_port(_: &mut Scenario) {
     let shop = project::shop("live-ports");
     let taken = TcpListener::bind("127.0.0.1:0").expect("a port is free");
-    let port = taken.local_addr().expect("it is bound").port();
+    let port = taken.local_addr().expect("the listener is bound").port();
     let state = shop.join(".topology/local");
-    fs::create_dir_all(&state).expect("the folder is writable");
+    fs::create_dir_all(&state).expect("the directory is writable");
     // Clients know the port that an earlier run chose, so `up` never changes it silently.
-    fs::write(state.join("ports.json"), format!("{{\"registry\": {port}}}")).expect("the folder is writable");
+    fs::write(state.join("ports.json"), format!("{{\"registry\": {port}}}")).expect("the directory is writable");
     let outcome = binary::run_with(&shop, &["up"], &[("CARGO_TARGET_DIR", &binary::target())]).expect_code(3);
     for expected in [port.to_string(), std::process::id().to_string()] {
         assert!(outcome.stderr.contains(&expected), "{expected}: {}", outcome.transcript());
     }
 }
 
-pub(crate) fn up_on_kafka_without_java_says_what_was_looked_for(_: &mut Scenario) {
+pub(crate) fn up_on_kafka_without_java_lists_where_it_searched(_: &mut Scenario) {
     let shop = project::shop("live-no-java");
-    let empty = tempfile::tempdir().expect("a temporary folder can be made");
+    let empty = tempfile::tempdir().expect("a temporary directory can be created");
     let path = empty.path().to_string_lossy().into_owned();
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned());
     // A build starts while `up` searches for Java. In the shared target directory, it could clean the packages of a
@@ -36,10 +36,10 @@ pub(crate) fn up_on_kafka_without_java_says_what_was_looked_for(_: &mut Scenario
     }
 }
 
-pub(crate) fn up_on_an_unwritable_folder_says_so(_: &mut Scenario) {
+pub(crate) fn up_reports_an_unwritable_directory(_: &mut Scenario) {
     let shop = project::shop("live-unwritable");
     // CI may run as root, which ignores permissions. A file in place of the directory fails for every user.
-    fs::write(shop.join(".topology"), "").expect("the folder is writable");
+    fs::write(shop.join(".topology"), "").expect("the directory is writable");
     let outcome = binary::run(&shop, &["up"]).expect_code(3);
     assert!(outcome.stderr.contains(".topology"), "{}", outcome.transcript());
 }

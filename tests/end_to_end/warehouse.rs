@@ -4,18 +4,18 @@ use serde_json::Value;
 use topology_tests::poll;
 use topology_tests::project::example;
 
-use crate::scenario::{Scenario, started};
+use crate::scenario::{Scenario, start_up};
 
 /// The manifest's tests pass. On a cluster, an updated row reaches the rows that refer to it, even after the processor
 /// was killed.
-pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Scenario) {
+pub(crate) fn joins_follow_updates_of_referenced_rows(_: &mut Scenario) {
     let folder = example("warehouse", "live-warehouse");
-    let mut warehouse = Scenario::of(folder.clone(), started(&folder, &[]));
+    let mut warehouse = Scenario::new(folder.clone(), start_up(&folder, &[]));
     warehouse.run(&["test"]).expect_code(0);
     let produce = |warehouse: &mut Scenario, topic: &str, key: &str, value: &str| {
         warehouse.run(&["topic", "produce", topic, "--key", key, value]).expect_code(0);
     };
-    let offered = |warehouse: &mut Scenario, expected: &str| {
+    let wait_for_offer = |warehouse: &mut Scenario, expected: &str| {
         poll::until(&format!("{expected} is offered"), 60, || {
             let offers =
                 warehouse.run(&["topic", "tail", "offers", "--from", "earliest", "--until-end"]).expect_code(0);
@@ -24,18 +24,18 @@ pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Scenario) {
     };
     produce(&mut warehouse, "articles", "salt", r#"{"title": "Salt", "supplier": 70000}"#);
     produce(&mut warehouse, "suppliers", "70000", r#"{"name": "Ada", "days": 2}"#);
-    offered(&mut warehouse, r#"{"title":"Salt","supplier":"Ada","days":2}"#);
+    wait_for_offer(&mut warehouse, r#"{"title":"Salt","supplier":"Ada","days":2}"#);
     warehouse.kill("catalogue");
     produce(&mut warehouse, "suppliers", "70000", r#"{"name": "Eve", "days": 3}"#);
-    offered(&mut warehouse, r#"{"title":"Salt","supplier":"Eve","days":3}"#);
-    let lines = |warehouse: &mut Scenario, words: &[&str]| warehouse.run(words).expect_code(0).stdout;
-    let asked = lines(&mut warehouse, &["query", "catalogue", "offers", "salt", "--format", "json"]);
-    let asked: Value = serde_json::from_str(&asked).expect("it is JSON");
+    wait_for_offer(&mut warehouse, r#"{"title":"Salt","supplier":"Eve","days":3}"#);
+    let lines = |warehouse: &mut Scenario, arguments: &[&str]| warehouse.run(arguments).expect_code(0).stdout;
+    let queried = lines(&mut warehouse, &["query", "catalogue", "offers", "salt", "--format", "json"]);
+    let queried: Value = serde_json::from_str(&queried).expect("the output is JSON");
     let tail = ["topic", "tail", "offers", "--from", "earliest", "--until-end", "--format", "json"];
     let tail = lines(&mut warehouse, &tail);
-    let mut told = tail.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    let told = told.rfind(|record| record["key"] == "salt").expect("it was found before");
-    assert_eq!(asked["rows"][0]["value"].to_string(), told["value"].to_string(), "{asked:#}");
+    let mut emitted = tail.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let emitted = emitted.rfind(|record| record["key"] == "salt").expect("the topic has the offer");
+    assert_eq!(queried["rows"][0]["value"].to_string(), emitted["value"].to_string(), "{queried:#}");
     produce(&mut warehouse, "sales", "salt", "2");
     poll::until("the receipt names the article", 60, || {
         let receipts =
@@ -43,15 +43,15 @@ pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Scenario) {
         if receipts.stdout.contains("2 x Salt") { Ok(()) } else { Err(receipts.stdout) }
     });
     // No offsets are committed for a global table.
-    let positions = warehouse.run(&["offsets", "show", "till"]).expect_code(0).stdout;
-    assert!(positions.contains("sales") && !positions.contains("articles"), "{positions}");
-    a_load_is_told_although_nothing_comes_after_it(&mut warehouse);
+    let offsets = warehouse.run(&["offsets", "show", "till"]).expect_code(0).stdout;
+    assert!(offsets.contains("sales") && !offsets.contains("articles"), "{offsets}");
+    a_window_closes_without_further_input(&mut warehouse);
     warehouse.take_up().stop();
 }
 
 /// The event time comes from a field of the value. The window closes even in a restarted process that has not received
 /// any record.
-fn a_load_is_told_although_nothing_comes_after_it(warehouse: &mut Scenario) {
+fn a_window_closes_without_further_input(warehouse: &mut Scenario) {
     let delivery = r#"{"town": "Kiel", "pieces": 3, "left_at": "2026-01-01T00:00:07Z"}"#;
     warehouse
         .run(&["topic", "produce", "deliveries", "--key", "salt", "--header", "carrier=post", delivery])

@@ -4,46 +4,46 @@ use runtime::codec::{Decode, Encode};
 use runtime::stream::aggregate::{Collect, Count, Max, Min, Sum};
 
 /// An aggregate function that takes strings, and formats its result as a string.
-pub(crate) trait Total: Encode + Decode + Clone + Default + Send + Sync + 'static {
+pub(crate) trait StringAggregate: Encode + Decode + Clone + Default + Send + Sync + 'static {
     fn add(&mut self, value: Option<&str>);
-    fn text(&self) -> String;
+    fn to_text(&self) -> String;
 }
 
-impl Total for Count {
+impl StringAggregate for Count {
     fn add(&mut self, _: Option<&str>) {
         self.add();
     }
 
-    fn text(&self) -> String {
+    fn to_text(&self) -> String {
         self.value::<i64>().to_string()
     }
 }
 
-impl Total for Sum<i64> {
+impl StringAggregate for Sum<i64> {
     fn add(&mut self, value: Option<&str>) {
-        self.add(value.and_then(|value| value.parse::<i64>().ok()).expect("it is a number"));
+        self.add(value.and_then(|value| value.parse::<i64>().ok()).expect("the value is a number"));
     }
 
-    fn text(&self) -> String {
+    fn to_text(&self) -> String {
         self.value().to_string()
     }
 }
 
-macro_rules! of_texts {
-    ($($aggregate:ty => $text:expr;)*) => {$(
-        impl Total for $aggregate {
+macro_rules! string_aggregates {
+    ($($aggregate:ty => $to_text:expr;)*) => {$(
+        impl StringAggregate for $aggregate {
             fn add(&mut self, value: Option<&str>) {
-                self.add(value.expect("it is a text"));
+                self.add(value.expect("the value is not null"));
             }
 
-            fn text(&self) -> String {
-                $text(self.value())
+            fn to_text(&self) -> String {
+                $to_text(self.value())
             }
         }
     )*};
 }
 
-of_texts! {
+string_aggregates! {
     Min<String> => std::convert::identity;
     Max<String> => std::convert::identity;
     Collect<String> => |texts: Vec<String>| texts.concat();

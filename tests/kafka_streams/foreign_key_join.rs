@@ -1,22 +1,22 @@
 //! Foreign-key joins. The foreign key of a left row is its first character.
 
 use runtime::format::{Plain, Utf8};
-use runtime::stream::references::{Answer, Question, References, ask};
-use runtime::stream::{Join, Part, State, Store, Table};
+use runtime::stream::operator::foreign_key_join::{ForeignKeyIndex, Subscription, SubscriptionResponse, ask};
+use runtime::stream::{Join, State, Store, SubTopology, Table};
 use runtime::{HandlerError, Output, Topic};
 use serde_json::json;
 
-use crate::compare::{Alike, agree_with};
-use crate::records::{LEFT, OUT, RIGHT, Random};
+use crate::compare::{Equivalence, assert_flow_agrees};
+use crate::records::{InputSpec, LEFT, OUT, RIGHT};
 
-const QUESTIONS: Topic<Utf8, Plain<Question>> = Topic::new("questions");
-const ANSWERS: Topic<Utf8, Plain<Answer<String>>> = Topic::new("answers");
+const SUBSCRIPTIONS: Topic<Utf8, Plain<Subscription>> = Topic::new("questions");
+const RESPONSES: Topic<Utf8, Plain<SubscriptionResponse<String>>> = Topic::new("answers");
 
 struct Left(Table<Utf8, String>);
 
 struct Right {
     rows: Table<Utf8, String>,
-    references: References<Utf8, Utf8>,
+    references: ForeignKeyIndex<Utf8, Utf8>,
 }
 
 impl State for Left {
@@ -24,24 +24,24 @@ impl State for Left {
         Self(Table::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("left-rows", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("left-rows", &mut self.0);
     }
 }
 
 impl State for Right {
     fn new() -> Self {
-        Self { rows: Table::new(1), references: References::new(1) }
+        Self { rows: Table::new(1), references: ForeignKeyIndex::new(1) }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("right-rows", &mut self.rows);
-        see("references", &mut self.references);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("right-rows", &mut self.rows);
+        visit("references", &mut self.references);
     }
 }
 
-fn reference(row: &str) -> Option<String> {
-    row.chars().next().filter(|letter| *letter != '-').map(String::from)
+fn foreign_key(row: &str) -> Option<String> {
+    row.chars().next().filter(|character| *character != '-').map(String::from)
 }
 
 fn join(is_left: bool, left: &str, right: Option<&String>) -> Option<String> {
@@ -57,40 +57,45 @@ fn left<const IS_LEFT: bool>(
 ) -> Result<(), HandlerError> {
     let change = rows.change(key, output.time(), value.clone());
     let kind = if IS_LEFT { Join::Left } else { Join::Inner };
-    for (right, question) in ask::<Utf8, _, _>(key, &change, kind, |row| reference(row)) {
-        output.send(&QUESTIONS, &right, &question)?;
+    for (right, subscription) in ask::<Utf8, _, _>(key, &change, kind, |row| foreign_key(row)) {
+        output.send(&SUBSCRIPTIONS, &right, &subscription)?;
     }
-    if change.new.as_deref().and_then(reference).is_some() {
+    if change.new.as_deref().and_then(foreign_key).is_some() {
         return Ok(());
     }
     output.send(&OUT, key, &change.new.and_then(|left| join(IS_LEFT, &left, None)))
 }
 
-fn question(key: &str, question: &Question, right: &mut Right, output: &mut Output) -> Result<(), HandlerError> {
-    let answer = right.references.ask(key, question, output.time(), right.rows.row(key));
-    let Some((left, answer, time)) = answer else { return Ok(()) };
-    output.at(time, |output| output.send(&ANSWERS, &left, &answer))
+fn subscription(
+    key: &str,
+    subscription: &Subscription,
+    right: &mut Right,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let response = right.references.ask(key, subscription, output.time(), right.rows.row(key));
+    let Some((left, response, time)) = response else { return Ok(()) };
+    output.at(time, |output| output.send(&RESPONSES, &left, &response))
 }
 
 fn right(key: &str, value: &Option<String>, right: &mut Right, output: &mut Output) -> Result<(), HandlerError> {
     right.rows.change(key, output.time(), value.clone());
     let mut answers = right.references.answers(key, value.as_ref()).into_iter();
-    answers.try_for_each(|(left, answer)| output.send(&ANSWERS, &left, &answer))
+    answers.try_for_each(|(left, response)| output.send(&RESPONSES, &left, &response))
 }
 
-fn answer<const IS_LEFT: bool>(
+fn response<const IS_LEFT: bool>(
     key: &str,
-    answer: &Answer<String>,
+    response: &SubscriptionResponse<String>,
     Left(rows): &mut Left,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    let Some(left) = rows.get(key).filter(|left| answer.is_for(*left)) else { return Ok(()) };
-    output.send(&OUT, key, &join(IS_LEFT, left, answer.row.as_ref()))
+    let Some(left) = rows.get(key).filter(|left| response.is_for(*left)) else { return Ok(()) };
+    output.send(&OUT, key, &join(IS_LEFT, left, response.row.as_ref()))
 }
 
 #[test]
-fn rows_that_refer_to_others_are_joined_with_them() {
-    fn agrees<const IS_LEFT: bool>() {
+fn foreign_key_joins_match_kafka_streams() {
+    fn compare<const IS_LEFT: bool>() {
         let topology = json!({"topology": "foreign-key", "kind": if IS_LEFT { "left" } else { "inner" }});
         let value = |random: &mut fastrand::Rng, number: usize| {
             format!("{}{number}", random.choice(["a", "b", "-"]).unwrap_or_default())
@@ -98,14 +103,14 @@ fn rows_that_refer_to_others_are_joined_with_them() {
         // The oracle completes each subscription before it takes the next record. In a larger batch, stale responses
         // are discarded, so the outputs would differ.
         let random =
-            Random { topics: &["left", "right"], nulls: 2, late: 0, together: &[1], value, ..Random::default() };
+            InputSpec { topics: &["left", "right"], nulls: 2, late: 0, together: &[1], value, ..InputSpec::default() };
         let flow = |processor: runtime::Processor| {
-            let lefts = Part::new().input(LEFT, left::<IS_LEFT>).input(ANSWERS, answer::<IS_LEFT>);
-            let rights = Part::new().input(RIGHT, right).input(QUESTIONS, question);
-            processor.part(lefts).part(rights).sink(QUESTIONS).sink(ANSWERS)
+            let lefts = SubTopology::new().input(LEFT, left::<IS_LEFT>).input(RESPONSES, response::<IS_LEFT>);
+            let rights = SubTopology::new().input(RIGHT, right).input(SUBSCRIPTIONS, subscription);
+            processor.part(lefts).part(rights).sink(SUBSCRIPTIONS).sink(RESPONSES)
         };
-        agree_with(flow, &topology, random, Alike::AsTables);
+        assert_flow_agrees(flow, &topology, random, Equivalence::AsTables);
     }
-    agrees::<false>();
-    agrees::<true>();
+    compare::<false>();
+    compare::<true>();
 }

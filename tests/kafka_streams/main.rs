@@ -19,7 +19,7 @@
 //! | when a row loses its foreign key, the tombstone has the later timestamp of the two joined rows | it has the timestamp of that row | records arrive in order |
 //! | the first record of a sliding window can be emitted twice | it is emitted once | `Equivalence::AsTables` |
 
-#![expect(clippy::ref_option, clippy::unnecessary_wraps, reason = "the steps of flows have one signature")]
+#![expect(clippy::ref_option, clippy::unnecessary_wraps, reason = "all flow steps share one signature")]
 
 mod aggregates;
 mod compare;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use topology_tests::binary::repository;
 use topology_tests::jars;
 
-use crate::records::{Given, Written};
+use crate::records::{InputRecord, OutputRecord};
 
 /// The JVM exits when its input is closed, which happens when the test process ends.
 pub(crate) struct Oracle {
@@ -17,8 +17,8 @@ pub(crate) struct Oracle {
 }
 
 struct Pipes {
-    questions: ChildStdin,
-    answers: BufReader<ChildStdout>,
+    requests: ChildStdin,
+    responses: BufReader<ChildStdout>,
 }
 
 impl Oracle {
@@ -38,23 +38,23 @@ impl Oracle {
             .stderr(Stdio::null())
             .spawn()
             .expect("the tests need Java 17");
-        let questions = process.stdin.take().expect("it was asked for");
-        let answers = BufReader::new(process.stdout.take().expect("it was asked for"));
-        Self { _process: process, pipes: Mutex::new(Pipes { questions, answers }) }
+        let requests = process.stdin.take().expect("stdin is piped");
+        let responses = BufReader::new(process.stdout.take().expect("stdout is piped"));
+        Self { _process: process, pipes: Mutex::new(Pipes { requests, responses }) }
     }
 
     /// The output of Kafka Streams for these records. `topology` has the name and the settings of a topology in
     /// `tests/peers/java/StreamsOracle.java`.
-    pub(crate) fn written(&self, topology: &Value, records: &[Given]) -> Vec<Written> {
-        let mut question = topology.clone();
-        question["records"] =
+    pub(crate) fn output(&self, topology: &Value, records: &[InputRecord]) -> Vec<OutputRecord> {
+        let mut request = topology.clone();
+        request["records"] =
             records.iter().map(|record| json!([record.topic, record.key, record.value, record.time])).collect();
         let mut pipes = self.pipes.lock().unwrap_or_else(PoisonError::into_inner);
-        let answer = pipes.ask(&question);
-        let answer: Value = serde_json::from_str(&answer).expect("the oracle answers in JSON");
-        let rows = answer.as_array().unwrap_or_else(|| panic!("{question}\nis refused: {answer}"));
+        let response = pipes.send(&request);
+        let response: Value = serde_json::from_str(&response).expect("the oracle responds in JSON");
+        let rows = response.as_array().unwrap_or_else(|| panic!("the oracle failed on {request}:\n{response}"));
         let text = |value: &Value| value.as_str().map(str::to_owned);
-        let row = |row: &Value| Written {
+        let row = |row: &Value| OutputRecord {
             key: text(&row[0]).expect("every record has a key"),
             value: text(&row[1]),
             time: row[2].as_i64().expect("every record has a time"),
@@ -64,10 +64,10 @@ impl Oracle {
 }
 
 impl Pipes {
-    fn ask(&mut self, question: &Value) -> String {
-        writeln!(self.questions, "{question}").expect("the oracle reads");
-        let mut answer = String::new();
-        self.answers.read_line(&mut answer).expect("the oracle writes UTF-8");
-        answer
+    fn send(&mut self, request: &Value) -> String {
+        writeln!(self.requests, "{request}").expect("the oracle reads");
+        let mut response = String::new();
+        self.responses.read_line(&mut response).expect("the oracle writes UTF-8");
+        response
     }
 }

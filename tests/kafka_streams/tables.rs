@@ -2,34 +2,34 @@
 
 use runtime::format::Utf8;
 use runtime::stream::aggregate::Collect;
-use runtime::stream::{Change, Part, State, Store, Table};
+use runtime::stream::{Change, State, Store, SubTopology, Table};
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
-use crate::compare::{Alike, agree};
-use crate::records::{LEFT, OUT, RIGHT, Random};
+use crate::compare::{Equivalence, assert_agrees};
+use crate::records::{InputSpec, LEFT, OUT, RIGHT};
 
-struct Kept {
+struct Stores {
     left: Table<Utf8, String>,
     right: Table<Utf8, String>,
     groups: Table<Utf8, Collect<String>>,
     cogroups: Table<Utf8, (Collect<String>, Collect<String>)>,
 }
 
-impl State for Kept {
+impl State for Stores {
     fn new() -> Self {
         Self { left: Table::new(1), right: Table::new(1), groups: Table::new(1), cogroups: Table::new(1) }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("left-rows", &mut self.left);
-        see("right-rows", &mut self.right);
-        see("groups", &mut self.groups);
-        see("cogroups", &mut self.cogroups);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("left-rows", &mut self.left);
+        visit("right-rows", &mut self.right);
+        visit("groups", &mut self.groups);
+        visit("cogroups", &mut self.cogroups);
     }
 }
 
-const RANDOM: Random = Random {
+const SPEC: InputSpec = InputSpec {
     topics: &["left", "right"],
     keys: &["a", "b", "ab"],
     late: 15,
@@ -61,48 +61,48 @@ fn write(key: &str, change: Option<Change<String>>, output: &mut Output) -> Resu
 fn record<const JOIN: usize>(
     key: &str,
     value: &Option<String>,
-    kept: &mut Kept,
+    stores: &mut Stores,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    let joined = value.as_ref().and_then(|left| JOINERS[JOIN].1(Some(left), kept.right.get(key)));
+    let joined = value.as_ref().and_then(|left| JOINERS[JOIN].1(Some(left), stores.right.get(key)));
     if joined.is_some() { output.send(&OUT, key, &joined) } else { Ok(()) }
 }
 
-fn row(key: &str, value: &Option<String>, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
-    kept.right.change(key, output.time(), value.clone());
+fn row(key: &str, value: &Option<String>, stores: &mut Stores, output: &mut Output) -> Result<(), HandlerError> {
+    stores.right.change(key, output.time(), value.clone());
     Ok(())
 }
 
 fn left<const JOIN: usize>(
     key: &str,
     value: &Option<String>,
-    kept: &mut Kept,
+    stores: &mut Stores,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    let change = kept.left.change(key, output.time(), value.clone());
-    write(key, change.join(kept.right.row(key), JOINERS[JOIN].1), output)
+    let change = stores.left.change(key, output.time(), value.clone());
+    write(key, change.join(stores.right.row(key), JOINERS[JOIN].1), output)
 }
 
 fn right<const JOIN: usize>(
     key: &str,
     value: &Option<String>,
-    kept: &mut Kept,
+    stores: &mut Stores,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    let change = kept.right.change(key, output.time(), value.clone());
-    write(key, change.join(kept.left.row(key), |right, left| JOINERS[JOIN].1(left, right)), output)
+    let change = stores.right.change(key, output.time(), value.clone());
+    write(key, change.join(stores.left.row(key), |right, left| JOINERS[JOIN].1(left, right)), output)
 }
 
-fn filter(key: &str, value: &Option<String>, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
-    let change = kept.left.change(key, output.time(), value.clone());
+fn filter(key: &str, value: &Option<String>, stores: &mut Stores, output: &mut Output) -> Result<(), HandlerError> {
+    let change = stores.left.change(key, output.time(), value.clone());
     write(key, change.then(|row| Some(row.clone()).filter(|row| row.as_str() < "5")), output)
 }
 
 /// Groups rows by their first character, and collects the rest of each row.
-fn group(key: &str, value: &Option<String>, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
-    let change = kept.left.change(key, output.time(), value.clone());
+fn group(key: &str, value: &Option<String>, stores: &mut Stores, output: &mut Output) -> Result<(), HandlerError> {
+    let change = stores.left.change(key, output.time(), value.clone());
     for (group, Change { old, new, time }) in change.by(|row| row[..1].to_owned()) {
-        let (all, at) = kept.groups.update(&group, time, |all| {
+        let (all, at) = stores.groups.update(&group, time, |all| {
             if let Some(old) = old {
                 all.remove(&old[1..]);
             }
@@ -121,54 +121,79 @@ fn group(key: &str, value: &Option<String>, kept: &mut Kept, output: &mut Output
 fn cogroup<const IS_LEFT: bool>(
     key: &str,
     value: &Option<String>,
-    kept: &mut Kept,
+    stores: &mut Stores,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     let Some(value) = value else { return Ok(()) };
     let ((left, right), time) =
-        kept.cogroups.update(key, output.time(), |(left, right)| if IS_LEFT { left } else { right }.add(value));
+        stores.cogroups.update(key, output.time(), |(left, right)| if IS_LEFT { left } else { right }.add(value));
     let both = format!("{}/{}", left.value().concat(), right.value().concat());
     output.at(time, |output| output.send(&OUT, key, &Some(both)))
 }
 
 #[test]
-fn streams_that_are_grouped_together_come_to_the_same() {
-    let part = || Part::new().input(LEFT, cogroup::<true>).input(RIGHT, cogroup::<false>);
-    agree(part, &json!({"topology": "cogroup"}), RANDOM, Alike::InOrder);
+fn cogroups_match_kafka_streams() {
+    let part = || SubTopology::new().input(LEFT, cogroup::<true>).input(RIGHT, cogroup::<false>);
+    assert_agrees(part, &json!({"topology": "cogroup"}), SPEC, Equivalence::InOrder);
 }
 
 #[test]
-fn a_record_meets_the_row_that_is_there_when_it_comes() {
+fn stream_table_joins_match_kafka_streams() {
     let topology = |kind| json!({"topology": "stream-table", "kind": kind});
-    agree(|| Part::new().input(LEFT, record::<0>).input(RIGHT, row), &topology("inner"), RANDOM, Alike::InOrder);
-    agree(|| Part::new().input(LEFT, record::<1>).input(RIGHT, row), &topology("left"), RANDOM, Alike::InOrder);
+    assert_agrees(
+        || SubTopology::new().input(LEFT, record::<0>).input(RIGHT, row),
+        &topology("inner"),
+        SPEC,
+        Equivalence::InOrder,
+    );
+    assert_agrees(
+        || SubTopology::new().input(LEFT, record::<1>).input(RIGHT, row),
+        &topology("left"),
+        SPEC,
+        Equivalence::InOrder,
+    );
 }
 
 #[test]
-fn joins_of_tables_have_the_same_rows() {
-    fn agrees<const JOIN: usize>() {
+fn table_table_joins_match_kafka_streams() {
+    fn compare<const JOIN: usize>() {
         let topology = json!({"topology": "table-table", "kind": JOINERS[JOIN].0});
-        agree(|| Part::new().input(LEFT, left::<JOIN>).input(RIGHT, right::<JOIN>), &topology, RANDOM, Alike::AsTables);
+        assert_agrees(
+            || SubTopology::new().input(LEFT, left::<JOIN>).input(RIGHT, right::<JOIN>),
+            &topology,
+            SPEC,
+            Equivalence::AsTables,
+        );
     }
-    agrees::<0>();
-    agrees::<1>();
-    agrees::<2>();
+    compare::<0>();
+    compare::<1>();
+    compare::<2>();
 }
 
 #[test]
-fn a_filtered_table_has_the_same_rows() {
-    let random = Random { topics: &["left"], value: crate::records::digit, ..RANDOM };
+fn table_filters_match_kafka_streams() {
+    let random = InputSpec { topics: &["left"], value: crate::records::digit, ..SPEC };
     // A table from `to_table` is stored like a table that is read from a topic.
     for topology in ["filter", "to-table"] {
-        agree(|| Part::new().input(LEFT, filter), &json!({"topology": topology}), random, Alike::AsTables);
+        assert_agrees(
+            || SubTopology::new().input(LEFT, filter),
+            &json!({"topology": topology}),
+            random,
+            Equivalence::AsTables,
+        );
     }
 }
 
 #[test]
-fn groups_of_rows_come_to_the_same() {
+fn table_aggregations_match_kafka_streams() {
     let value = |random: &mut fastrand::Rng, _: usize| {
         format!("{}{}", random.choice(["x", "y"]).unwrap_or("z"), random.u8(0..10))
     };
-    let random = Random { topics: &["left"], value, ..RANDOM };
-    agree(|| Part::new().input(LEFT, group), &json!({"topology": "group"}), random, Alike::AsTables);
+    let random = InputSpec { topics: &["left"], value, ..SPEC };
+    assert_agrees(
+        || SubTopology::new().input(LEFT, group),
+        &json!({"topology": "group"}),
+        random,
+        Equivalence::AsTables,
+    );
 }

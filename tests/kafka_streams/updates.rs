@@ -52,7 +52,7 @@ struct Input {
 
 /// Random records for a manifest test, and the same data as an [`Input`]. Sales are out of order by less than the grace
 /// period of the windows.
-fn draw(seed: u64) -> (Vec<Value>, Input) {
+fn random_input(seed: u64) -> (Vec<Value>, Input) {
     let (mut random, mut given, mut input) = (fastrand::Rng::with_seed(seed), Vec::new(), Input::default());
     let mut now = 10;
     for _ in 0..random.usize(5..90) {
@@ -105,10 +105,11 @@ fn processor(name: &str, reorder: impl FnOnce(&mut [String])) -> String {
     reorder(&mut stages);
     let mut text = format!("  {name}:\n    idle: 1m\n    flow:\n      {}\n    tests:\n", stages.join("\n      "));
     for seed in 0..12 {
-        let (given, input) = draw(seed);
+        let (given, input) = random_input(seed);
         let expected = all_queries().map(|query| (format!("{name}-{}", query.result()), (query.batch)(&input)));
         let expect: Rows<Rows<Option<i64>>> = expected.filter(|(_, rows)| !rows.is_empty()).collect();
-        writeln!(text, "      seed {seed}: {}", json!({ "given": given, "expect": expect })).expect("a string grows");
+        writeln!(text, "      seed {seed}: {}", json!({ "given": given, "expect": expect }))
+            .expect("writing to a string succeeds");
     }
     text + &queries::SEQUENCES.replace("NAME", name)
 }
@@ -130,7 +131,7 @@ topics:
     for name in ["listed", "shuffled"] {
         for query in all_queries() {
             writeln!(text, "  {name}-{}: {{ key: string, value: long, cleanup: compact }}", query.result())
-                .expect("a string grows");
+                .expect("writing to a string succeeds");
         }
     }
     let shuffled = processor("shuffled", |stages| fastrand::Rng::with_seed(29).shuffle(stages));
@@ -140,11 +141,11 @@ topics:
 #[test]
 fn flows_over_updates_compile_and_equal_a_batch_computation_in_any_order_of_stages() {
     let folder = binary::repository().join("target/update-semantics");
-    fs::create_dir_all(&folder).expect("the folder is writable");
+    fs::create_dir_all(&folder).expect("the directory is writable");
     for (file, text) in
         [("topology.yaml", manifest().as_str()), ("win.avsc", WINDOW), ("ranks.avsc", RANKS), ("total.json", TOTAL)]
     {
-        fs::write(folder.join(file), text).expect("the folder is writable");
+        fs::write(folder.join(file), text).expect("the directory is writable");
     }
     project::share_dependencies(&folder, project::RuntimeFeatures::Shared);
     let findings = binary::run(&folder, &["lint", "--format", "github"]).expect_code(0).stdout;

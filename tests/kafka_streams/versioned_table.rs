@@ -1,29 +1,29 @@
 //! Temporal joins: a record is joined with the row of a versioned table that was valid at the record's timestamp.
 
 use runtime::format::Utf8;
-use runtime::stream::{Part, State, Store, Versions};
+use runtime::stream::{State, Store, SubTopology, VersionedTable};
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
-use crate::compare::{Alike, agree};
-use crate::records::{LEFT, OUT, RIGHT, Random};
+use crate::compare::{Equivalence, assert_agrees};
+use crate::records::{InputSpec, LEFT, OUT, RIGHT};
 
-struct Kept<const HISTORY: i64>(Versions<Utf8, String>);
+struct Stores<const HISTORY: i64>(VersionedTable<Utf8, String>);
 
-impl<const HISTORY: i64> State for Kept<HISTORY> {
+impl<const HISTORY: i64> State for Stores<HISTORY> {
     fn new() -> Self {
-        Self(Versions::new(1, HISTORY))
+        Self(VersionedTable::new(1, HISTORY))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("versions", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("versions", &mut self.0);
     }
 }
 
 fn row<const HISTORY: i64>(
     key: &str,
     value: &Option<String>,
-    Kept(rows): &mut Kept<HISTORY>,
+    Stores(rows): &mut Stores<HISTORY>,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     rows.change(key, output.time(), value.clone());
@@ -33,7 +33,7 @@ fn row<const HISTORY: i64>(
 fn record<const HISTORY: i64>(
     key: &str,
     value: &Option<String>,
-    Kept(rows): &mut Kept<HISTORY>,
+    Stores(rows): &mut Stores<HISTORY>,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     let Some(left) = value else { return Ok(()) };
@@ -42,13 +42,13 @@ fn record<const HISTORY: i64>(
 }
 
 #[test]
-fn a_record_meets_the_row_of_its_own_time() {
-    fn agrees<const HISTORY: i64>() {
+fn versioned_table_joins_match_kafka_streams() {
+    fn compare<const HISTORY: i64>() {
         let topology = json!({"topology": "as-of", "kind": "left", "history": HISTORY});
-        let random = Random { topics: &["left", "right"], nulls: 2, late: HISTORY.min(40), ..Random::default() };
-        let part = || Part::new().input(LEFT, record::<HISTORY>).input(RIGHT, row::<HISTORY>);
-        agree(part, &topology, random, Alike::InOrder);
+        let random = InputSpec { topics: &["left", "right"], nulls: 2, late: HISTORY.min(40), ..InputSpec::default() };
+        let part = || SubTopology::new().input(LEFT, record::<HISTORY>).input(RIGHT, row::<HISTORY>);
+        assert_agrees(part, &topology, random, Equivalence::InOrder);
     }
-    agrees::<1000>();
-    agrees::<20>();
+    compare::<1000>();
+    compare::<20>();
 }

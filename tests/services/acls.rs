@@ -91,43 +91,44 @@ const AUTHORIZER: [(&str, &str); 2] = [
 
 /// The bootstrap servers of a cluster with an authorizer: a listener for the super user, and a SASL listener for
 /// services.
-struct Guarded {
-    open: String,
+struct Listeners {
+    superuser: String,
     sasl: String,
 }
 
-pub(crate) fn services_need_each_right_that_is_derived_and_no_other() {
+pub(crate) fn derived_acls_are_necessary_and_sufficient_on_the_embedded_cluster() {
     let listener = |protocol| Listener::new(protocol);
     let builder = Cluster::builder()
         .brokers(1)
         .listener(listener(Protocol::Plaintext))
         .listener(listener(Protocol::SaslPlaintext));
     let builder = AUTHORIZER.iter().fold(builder, |builder, (key, value)| builder.config(key, value));
-    let builder = names().fold(builder, |builder, name| builder.user(&name, &name));
+    let builder = user_names().fold(builder, |builder, name| builder.user(&name, &name));
     let cluster = builder.config("group.initial.rebalance.delay.ms", "0").start().expect("a cluster starts");
-    let guarded = Guarded { open: cluster.bootstrap_servers(), sasl: cluster.bootstrap_servers_of("SASL_PLAINTEXT") };
-    prove(&guarded, &apply(&guarded));
+    let listeners =
+        Listeners { superuser: cluster.bootstrap_servers(), sasl: cluster.bootstrap_servers_of("SASL_PLAINTEXT") };
+    assert_necessary_and_sufficient(&listeners, &apply(&listeners));
 }
 
-pub(crate) fn services_need_each_derived_right_on_apache_kafka() {
-    let users: String = names().map(|name| format!(" user_{name}=\"{name}\"")).collect();
+pub(crate) fn derived_acls_are_necessary_and_sufficient_on_apache_kafka() {
+    let users: String = user_names().map(|name| format!(" user_{name}=\"{name}\"")).collect();
     let login = format!("org.apache.kafka.common.security.plain.PlainLoginModule required{users};");
     let kafka = Kafka::single(&[
         ("allow.everyone.if.no.acl.found", "false"),
         ("listener.name.sasl.plain.sasl.jaas.config", &login),
     ]);
-    let cluster = Guarded { open: kafka.addresses()[0].clone(), sasl: kafka.sasl_addresses()[0].clone() };
-    let rights = apply(&cluster);
-    assert_eq!(listed(&cluster), rights.iter().map(as_listed).collect());
-    prove(&cluster, &rights);
+    let cluster = Listeners { superuser: kafka.addresses()[0].clone(), sasl: kafka.sasl_addresses()[0].clone() };
+    let acls = apply(&cluster);
+    assert_eq!(list_acls(&cluster), acls.iter().map(format_acl).collect());
+    assert_necessary_and_sufficient(&cluster, &acls);
 }
 
 /// The ACLs that Kafka's `AclCommand` lists, each as its resource pattern and its entry.
-fn listed(cluster: &Guarded) -> BTreeSet<String> {
+fn list_acls(cluster: &Listeners) -> BTreeSet<String> {
     let distribution = distribution();
     let mut tool = Command::new(&distribution.java.program);
     tool.args(["-XX:TieredStopAtLevel=1", "-cp", &distribution.class_path(), "org.apache.kafka.tools.AclCommand"]);
-    let output = tool.args(["--bootstrap-server", &cluster.open, "--list"]).output().expect("Java starts");
+    let output = tool.args(["--bootstrap-server", &cluster.superuser, "--list"]).output().expect("Java starts");
     let (text, mut resource) = (String::from_utf8_lossy(&output.stdout), "");
     let entries = text.lines().map(str::trim).filter_map(|line| {
         resource = line.split('`').nth(1).unwrap_or(resource);
@@ -137,8 +138,8 @@ fn listed(cluster: &Guarded) -> BTreeSet<String> {
 }
 
 /// Formats an ACL of the plan as `AclCommand` prints it.
-fn as_listed(right: &Value) -> String {
-    let text = |key: &str| right[key].as_str().expect("it is text");
+fn format_acl(acl: &Value) -> String {
+    let text = |key: &str| acl[key].as_str().expect("the field is a string");
     let [resource, pattern, operation] = ["resource", "pattern", "operation"].map(|key| text(key).to_uppercase());
     format!(
         "ResourcePattern(resourceType={resource}, name={}, patternType={pattern}) (principal={}, host=*, \
@@ -149,40 +150,45 @@ fn as_listed(right: &Value) -> String {
 }
 
 /// The user of each service. A user's password is its name.
-fn names() -> impl Iterator<Item = String> {
+fn user_names() -> impl Iterator<Item = String> {
     SERVICES.iter().map(|(name, _)| *name).chain(["writer"]).map(|name| format!("tests-{name}"))
 }
 
-fn prove(cluster: &Guarded, rights: &[Value]) {
-    work(cluster);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-    for right in rights {
-        change(cluster, right, false);
-        poll::until(&format!("{right} is missed"), 60, || match runtime.block_on(ask(cluster, right, rights)) {
-            Err(error) if is_refusal(&error) => Ok(()),
-            answer => Err(format!("{answer:?}")),
+/// Asserts that the services work with `acls`, and that each ACL's operation is denied once that ACL is deleted.
+fn assert_necessary_and_sufficient(cluster: &Listeners, acls: &[Value]) {
+    exercise_services(cluster);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
+    for acl in acls {
+        set_acl(cluster, acl, false);
+        poll::until(&format!("the operation is denied without {acl}"), 60, || {
+            match runtime.block_on(attempt(cluster, acl, acls)) {
+                Err(error) if is_denial(&error) => Ok(()),
+                response => Err(format!("{response:?}")),
+            }
         });
-        change(cluster, right, true);
+        set_acl(cluster, acl, true);
     }
 }
 
 /// Applies the manifest, and asserts that the next plan is empty. Returns the plan steps that create ACLs.
-fn apply(cluster: &Guarded) -> Vec<Value> {
+fn apply(cluster: &Listeners) -> Vec<Value> {
     let folder = project::manifest(MANIFEST);
     let rules = "impl crate::Aggregate for crate::Account {}";
-    fs::write(folder.path().join("account.rs"), rules).expect("a temporary folder is writable");
-    let run = |words: &[&str]| binary::run(folder.path(), &[words, &["--bootstrap-servers", &cluster.open]].concat());
+    fs::write(folder.path().join("account.rs"), rules).expect("the temporary directory is writable");
+    let run = |arguments: &[&str]| {
+        binary::run(folder.path(), &[arguments, &["--bootstrap-servers", &cluster.superuser]].concat())
+    };
     let plan = run(&["plan", "--format", "json"]).expect_code(0).stdout;
     run(&["apply", "--yes"]).expect_code(0);
     run(&["plan", "--detailed-exitcode"]).expect_code(0);
-    let plan: Value = serde_json::from_str(&plan).expect("it is JSON");
-    let steps = plan["steps"].as_array().expect("it has steps").iter();
+    let plan: Value = serde_json::from_str(&plan).expect("the output is JSON");
+    let steps = plan["steps"].as_array().expect("the plan has steps").iter();
     steps.filter(|step| step["kind"] == "grant_right").cloned().collect()
 }
 
 /// Runs every service through all of its operations, which shows that the ACLs are sufficient.
-fn work(cluster: &Guarded) {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+fn exercise_services(cluster: &Listeners) {
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let database = format!("sqlite://{}/bank.db?mode=rwc", folder.path().display());
     outbox::prepare(&database);
     let registry = MockRegistry::start();
@@ -204,59 +210,61 @@ fn work(cluster: &Guarded) {
         ];
         Service::start(role, &cluster.sasl, &[&login[..], &others].concat())
     };
-    admin::write(&cluster.open, "orders", 0, &["1", "2", "3"]);
+    admin::write(&cluster.superuser, "orders", 0, &["1", "2", "3"]);
     let services = SERVICES.map(|(name, role)| start(name, role));
-    let said = || services.iter().map(Service::said).collect::<String>();
-    for (topic, least) in [("invoices", 3), ("counts", 3), ("account-events", 3), ("payments", 10)] {
-        poll::until(&format!("{topic} come"), 60, || {
-            let found = admin::end(&cluster.open, topic, 0);
-            if found >= least { Ok(()) } else { Err(format!("{found}\n{}", said())) }
+    let log = || services.iter().map(Service::output).collect::<String>();
+    for (topic, minimum) in [("invoices", 3), ("counts", 3), ("account-events", 3), ("payments", 10)] {
+        poll::until(&format!("`{topic}` has records"), 60, || {
+            let found = admin::end_offset(&cluster.superuser, topic, 0);
+            if found >= minimum { Ok(()) } else { Err(format!("{found}\n{}", log())) }
         });
     }
     let [.., counter, fragile] = services;
     // The counter would stop at the record `panic`, which is not a number.
-    drop(counter.end_well());
+    drop(counter.stop());
     fragile.wait_for("handled 3 at", 1);
-    admin::write(&cluster.open, "orders", 0, &["panic"]);
-    poll::until("a dead letter", 60, || {
-        let letters = admin::committed_pairs(&cluster.open, "fragile-dead-letters").len();
-        if letters == 1 { Ok(()) } else { Err(fragile.said()) }
+    admin::write(&cluster.superuser, "orders", 0, &["panic"]);
+    poll::until("the record is dead-lettered", 60, || {
+        let dead_letters = admin::committed_pairs(&cluster.superuser, "fragile-dead-letters").len();
+        if dead_letters == 1 { Ok(()) } else { Err(fragile.output()) }
     });
     let writer = start("writer", "writer");
     writer.wait_for("written 100, refused 0, others 0", 1);
 }
 
 /// Creates or deletes an ACL of the plan.
-fn change(cluster: &Guarded, right: &Value, grants: bool) {
-    let text = |key: &str| StrBytes::from_string(right[key].as_str().expect("it is text").to_owned());
-    let number =
-        |key: &str, words: &[(&str, i8)]| words.iter().find(|(word, _)| right[key] == **word).expect("it is known").1;
+fn set_acl(cluster: &Listeners, acl: &Value, is_granted: bool) {
+    let text = |key: &str| StrBytes::from_string(acl[key].as_str().expect("the field is a string").to_owned());
+    let number = |key: &str, codes: &[(&str, i8)]| {
+        codes.iter().find(|(name, _)| acl[key] == **name).expect("the name has a protocol code").1
+    };
     let resource = number("resource", &[("topic", 2), ("group", 3), ("transactional_id", 5)]);
     let pattern = number("pattern", &[("literal", 3), ("prefixed", 4)]);
     let operation = number("operation", &[("read", 3), ("write", 4), ("delete", 6), ("describe", 8)]);
-    if grants {
+    if is_granted {
         let creation = AclCreation::default().with_resource_type(resource).with_resource_name(text("name"));
         let creation = creation.with_resource_pattern_type(pattern).with_principal(text("principal"));
         let creation = creation.with_host(text("host")).with_operation(operation).with_permission_type(3);
-        let answer = protocol::request(&cluster.open, 1, &CreateAclsRequest::default().with_creations(vec![creation]));
-        assert_eq!(answer.results[0].error_code, 0);
+        let response =
+            protocol::request(&cluster.superuser, 1, &CreateAclsRequest::default().with_creations(vec![creation]));
+        assert_eq!(response.results[0].error_code, 0);
         return;
     }
     let filter = DeleteAclsFilter::default().with_resource_type_filter(resource);
     let filter = filter.with_resource_name_filter(Some(text("name"))).with_pattern_type_filter(pattern);
     let filter = filter.with_principal_filter(Some(text("principal"))).with_host_filter(Some(text("host")));
     let filter = filter.with_operation(operation).with_permission_type(3);
-    let answer = protocol::request(&cluster.open, 1, &DeleteAclsRequest::default().with_filters(vec![filter]));
-    assert_eq!(answer.filter_results[0].matching_acls.len(), 1, "{right}");
+    let response = protocol::request(&cluster.superuser, 1, &DeleteAclsRequest::default().with_filters(vec![filter]));
+    assert_eq!(response.filter_results[0].matching_acls.len(), 1, "{acl}");
 }
 
 /// Attempts the operation that `acl` allows, as its principal.
-async fn ask(cluster: &Guarded, right: &Value, rights: &[Value]) -> KafkaResult<()> {
-    let text = |key: &str| right[key].as_str().expect("it is text");
+async fn attempt(cluster: &Listeners, acl: &Value, acls: &[Value]) -> KafkaResult<()> {
+    let text = |key: &str| acl[key].as_str().expect("the field is a string");
     let (name, user) = (text("name"), text("principal").trim_start_matches("User:"));
     let at = |topic: &str, offset| {
-        let mut place = TopicPartitionList::new();
-        place.add_partition_offset(topic, 0, offset).map(|()| place)
+        let mut offsets = TopicPartitionList::new();
+        offsets.add_partition_offset(topic, 0, offset).map(|()| offsets)
     };
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", &cluster.sasl).set("security.protocol", "sasl_plaintext");
@@ -279,21 +287,21 @@ async fn ask(cluster: &Guarded, right: &Value, rights: &[Value]) -> KafkaResult<
         }
         ("group", _) => {
             let consumer: BaseConsumer = config.set("group.id", name).create()?;
-            let is_known = |other: &&Value| other["principal"] == right["principal"] && other["resource"] == "topic";
-            let topic = rights.iter().find(is_known).expect("it may do something with a topic");
-            consumer.subscribe(&[topic["name"].as_str().expect("it is text")])?;
+            let is_own_topic = |other: &&Value| other["principal"] == acl["principal"] && other["resource"] == "topic";
+            let topic = acls.iter().find(is_own_topic).expect("the principal has an ACL on a topic");
+            consumer.subscribe(&[topic["name"].as_str().expect("the field is a string")])?;
             consumer.poll(TIMEOUT).transpose().map(drop)
         }
         _ => {
-            let rest = if text("pattern") == "prefixed" { "0" } else { "" };
-            let producer: BaseProducer = config.set("transactional.id", format!("{name}{rest}")).create()?;
+            let suffix = if text("pattern") == "prefixed" { "0" } else { "" };
+            let producer: BaseProducer = config.set("transactional.id", format!("{name}{suffix}")).create()?;
             producer.init_transactions(TIMEOUT)
         }
     }
 }
 
-fn is_refusal(error: &KafkaError) -> bool {
+fn is_denial(error: &KafkaError) -> bool {
     use RDKafkaErrorCode::{GroupAuthorizationFailed, TopicAuthorizationFailed, TransactionalIdAuthorizationFailed};
-    let refusals = [GroupAuthorizationFailed, TopicAuthorizationFailed, TransactionalIdAuthorizationFailed];
-    error.rdkafka_error_code().is_some_and(|code| refusals.contains(&code))
+    let denials = [GroupAuthorizationFailed, TopicAuthorizationFailed, TransactionalIdAuthorizationFailed];
+    error.rdkafka_error_code().is_some_and(|code| denials.contains(&code))
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use runtime::format::{Long, Utf8};
 use runtime::stream::aggregate::Count;
-use runtime::stream::{Part, State, Store, Table};
+use runtime::stream::{State, Store, SubTopology, Table};
 use runtime::{FailureTopics, HandlerError, OnError, Output, Processor, ServiceInfo, Then, Topic};
 use topology_tests::poll;
 
@@ -24,8 +24,8 @@ impl State for Counts {
         Self(Table::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see(CHANGELOG, &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(CHANGELOG, &mut self.0);
     }
 }
 
@@ -33,7 +33,7 @@ pub(crate) fn meter(info: ServiceInfo) -> Processor {
     Processor::new(info, "meters")
         .on_error(OnError { then: Then::DeadLetter, ..OnError::default() })
         .failure_topics(FailureTopics { retry: &[(RETRY, Duration::ZERO)], dead_letters: Some(DEAD_LETTERS) })
-        .part(Part::<Counts>::new().input(READINGS, count))
+        .part(SubTopology::<Counts>::new().input(READINGS, count))
         .sink(COUNTS)
 }
 
@@ -56,14 +56,14 @@ pub(crate) fn the_old_partitions_keep_running() {
         for (partition, key) in [(0, "m1"), (1, "m5")] {
             admin::write_keyed(&cluster, READINGS.name(), partition, key, "1");
             poll::until("the record is processed", 60, || {
-                let committed = admin::committed(&cluster, "meters", READINGS.name(), partition);
-                if committed == Some(round) { Ok(()) } else { Err(meter.said()) }
+                let committed = admin::committed_offset(&cluster, "meters", READINGS.name(), partition);
+                if committed == Some(round) { Ok(()) } else { Err(meter.output()) }
             });
         }
     };
     process_round(1);
     for topic in [CHANGELOG, RETRY, DEAD_LETTERS, READINGS.name()] {
-        admin::grow(&cluster, topic, 4);
+        admin::increase_partitions(&cluster, topic, 4);
     }
     meter.wait_for("meters-retry[3]", 1);
     meter.ready_until("its only reasons are the added partitions", |ready| {
@@ -71,5 +71,5 @@ pub(crate) fn the_old_partitions_keep_running() {
         ready["reasons"].as_array().is_some_and(|reasons| reasons.len() == 2 && reasons.iter().all(names_command))
     });
     process_round(2);
-    meter.end_well();
+    meter.stop();
 }

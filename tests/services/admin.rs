@@ -73,9 +73,9 @@ fn administer<T>(
     cluster: &dyn Servers,
     work: impl AsyncFnOnce(AdminClient<DefaultClientContext>, AdminOptions) -> T,
 ) -> T {
-    let admin = client(cluster).create().expect("a client can be made");
+    let admin = client(cluster).create().expect("a client can be created");
     let options = AdminOptions::new().operation_timeout(Some(TIMEOUT));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
     runtime.block_on(work(admin, options))
 }
 
@@ -83,31 +83,31 @@ pub(crate) fn create(cluster: &dyn Servers, topic: &str, partitions: i32, config
     administer(cluster, async |admin, options| {
         let topic = NewTopic::new(topic, partitions, TopicReplication::Fixed(-1));
         let topic = config.iter().fold(topic, |topic, (key, value)| topic.set(key, value));
-        let created = admin.create_topics([&topic], &options).await.expect("the cluster answers");
+        let created = admin.create_topics([&topic], &options).await.expect("the cluster responds");
         assert!(created.iter().all(Result::is_ok), "{created:?}");
     });
 }
 
 pub(crate) fn delete(cluster: &dyn Servers, topic: &str) {
     administer(cluster, async |admin, options| {
-        let deleted = admin.delete_topics(&[topic], &options).await.expect("the cluster answers");
+        let deleted = admin.delete_topics(&[topic], &options).await.expect("the cluster responds");
         assert!(deleted.iter().all(Result::is_ok), "{deleted:?}");
     });
 }
 
-pub(crate) fn grow(cluster: &dyn Servers, topic: &str, partitions: usize) {
+pub(crate) fn increase_partitions(cluster: &dyn Servers, topic: &str, partitions: usize) {
     administer(cluster, async |admin, options| {
-        let grown = NewPartitions::new(topic, partitions);
-        let grown = admin.create_partitions([&grown], &options).await.expect("the cluster answers");
-        assert!(grown.iter().all(Result::is_ok), "{grown:?}");
+        let increased = NewPartitions::new(topic, partitions);
+        let increased = admin.create_partitions([&increased], &options).await.expect("the cluster responds");
+        assert!(increased.iter().all(Result::is_ok), "{increased:?}");
     });
 }
 
 /// Sets the topic's `max.message.bytes`.
-pub(crate) fn limit(cluster: &dyn Servers, topic: &str, bytes: &str) {
+pub(crate) fn set_max_message_bytes(cluster: &dyn Servers, topic: &str, bytes: &str) {
     administer(cluster, async |admin, options| {
         let config = AlterConfig::new(ResourceSpecifier::Topic(topic)).set("max.message.bytes", bytes);
-        let altered = admin.alter_configs([&config], &options).await.expect("the cluster answers");
+        let altered = admin.alter_configs([&config], &options).await.expect("the cluster responds");
         assert!(altered.iter().all(Result::is_ok), "{altered:?}");
     });
 }
@@ -116,8 +116,8 @@ pub(crate) fn limit(cluster: &dyn Servers, topic: &str, bytes: &str) {
 pub(crate) fn truncate(cluster: &dyn Servers, topic: &str, partition: i32, offset: Offset) {
     administer(cluster, async |admin, options| {
         let mut first = TopicPartitionList::new();
-        first.add_partition_offset(topic, partition, offset).expect("it is an offset");
-        let deleted = admin.delete_records(&first, &options).await.expect("the cluster answers");
+        first.add_partition_offset(topic, partition, offset).expect("the offset is valid");
+        let deleted = admin.delete_records(&first, &options).await.expect("the cluster responds");
         assert!(deleted.elements().iter().all(|element| element.error().is_ok()), "{deleted:?}");
     });
 }
@@ -125,7 +125,7 @@ pub(crate) fn truncate(cluster: &dyn Servers, topic: &str, partition: i32, offse
 /// Writes values to a partition.
 pub(crate) fn write(cluster: &dyn Servers, topic: &str, partition: i32, values: &[&str]) {
     let producer: BaseProducer =
-        client(cluster).set("message.max.bytes", "5000000").create().expect("a client can be made");
+        client(cluster).set("message.max.bytes", "5000000").create().expect("a client can be created");
     for value in values {
         let record: BaseRecord<'_, [u8], str> = BaseRecord::to(topic).partition(partition).payload(value);
         producer.send(record).expect("the queue has room");
@@ -135,71 +135,71 @@ pub(crate) fn write(cluster: &dyn Servers, topic: &str, partition: i32, values: 
 
 /// Writes one record with a key to a partition.
 pub(crate) fn write_keyed(cluster: &dyn Servers, topic: &str, partition: i32, key: &str, value: &str) {
-    let producer: BaseProducer = client(cluster).create().expect("a client can be made");
+    let producer: BaseProducer = client(cluster).create().expect("a client can be created");
     producer.send(BaseRecord::to(topic).partition(partition).key(key).payload(value)).expect("the queue has room");
     producer.flush(TIMEOUT).expect("the record is written");
 }
 
 /// The names of all topics.
 pub(crate) fn topics(cluster: &dyn Servers) -> Vec<String> {
-    let consumer: BaseConsumer = client(cluster).create().expect("a client can be made");
-    let metadata = consumer.fetch_metadata(None, TIMEOUT).expect("the cluster answers");
+    let consumer: BaseConsumer = client(cluster).create().expect("a client can be created");
+    let metadata = consumer.fetch_metadata(None, TIMEOUT).expect("the cluster responds");
     metadata.topics().iter().map(|topic| topic.name().to_owned()).collect()
 }
 
 /// The end offset of a partition.
-pub(crate) fn end(cluster: &dyn Servers, topic: &str, partition: i32) -> i64 {
-    let consumer: BaseConsumer = client(cluster).create().expect("a client can be made");
-    consumer.fetch_watermarks(topic, partition, TIMEOUT).expect("the cluster answers").1
+pub(crate) fn end_offset(cluster: &dyn Servers, topic: &str, partition: i32) -> i64 {
+    let consumer: BaseConsumer = client(cluster).create().expect("a client can be created");
+    consumer.fetch_watermarks(topic, partition, TIMEOUT).expect("the cluster responds").1
 }
 
 /// The progress of a consumer group in a topic.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Standing {
+pub(crate) struct GroupProgress {
     /// The sum of the committed offsets. A partition without one contributes its log start offset.
-    pub(crate) position: i64,
+    pub(crate) committed: i64,
     /// The sum of the lags of all partitions.
     pub(crate) lag: i64,
 }
 
 /// The progress of a group. Fails if the cluster does not respond at the moment.
-pub(crate) fn standing(cluster: &dyn Servers, group: &str, topic: &str) -> Result<Standing, String> {
-    let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be made");
+pub(crate) fn group_progress(cluster: &dyn Servers, group: &str, topic: &str) -> Result<GroupProgress, String> {
+    let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be created");
     let text = |error: KafkaError| error.to_string();
     let metadata = consumer.fetch_metadata(Some(topic), ATTEMPT_TIMEOUT).map_err(text)?;
-    let mut asked = TopicPartitionList::new();
+    let mut requested = TopicPartitionList::new();
     for partition in metadata.topics().iter().flat_map(MetadataTopic::partitions) {
-        asked.add_partition(topic, partition.id());
+        requested.add_partition(topic, partition.id());
     }
-    let mut standing = Standing { position: 0, lag: 0 };
-    for partition in consumer.committed_offsets(asked, ATTEMPT_TIMEOUT).map_err(text)?.elements() {
+    let mut progress = GroupProgress { committed: 0, lag: 0 };
+    for partition in consumer.committed_offsets(requested, ATTEMPT_TIMEOUT).map_err(text)?.elements() {
         let (first, end) = consumer.fetch_watermarks(topic, partition.partition(), ATTEMPT_TIMEOUT).map_err(text)?;
-        let position = partition.offset().to_raw().filter(|offset| *offset >= 0).unwrap_or(first);
-        standing = Standing { position: standing.position + position, lag: standing.lag + end - position };
+        let offset = partition.offset().to_raw().filter(|offset| *offset >= 0).unwrap_or(first);
+        progress = GroupProgress { committed: progress.committed + offset, lag: progress.lag + end - offset };
     }
-    Ok(standing)
+    Ok(progress)
 }
 
 /// Succeeds if a group has no lag in a topic.
-pub(crate) fn is_done(cluster: &dyn Servers, group: &str, topic: &str) -> Result<(), String> {
-    match standing(cluster, group, topic)? {
-        Standing { lag: 0, .. } => Ok(()),
+pub(crate) fn check_caught_up(cluster: &dyn Servers, group: &str, topic: &str) -> Result<(), String> {
+    match group_progress(cluster, group, topic)? {
+        GroupProgress { lag: 0, .. } => Ok(()),
         behind => Err(format!("{behind:?}")),
     }
 }
 
 /// Waits until a group has no lag in a topic.
 #[track_caller]
-pub(crate) fn wait_done(cluster: &dyn Servers, group: &str, topic: &str) {
-    poll::until(&format!("`{group}` is done with `{topic}`"), 120, || is_done(cluster, group, topic));
+pub(crate) fn wait_caught_up(cluster: &dyn Servers, group: &str, topic: &str) {
+    poll::until(&format!("`{group}` has no lag in `{topic}`"), 120, || check_caught_up(cluster, group, topic));
 }
 
 /// The committed offset of a group in a partition.
-pub(crate) fn committed(cluster: &dyn Servers, group: &str, topic: &str, partition: i32) -> Option<i64> {
-    let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be made");
-    let mut asked = TopicPartitionList::new();
-    asked.add_partition(topic, partition);
-    let committed = consumer.committed_offsets(asked, TIMEOUT).expect("the cluster answers");
+pub(crate) fn committed_offset(cluster: &dyn Servers, group: &str, topic: &str, partition: i32) -> Option<i64> {
+    let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be created");
+    let mut requested = TopicPartitionList::new();
+    requested.add_partition(topic, partition);
+    let committed = consumer.committed_offsets(requested, TIMEOUT).expect("the cluster responds");
     match committed.elements().first()?.offset() {
         Offset::Offset(offset) => Some(offset),
         _ => None,
@@ -214,12 +214,12 @@ pub(crate) fn read(cluster: &dyn Servers, topic: &str) -> Vec<OwnedMessage> {
 /// One attempt of [`read`], which fails if a broker goes down meanwhile.
 fn try_read(cluster: &dyn Servers, topic: &str) -> Result<Vec<OwnedMessage>, String> {
     let consumer: BaseConsumer =
-        client(cluster).set("group.id", "readers-of-all").create().expect("a client can be made");
+        client(cluster).set("group.id", "readers-of-all").create().expect("a client can be created");
     let text = |error: KafkaError| error.to_string();
     let (_, end) = consumer.fetch_watermarks(topic, 0, ATTEMPT_TIMEOUT).map_err(text)?;
     let mut all = TopicPartitionList::new();
-    all.add_partition_offset(topic, 0, Offset::Beginning).expect("it is an offset");
-    consumer.assign(&all).expect("it is a topic");
+    all.add_partition_offset(topic, 0, Offset::Beginning).expect("the offset is valid");
+    consumer.assign(&all).expect("the partitions can be assigned");
     let mut records = Vec::new();
     while records.last().map_or(0, |last: &OwnedMessage| last.offset() + 1) < end {
         let record = consumer.poll(ATTEMPT_TIMEOUT * 2).ok_or_else(|| format!("{} of {end} records", records.len()))?;
@@ -230,17 +230,17 @@ fn try_read(cluster: &dyn Servers, topic: &str) -> Result<Vec<OwnedMessage>, Str
 
 /// Writes records to `topic`, with their original partitions, keys, values and headers.
 pub(crate) fn copy(cluster: &dyn Servers, records: &[OwnedMessage], topic: &str) {
-    let producer: BaseProducer = client(cluster).create().expect("a client can be made");
+    let producer: BaseProducer = client(cluster).create().expect("a client can be created");
     for record in records {
         let mut copy = BaseRecord::<[u8], [u8]>::to(topic).partition(record.partition());
         (copy.key, copy.payload, copy.headers) = (record.key(), record.payload(), record.headers().cloned());
-        producer.send(copy).expect("there is room");
+        producer.send(copy).expect("the queue has room");
     }
-    producer.flush(TIMEOUT).expect("the cluster takes them");
+    producer.flush(TIMEOUT).expect("the records are delivered");
 }
 
 /// The values of [`committed_messages`], as strings.
-pub(crate) fn committed_records(cluster: &dyn Servers, topic: &str) -> Vec<String> {
+pub(crate) fn committed_values(cluster: &dyn Servers, topic: &str) -> Vec<String> {
     let pairs = committed_pairs(cluster, topic).into_iter();
     pairs.map(|(_, value)| String::from_utf8_lossy(&value).into_owned()).collect()
 }
@@ -258,24 +258,26 @@ pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<Owne
         .set("group.id", "readers-of-committed")
         .set("enable.auto.commit", "false")
         .set("enable.partition.eof", "true");
-    let consumer: BaseConsumer = config.create().expect("a client can be made");
-    let metadata = answer(|| consumer.fetch_metadata(Some(topic), ATTEMPT_TIMEOUT));
+    let consumer: BaseConsumer = config.create().expect("a client can be created");
+    let metadata = retry(|| consumer.fetch_metadata(Some(topic), ATTEMPT_TIMEOUT));
     let partitions = metadata.topics()[0].partitions().len();
     let mut all = TopicPartitionList::new();
-    for partition in 0..i32::try_from(partitions).expect("there are not so many") {
-        all.add_partition_offset(topic, partition, Offset::Beginning).expect("it is an offset");
+    for partition in 0..i32::try_from(partitions).expect("the count fits") {
+        all.add_partition_offset(topic, partition, Offset::Beginning).expect("the offset is valid");
     }
-    consumer.assign(&all).expect("it is a topic");
+    consumer.assign(&all).expect("the partitions can be assigned");
     // A partition reports its end again after new records arrive, so count the partitions in a set.
     let (mut records, mut ended) = (Vec::new(), BTreeSet::new());
     while ended.len() < partitions {
         let polled = consumer.poll(TIMEOUT);
-        match polled.unwrap_or_else(|| panic!("`{topic}`: the ends of {ended:?} only, and {} records", records.len())) {
+        match polled.unwrap_or_else(|| {
+            panic!("`{topic}`: timed out with only the partitions {ended:?} complete, and {} records", records.len())
+        }) {
             Ok(record) => records.push(record.detach()),
             Err(KafkaError::PartitionEOF(partition)) => {
                 ended.insert(partition);
             }
-            Err(error) => assert!(passes(&error), "{error}"),
+            Err(error) => assert!(is_transient(&error), "{error}"),
         }
     }
     records
@@ -283,12 +285,12 @@ pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<Owne
 
 /// Retries a request until it succeeds, because some brokers may be down.
 #[track_caller]
-fn answer<T>(question: impl Fn() -> KafkaResult<T>) -> T {
-    poll::until("the cluster answers", 60, || question().map_err(|error| error.to_string()))
+fn retry<T>(request: impl Fn() -> KafkaResult<T>) -> T {
+    poll::until("the cluster responds", 60, || request().map_err(|error| error.to_string()))
 }
 
 /// Whether the error only means that a broker is down, from which the client recovers by itself.
-fn passes(error: &KafkaError) -> bool {
+fn is_transient(error: &KafkaError) -> bool {
     use RDKafkaErrorCode::{AllBrokersDown, BrokerTransportFailure};
     matches!(error.rdkafka_error_code(), Some(AllBrokersDown | BrokerTransportFailure))
 }

@@ -24,7 +24,7 @@ use crate::{accounts, admin, counts};
 const SECRET: &str = "hunter2 &=+%:";
 
 /// Only these principals are authorized. The tests' own clients are anonymous, on another listener.
-const CLOSED: [(&str, &str); 2] =
+const DENY_BY_DEFAULT: [(&str, &str); 2] =
     [("allow.everyone.if.no.acl.found", "false"), ("super.users", "User:ANONYMOUS;User:deployer;User:counter")];
 
 const MANIFEST: &str = "
@@ -43,7 +43,7 @@ struct Project(TempDir);
 
 impl Project {
     fn new() -> Self {
-        Self(tempfile::tempdir().expect("a temporary folder can be made"))
+        Self(tempfile::tempdir().expect("a temporary directory can be created"))
     }
 
     fn path(&self, name: &str) -> String {
@@ -51,7 +51,7 @@ impl Project {
     }
 
     fn write(&self, name: &str, text: impl AsRef<[u8]>) {
-        fs::write(self.path(name), text).expect("a temporary folder is writable");
+        fs::write(self.path(name), text).expect("the temporary directory is writable");
     }
 
     fn declare(&self, server: &str, security: &str, registry: &str) {
@@ -74,23 +74,23 @@ impl Project {
 
     fn run_with(&self, line: &str, variables: &[(&str, &str)]) -> Outcome {
         let manifest = self.path("topology.yaml");
-        let words: Vec<&str> = line.split(' ').chain(["--manifest", &manifest]).collect();
-        let outcome = binary::run_with(Path::new("/"), &words, &[&[("SECRET", SECRET)], variables].concat());
-        has_no_secret(&outcome.transcript());
+        let arguments: Vec<&str> = line.split(' ').chain(["--manifest", &manifest]).collect();
+        let outcome = binary::run_with(Path::new("/"), &arguments, &[&[("SECRET", SECRET)], variables].concat());
+        assert_no_secret(&outcome.transcript());
         outcome
     }
 
     #[track_caller]
-    fn prints(&self, line: &str, code: i32, expected: &str) {
+    fn expect_output(&self, line: &str, code: i32, expected: &str) {
         let transcript = self.run(line).expect_code(code).transcript();
         assert!(transcript.contains(expected), "`{line}` does not print {expected:?}: {transcript}");
     }
 
     /// Runs the commands that connect to a cluster. Together they use every kind of client.
     fn run_commands(&self) {
-        self.prints("doctor", 0, "User:deployer (reported by a broker)");
-        self.prints(&format!("plan --output {}", self.path("plan.json")), 0, "notes");
-        has_no_secret(&fs::read_to_string(self.path("plan.json")).expect("the plan was saved"));
+        self.expect_output("doctor", 0, "User:deployer (reported by a broker)");
+        self.expect_output(&format!("plan --output {}", self.path("plan.json")), 0, "notes");
+        assert_no_secret(&fs::read_to_string(self.path("plan.json")).expect("the plan was saved"));
         for (line, expected) in [
             ("apply --yes", "notes"),
             ("drift --detailed-exitcode", ""),
@@ -116,7 +116,7 @@ impl Project {
             ("access who-can read notes", ""),
             (&format!("import {}", self.path("imported")), ""),
         ] {
-            self.prints(line, 0, expected);
+            self.expect_output(line, 0, expected);
         }
     }
 
@@ -125,7 +125,7 @@ impl Project {
         let mut command = binary::command();
         command.args(["console", "--port", &port.to_string()]).current_dir(self.0.path()).env("SECRET", SECRET);
         let console = Console { _process: spawn_quietly(&mut command), url: format!("http://127.0.0.1:{port}/api") };
-        console.shows("topics/notes/records?from=earliest", "hello");
+        console.wait_for("topics/notes/records?from=earliest", "hello");
         console
     }
 }
@@ -142,7 +142,7 @@ struct Console {
 
 impl Console {
     #[track_caller]
-    fn shows(&self, path: &str, expected: &str) {
+    fn wait_for(&self, path: &str, expected: &str) {
         poll::until(&format!("the console shows {expected}"), 90, || {
             let text = get(&format!("{}/{path}", self.url))?;
             if text.contains(expected) { Ok(()) } else { Err(text) }
@@ -150,10 +150,10 @@ impl Console {
     }
 
     /// Asserts that the console's admin client and consumers still reach the cluster.
-    fn is_connected(&self, kafka: &Kafka) {
+    fn assert_connected(&self, kafka: &Kafka) {
         admin::write(kafka, "notes", 0, &["written-later"]);
-        self.shows("groups", r#""notes","partition":0,"committed":0,"end":1,"#);
-        self.shows("topics/notes/records?from=earliest", "written-later");
+        self.wait_for("groups", r#""notes","partition":0,"committed":0,"end":1,"#);
+        self.wait_for("topics/notes/records?from=earliest", "written-later");
     }
 }
 
@@ -166,7 +166,7 @@ struct Counters {
 
 impl Counters {
     fn start(kafka: &Kafka, variables: &[(&str, &str)]) -> Self {
-        counts::make_topics(kafka);
+        counts::create_topics(kafka);
         counts::write_rates(kafka);
         let state = Project::new();
         let instances = ["0", "1"].map(|id| {
@@ -179,32 +179,32 @@ impl Counters {
     fn feed(&mut self, kafka: &Kafka) {
         self.assert_running();
         let orders: Vec<String> = (self.written..self.written + 25).map(|number| number.to_string()).collect();
-        let partition = i32::try_from(self.written % 6).expect("it is small");
+        let partition = i32::try_from(self.written % 6).expect("the partition fits");
         admin::write(kafka, "orders", partition, &orders.iter().map(String::as_str).collect::<Vec<_>>());
         self.written += orders.len();
     }
 
     /// Writes input until a condition holds.
-    fn feed_until(&mut self, kafka: &Kafka, what: &str, holds: impl Fn(&Self) -> bool) {
+    fn feed_until(&mut self, kafka: &Kafka, what: &str, is_satisfied: impl Fn(&Self) -> bool) {
         poll::until(what, 90, || {
             self.feed(kafka);
-            if holds(self) { Ok(()) } else { Err(self.logs()) }
+            if is_satisfied(self) { Ok(()) } else { Err(self.logs()) }
         });
     }
 
     fn assert_running(&mut self) {
-        assert!(!self.instances.iter_mut().any(Service::has_ended), "{}", self.logs());
+        assert!(!self.instances.iter_mut().any(Service::has_exited), "{}", self.logs());
     }
 
     fn logs(&self) -> String {
-        self.instances.each_ref().map(Service::said).join("\n")
+        self.instances.each_ref().map(Service::output).join("\n")
     }
 
     fn count_each_record_once(&mut self, kafka: &Kafka) {
         self.feed(kafka);
         let counts = poll::until("every record is counted", 150, || {
             self.assert_running();
-            let counts = counts::told(kafka);
+            let counts = counts::emitted_counts(kafka);
             if counts.len() >= self.written { Ok(counts) } else { Err(format!("{}: {}", counts.len(), self.logs())) }
         });
         counts::assert_exact(&counts, self.written);
@@ -212,7 +212,7 @@ impl Counters {
 
     fn stop(self) {
         for instance in self.instances {
-            has_no_secret(&instance.end_well());
+            assert_no_secret(&instance.stop());
         }
     }
 }
@@ -224,29 +224,29 @@ fn run_admin_commands(kafka: &Kafka, variables: &[(&str, &str)]) {
     let account = Service::start("account", server, variables);
     account.wait_ready();
     assert_eq!(account.post("/commands?key=ada", &"deposit 7".into()).1["version"], 1);
-    has_no_secret(&account.end_well());
+    assert_no_secret(&account.stop());
     for (line, expected) in
         [("history ada", "7"), ("rebuild", "rebuilt 1 aggregates from 1 events"), ("verify", "matches")]
     {
-        let mut command = Command::new(std::env::current_exe().expect("it has a path"));
+        let mut command = Command::new(std::env::current_exe().expect("this binary has a path"));
         command.arg("admin").args(line.split(' '));
         let mut process = Service::start_command(&mut command, server, &[&[(ROLE, "account")], variables].concat());
-        let (code, output) = (process.wait_end(), process.last_words());
+        let (code, output) = (process.wait_exit(), process.final_output());
         assert!(code == 0 && output.contains(expected), "`admin {line}` exited with {code}:\n{output}");
-        has_no_secret(&output);
+        assert_no_secret(&output);
     }
 }
 
 /// Asserts that a service with these variables reports in `/ready` why it cannot log in.
 #[track_caller]
-fn service_reports(server: &String, variables: &[(&str, &str)], expected: &str) {
+fn assert_service_reports(server: &String, variables: &[(&str, &str)], expected: &str) {
     let service = Service::start("reader", server, &[variables, &[("TOPOLOGY_LOG", "trace")]].concat());
     service.ready_until(expected, |ready: &Value| ready["ready"] == false && ready.to_string().contains(expected));
-    has_no_secret(&service.kill());
+    assert_no_secret(&service.kill());
 }
 
 #[track_caller]
-fn has_no_secret(text: &str) {
+fn assert_no_secret(text: &str) {
     assert!(!["hunter2", "eyJ", "PRIVATE KEY", "POST./token"].iter().any(|secret| text.contains(secret)), "{text}");
 }
 

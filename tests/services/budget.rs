@@ -16,7 +16,7 @@ use topology_tests::kafka::Kafka;
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
-use crate::fleet::SESSION;
+use crate::fleet::SHORT_SESSION;
 use crate::process::{ROLE, Service};
 
 const BATCHES: Topic<Nothing, Long> = Topic::new("batches");
@@ -42,9 +42,9 @@ impl State for Census {
         Self { seen: Deduplicate::new(1, MINUTE), minutes }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see(CHANGELOGS[0], &mut self.seen);
-        see(CHANGELOGS[1], &mut self.minutes);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(CHANGELOGS[0], &mut self.seen);
+        visit(CHANGELOGS[1], &mut self.minutes);
     }
 
     fn is_on_disk() -> bool {
@@ -100,8 +100,8 @@ fn prepare(cluster: &dyn Servers) -> TempDir {
 /// Writes records whose timestamp is `minute` minutes after a fixed time about an hour ago.
 fn write(cluster: &dyn Servers, numbers: std::ops::Range<i64>, minute: i64) {
     static START: std::sync::LazyLock<i64> = std::sync::LazyLock::new(|| {
-        let now = std::time::UNIX_EPOCH.elapsed().expect("it is after 1970").as_secs();
-        (i64::try_from(now).expect("it fits") / 60 - 60) * MINUTE
+        let now = std::time::UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_secs();
+        (i64::try_from(now).expect("the timestamp fits") / 60 - 60) * MINUTE
     });
     let producer: BaseProducer =
         ClientConfig::new().set("bootstrap.servers", cluster.servers()).create().expect("a client can be created");
@@ -113,25 +113,25 @@ fn write(cluster: &dyn Servers, numbers: std::ops::Range<i64>, minute: i64) {
 }
 
 fn environment(state: &TempDir) -> [(&str, &str); 4] {
-    let state = state.path().to_str().expect("it is text");
+    let state = state.path().to_str().expect("the path is UTF-8");
     [("TOPOLOGY_STATE_DIR", state), ("TOPOLOGY_STATE_MEMORY", "2MiB"), ("TOPOLOGY_INSTANCE", "0"), (ROLE, "census")]
 }
 
 #[track_caller]
-fn wait_done(cluster: &dyn Servers, service: &Service) {
+fn wait_caught_up(cluster: &dyn Servers, service: &Service) {
     poll::until("all records are committed", 240, || {
-        admin::is_done(cluster, GROUP, BATCHES.name())
-            .map_err(|lag| format!("{lag} {:?}\n{}", service.get("/ready"), service.said()))
+        admin::check_caught_up(cluster, GROUP, BATCHES.name())
+            .map_err(|lag| format!("{lag} {:?}\n{}", service.get("/ready"), service.output()))
     });
 }
 
 /// Waits until every key has been emitted, and asserts that each has been emitted once, with a count of one.
 #[track_caller]
 fn expect_results(cluster: &dyn Servers, service: &Service) {
-    wait_done(cluster, service);
+    wait_caught_up(cluster, service);
     let results = admin::committed_pairs(cluster, RESULTS.name());
     assert!(results.iter().all(|(_, count)| *count == 1_i64.to_be_bytes()));
-    let keys = usize::try_from(RECORDS * KEYS_PER_RECORD).expect("it fits");
+    let keys = usize::try_from(RECORDS * KEYS_PER_RECORD).expect("the count fits");
     assert_eq!((results.len(), BTreeSet::from_iter(&results).len()), (keys, keys));
 }
 
@@ -152,44 +152,44 @@ pub(crate) fn memory_is_bounded_while_a_broker_hangs_and_while_a_window_closes_o
     let service = Service::start("census", &kafka, &environment);
     let wait_for_more = |topic: &str, offset: i64| {
         poll::until(&format!("`{topic}` grows"), 120, || {
-            if admin::end(&kafka, topic, 0) > offset { Ok(()) } else { Err(topic.to_owned()) }
+            if admin::end_offset(&kafka, topic, 0) > offset { Ok(()) } else { Err(topic.to_owned()) }
         });
     };
     service.wait_ready();
-    let limit = service.most_megabytes() + MAX_GROWTH_MEGABYTES;
+    let limit = service.peak_megabytes() + MAX_GROWTH_MEGABYTES;
     write(&kafka, 0..RECORDS, 0);
     wait_for_more(CHANGELOGS[0], 1000);
     let signal = |signal| {
-        let pid = i32::try_from(kafka.pids()[0]).ok().and_then(Pid::from_raw).expect("it is a process id");
+        let pid = i32::try_from(kafka.pids()[0]).ok().and_then(Pid::from_raw).expect("the process id is valid");
         kill_process(pid, signal).expect("the broker runs");
     };
     signal(Signal::STOP);
     service.ready_until("the service reports the broker", |ready| ready.to_string().contains("have not accepted"));
-    let while_hanging = service.most_megabytes();
+    let while_hanging = service.peak_megabytes();
     signal(Signal::CONT);
     assert!(while_hanging < limit, "{while_hanging} MB while the broker hangs; the limit is {limit} MB");
-    wait_done(&kafka, &service);
-    service.end_well();
+    wait_caught_up(&kafka, &service);
+    service.stop();
 
     // One record closes the window, and expires all deduplication keys.
     write(&kafka, -1..0, 10);
-    let start = || Service::start("census", &kafka, &[&environment[..4], &SESSION].concat());
+    let start = || Service::start("census", &kafka, &[&environment[..4], &SHORT_SESSION].concat());
     for part in 1..=2 {
         let service = start();
         wait_for_more(RESULTS.name(), RECORDS * KEYS_PER_RECORD * part / 4);
-        assert!(service.most_megabytes() < limit, "{} MB; the limit is {limit} MB", service.most_megabytes());
+        assert!(service.peak_megabytes() < limit, "{} MB; the limit is {limit} MB", service.peak_megabytes());
         service.kill();
     }
-    let mut replay = Command::new(std::env::current_exe().expect("it has a path"));
+    let mut replay = Command::new(std::env::current_exe().expect("this binary has a path"));
     let mut replay = Service::start_command(replay.args(["admin", "replay"]), &kafka, &environment);
-    let (code, log) = (replay.wait_end(), replay.last_words());
+    let (code, log) = (replay.wait_exit(), replay.final_output());
     assert!(code == 3 && log.contains("a replay would drop the rest"), "{code}: {log}");
     let service = start();
     expect_results(&kafka, &service);
     for changelog in CHANGELOGS {
         expect_empty(&service, changelog);
     }
-    assert!(service.most_megabytes() < limit, "{} MB; the limit is {limit} MB", service.most_megabytes());
+    assert!(service.peak_megabytes() < limit, "{} MB; the limit is {limit} MB", service.peak_megabytes());
 }
 
 /// A file size limit simulates a full disk, which only a privileged test could mount.
@@ -197,13 +197,13 @@ pub(crate) fn a_full_disk_stops_the_service_and_loses_nothing() {
     let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]);
     let state = prepare(&cluster);
     write(&cluster, 0..RECORDS, 0);
-    let environment = [&environment(&state)[..], &SESSION].concat();
+    let environment = [&environment(&state)[..], &SHORT_SESSION].concat();
     let mut limited = Command::new("sh");
     limited
         .args(["-c", r#"trap '' XFSZ; ulimit -f 16; exec "$0""#])
-        .arg(std::env::current_exe().expect("it has a path"));
+        .arg(std::env::current_exe().expect("this binary has a path"));
     let mut service = Service::start_command(&mut limited, &cluster, &environment);
-    let (code, log) = (service.wait_end(), service.last_words());
+    let (code, log) = (service.wait_exit(), service.final_output());
     assert!(code == 1 && log.contains("File too large") && log.contains("TOPOLOGY_STATE_DIR"), "{code}: {log}");
 
     write(&cluster, -1..0, 1);

@@ -45,13 +45,14 @@ impl<'c> Counter<'c> {
         for topic in ["counters-rates-changelog", CHANGELOG] {
             admin::create(cluster, topic, PARTITIONS, COMPACT);
         }
-        let mut counter = Self { cluster, state: tempfile::tempdir().expect("a folder can be created"), rounds: 0 };
-        counter.counts_on("counter").end_well();
+        let mut counter =
+            Self { cluster, state: tempfile::tempdir().expect("a temporary directory can be created"), rounds: 0 };
+        counter.count_round("counter").stop();
         counter
     }
 
     fn environment(&self) -> [(&str, &str); 1] {
-        [("TOPOLOGY_STATE_FOLDER", self.state.path().to_str().expect("it is text"))]
+        [("TOPOLOGY_STATE_FOLDER", self.state.path().to_str().expect("the path is UTF-8"))]
     }
 
     fn start(&self, role: &str) -> Service {
@@ -61,7 +62,7 @@ impl<'c> Counter<'c> {
     /// Writes one more order for each customer, starts the processor, and asserts that every order has been counted
     /// once.
     #[track_caller]
-    fn counts_on(&mut self, role: &str) -> Service {
+    fn count_round(&mut self, role: &str) -> Service {
         self.rounds += 1;
         for partition in 0..PARTITIONS {
             let orders: Vec<String> = (partition.into()..CUSTOMERS).step_by(2).map(|order| order.to_string()).collect();
@@ -70,7 +71,7 @@ impl<'c> Counter<'c> {
         let service = self.start(role);
         let counts = poll::until("the orders are counted", 60, || {
             if !is_committed(self.cluster, "orders") || !is_committed(self.cluster, BY_CUSTOMER.name()) {
-                return Err(service.said());
+                return Err(service.output());
             }
             let mut counts: BTreeMap<Vec<u8>, Vec<i64>> = BTreeMap::new();
             for (customer, count) in admin::committed_pairs(self.cluster, "counts") {
@@ -80,15 +81,15 @@ impl<'c> Counter<'c> {
             Ok(counts)
         });
         let expected: Vec<i64> = (1..=self.rounds).collect();
-        assert_eq!(i64::try_from(counts.len()), Ok(CUSTOMERS), "{}", service.said());
-        assert!(counts.values().all(|counts| *counts == expected), "{counts:?}\n{}", service.said());
+        assert_eq!(i64::try_from(counts.len()), Ok(CUSTOMERS), "{}", service.output());
+        assert!(counts.values().all(|counts| *counts == expected), "{counts:?}\n{}", service.output());
         service
     }
 
     fn replay(&self) {
-        let question = json!({ "tables": [], "swap": true });
-        let said = ask(self.cluster, "counter", ("TOPOLOGY_REPLAY", &question));
-        assert!(said.contains("replaced"), "{said}");
+        let request = json!({ "tables": [], "swap": true });
+        let log = run_admin(self.cluster, "counter", ("TOPOLOGY_REPLAY", &request));
+        assert!(log.contains("replaced"), "{log}");
     }
 
     /// Rewrites the changelogs and the offsets as a release without checkpoints would have left them.
@@ -100,7 +101,7 @@ impl<'c> Counter<'c> {
             for record in records.iter().filter(|record| record.key().is_some_and(|key| key[0] != 0xff)) {
                 let mut copy = BaseRecord::<[u8], [u8]>::to(changelog).partition(record.partition());
                 (copy.key, copy.payload) = (record.key(), record.payload());
-                producer.send(copy).expect("there is room");
+                producer.send(copy).expect("the queue has room");
             }
         }
         producer.flush(Duration::from_secs(30)).expect("the records are written");
@@ -109,21 +110,22 @@ impl<'c> Counter<'c> {
     }
 
     fn offsets(&self) -> Vec<(&'static str, i32, i64)> {
-        let places = ["orders", BY_CUSTOMER.name()].into_iter().flat_map(|topic| [(topic, 0), (topic, 1)]);
-        let committed = |topic, partition| admin::committed(self.cluster, GROUP, topic, partition);
-        places.filter_map(|(topic, partition)| Some((topic, partition, committed(topic, partition)?))).collect()
+        let partitions = ["orders", BY_CUSTOMER.name()].into_iter().flat_map(|topic| [(topic, 0), (topic, 1)]);
+        let committed = |topic, partition| admin::committed_offset(self.cluster, GROUP, topic, partition);
+        partitions.filter_map(|(topic, partition)| Some((topic, partition, committed(topic, partition)?))).collect()
     }
 }
 
 /// Whether the group has committed every record of a topic, ignoring trailing transaction markers.
 fn is_committed(cluster: &dyn Servers, topic: &str) -> bool {
     // A new cluster has no group coordinator yet.
-    if admin::standing(cluster, GROUP, topic).is_err() {
+    if admin::group_progress(cluster, GROUP, topic).is_err() {
         return false;
     }
     let committed: Vec<_> =
-        (0..PARTITIONS).map(|partition| admin::committed(cluster, GROUP, topic, partition)).collect();
-    let is_before = |partition: i32, offset| committed[usize::try_from(partition).expect("it is a partition")] > offset;
+        (0..PARTITIONS).map(|partition| admin::committed_offset(cluster, GROUP, topic, partition)).collect();
+    let is_before =
+        |partition: i32, offset| committed[usize::try_from(partition).expect("the partition is not negative")] > offset;
     let records = admin::committed_messages(cluster, topic);
     records.iter().all(|record| is_before(record.partition(), Some(record.offset())))
 }
@@ -135,7 +137,7 @@ pub(crate) fn lost_offsets_state_and_records_on_apache_kafka() {
         deleted_offsets_are_recovered,
         a_truncated_changelog_stops_the_service_until_a_replay,
         gaps::deleted_records_are_reported,
-        gaps::deleted_transaction_markers_are_no_gap,
+        gaps::deleted_transaction_markers_are_not_a_gap,
         gaps::a_recreated_topic_is_processed_once,
     ];
     for test in tests {
@@ -148,40 +150,40 @@ pub(crate) fn deleted_offsets_are_recovered(cluster: &dyn Servers) {
     let mut counter = Counter::stopped(cluster);
     for role in ["counter", "late counter"] {
         delete_group(cluster, GROUP);
-        let said = counter.counts_on(role).end_well();
-        assert!(said.contains("has expired or was deleted; continuing at offset"), "{said}");
+        let log = counter.count_round(role).stop();
+        assert!(log.contains("has expired or was deleted; continuing at offset"), "{log}");
     }
 }
 
-pub(crate) fn offsets_that_are_moved_back_apply_nothing_twice() {
+pub(crate) fn rewound_offsets_apply_no_record_twice() {
     let cluster = admin::cluster();
     let mut counter = Counter::stopped(&cluster);
     commit(&cluster, &[("orders", 0, 3), ("orders", 1, 0)], "");
-    let said = counter.counts_on("counter").end_well();
-    assert!(said.contains("the group's offset was moved back to 3"), "{said}");
+    let log = counter.count_round("counter").stop();
+    assert!(log.contains("the group's offset was moved back to 3"), "{log}");
     // This metadata marks the offsets as the processor's own commit, so only the restore can detect the rewind.
     commit(&cluster, &[(BY_CUSTOMER.name(), 0, 0), (BY_CUSTOMER.name(), 1, 0)], "host -");
-    let said = counter.counts_on("counter").end_well();
-    assert!(said.contains("the group's offset is 0, behind the state"), "{said}");
+    let log = counter.count_round("counter").stop();
+    assert!(log.contains("the group's offset is 0, behind the state"), "{log}");
 }
 
-pub(crate) fn offsets_that_are_moved_ahead_skip_records() {
+pub(crate) fn advanced_offsets_skip_records() {
     let cluster = admin::cluster();
     let mut counter = Counter::stopped(&cluster);
     admin::write(&cluster, "orders", 0, &["no number"]);
-    commit(&cluster, &[("orders", 0, admin::end(&cluster, "orders", 0))], "");
-    counter.counts_on("counter").end_well();
+    commit(&cluster, &[("orders", 0, admin::end_offset(&cluster, "orders", 0))], "");
+    counter.count_round("counter").stop();
 }
 
-pub(crate) fn inputs_that_are_recreated_meanwhile_are_read_from_their_beginning() {
+pub(crate) fn inputs_recreated_during_downtime_are_read_from_the_beginning() {
     let cluster = admin::cluster();
     let mut counter = Counter::stopped(&cluster);
     for topic in ["orders", BY_CUSTOMER.name()] {
         admin::delete(&cluster, topic);
         admin::create(&cluster, topic, PARTITIONS, &[]);
     }
-    let said = counter.counts_on("late counter").end_well();
-    assert!(said.contains("was deleted and recreated since the last checkpoint"), "{said}");
+    let log = counter.count_round("late counter").stop();
+    assert!(log.contains("was deleted and recreated since the last checkpoint"), "{log}");
 }
 
 pub(crate) fn a_truncated_changelog_stops_the_service_until_a_replay(cluster: &dyn Servers) {
@@ -193,7 +195,7 @@ pub(crate) fn a_truncated_changelog_stops_the_service_until_a_replay(cluster: &d
         expect_stop(counter.start("counter"), "has lost its records before offset", "`topology replay counter`");
     }
     counter.replay();
-    let running = counter.counts_on("counter");
+    let running = counter.count_round("counter");
     truncate(cluster, Offset::End);
     expect_stop(running, "has lost its records before offset", "`topology replay counter`");
 }
@@ -209,7 +211,7 @@ pub(crate) fn a_deleted_or_recreated_changelog_stops_the_service_until_a_replay(
     delete_group(&cluster, GROUP);
     expect_stop(counter.start("counter"), "was deleted and recreated", "`topology replay counter`");
     counter.replay();
-    let running = counter.counts_on("counter");
+    let running = counter.count_round("counter");
     recreate(&cluster, CHANGELOG);
     expect_stop(running, "was deleted", "`topology replay counter`");
     expect_stop(counter.start("counter"), "was deleted and recreated", "`topology replay counter`");
@@ -227,26 +229,26 @@ pub(crate) fn state_without_a_checkpoint_is_adopted_only_with_its_offsets() {
     poll::until("each task has written its checkpoint", 60, || {
         let records = admin::committed_pairs(&cluster, "counters-rates-changelog");
         let count = records.iter().filter(|(key, _)| key.starts_with(b"\xff\xfftopology-offsets")).count();
-        if count >= offsets.len() { Ok(()) } else { Err(adopting.said()) }
+        if count >= offsets.len() { Ok(()) } else { Err(adopting.output()) }
     });
-    adopting.end_well();
+    adopting.stop();
     delete_group(&cluster, GROUP);
-    counter.counts_on("counter").end_well();
+    counter.count_round("counter").stop();
 }
 
 pub(crate) fn a_flow_that_would_strand_results_stops_until_a_replay() {
     let cluster = admin::cluster();
     let mut counter = Counter::stopped(&cluster);
-    counter.counts_on("delaying counter").end_well();
+    counter.count_round("delaying counter").stop();
     // A refused start does not change the offsets, so the second start is refused too.
     for _ in 0..2 {
         expect_stop(counter.start("counter"), STRANDED, "`topology replay counter`");
     }
-    let dry_run = || ask(&cluster, "counter", ("TOPOLOGY_REPLAY", &json!({ "tables": [], "swap": false })));
+    let dry_run = || run_admin(&cluster, "counter", ("TOPOLOGY_REPLAY", &json!({ "tables": [], "swap": false })));
     assert!(dry_run().contains(STRANDED));
     counter.replay();
     assert!(!dry_run().contains("refusals"));
-    counter.counts_on("counter").end_well();
+    counter.count_round("counter").stop();
 }
 
 pub(crate) fn a_flow_that_loses_its_only_store_stops_until_a_reset() {
@@ -258,12 +260,13 @@ defaults: { topics: { partitions: 2, replication_factor: 1 } }
 topics: { orders: { value: string }, counts: { value: string } }
 processors: { counter: { group: counters, flow: { orders: { source: orders }, out: { from: orders, sink: counts } } } }
 ";
-    let (cluster, project) = (admin::cluster(), tempfile::tempdir().expect("a folder can be created"));
-    std::fs::write(project.path().join("topology.yaml"), MANIFEST).expect("it can be written");
-    let run =
-        |words: &[&str]| binary::run(project.path(), &[words, &["--bootstrap-servers", &cluster.servers()]].concat());
+    let (cluster, project) = (admin::cluster(), tempfile::tempdir().expect("a temporary directory can be created"));
+    std::fs::write(project.path().join("topology.yaml"), MANIFEST).expect("the manifest is writable");
+    let run = |arguments: &[&str]| {
+        binary::run(project.path(), &[arguments, &["--bootstrap-servers", &cluster.servers()]].concat())
+    };
     let mut counter = Counter::stopped(&cluster);
-    counter.counts_on("delaying counter").end_well();
+    counter.count_round("delaying counter").stop();
     let expect_refusal = |reason: &str| {
         let remedy = "`topology processors reset counter --to TIME`";
         expect_stop(counter.start("stateless counter"), reason, remedy);
@@ -279,12 +282,12 @@ processors: { counter: { group: counters, flow: { orders: { source: orders }, ou
     let stateless = counter.start("stateless counter");
     admin::write(&cluster, "orders", 0, &["1"]);
     poll::until("the order is processed", 60, || {
-        is_committed(&cluster, "orders").then_some(()).ok_or_else(|| stateless.said())
+        is_committed(&cluster, "orders").then_some(()).ok_or_else(|| stateless.output())
     });
-    stateless.end_well();
+    stateless.stop();
 }
 
-pub(crate) fn a_stage_that_returns_does_not_continue_with_its_old_state() {
+pub(crate) fn a_removed_and_restored_stage_does_not_reuse_its_old_state() {
     const OUTDATED: &str = "lacks the records that were processed while the flow did not have its stage";
     let cluster = admin::cluster();
     let counter = Counter::stopped(&cluster);
@@ -293,9 +296,9 @@ pub(crate) fn a_stage_that_returns_does_not_continue_with_its_old_state() {
         admin::write(&cluster, "orders", 0, &["0"]);
         poll::until("the order is processed", 60, || {
             let is_done = is_committed(&cluster, "orders") && is_committed(&cluster, BY_CUSTOMER.name());
-            is_done.then_some(()).ok_or_else(|| service.said())
+            is_done.then_some(()).ok_or_else(|| service.output())
         });
-        service.end_well();
+        service.stop();
     };
     let mut orders = 1;
     for edits in [&["stateless counter", "stateless counter"][..], &["stateless counter once"]] {
@@ -304,15 +307,16 @@ pub(crate) fn a_stage_that_returns_does_not_continue_with_its_old_state() {
         }
         expect_stop(counter.start("counter"), OUTDATED, "`topology replay counter`");
         assert!(
-            ask(&cluster, "counter", ("TOPOLOGY_REPLAY", &json!({ "tables": [], "swap": false }))).contains(OUTDATED)
+            run_admin(&cluster, "counter", ("TOPOLOGY_REPLAY", &json!({ "tables": [], "swap": false })))
+                .contains(OUTDATED)
         );
         counter.replay();
         process("counter");
-        orders += 1 + i64::try_from(edits.len()).expect("they are few");
+        orders += 1 + i64::try_from(edits.len()).expect("the count fits");
         let (_, count) = admin::committed_pairs(&cluster, "counts")
             .into_iter()
             .rfind(|(key, _)| key == b"customer-0")
-            .expect("it has a count");
+            .expect("the customer has a count");
         assert_eq!(i64::from_be_bytes(count.try_into().expect("a count has eight bytes")) / 1000, orders);
     }
 }
@@ -328,16 +332,16 @@ pub(crate) fn a_removed_stage_is_detected_after_the_offsets_have_expired() {
         "no longer has a state store of its last checkpoint",
         "`topology replay counter`",
     );
-    counter.counts_on("counter").end_well();
+    counter.count_round("counter").stop();
 
     // The second run recovers its offsets, and does not know which changelog the first has retired.
     for _ in 0..2 {
         (0..PARTITIONS).for_each(|partition| admin::write(&cluster, "orders", partition, &["0"]));
         let service = counter.start(WITHOUT);
         poll::until("the orders are processed", 60, || {
-            is_committed(&cluster, "orders").then_some(()).ok_or_else(|| service.said())
+            is_committed(&cluster, "orders").then_some(()).ok_or_else(|| service.output())
         });
-        service.end_well();
+        service.stop();
         expect_stop(counter.start("counter"), OUTDATED, "`topology replay counter`");
         delete_group(&cluster, GROUP);
         expect_stop(counter.start("counter"), OUTDATED, "`topology replay counter`");
@@ -347,12 +351,12 @@ pub(crate) fn a_removed_stage_is_detected_after_the_offsets_have_expired() {
     let service = counter.start("counter");
     poll::until("all seven orders of the customer are counted", 60, || {
         let last = admin::committed_pairs(&cluster, "counts").into_iter().rfind(|(key, _)| key == b"customer-0");
-        last.filter(|(_, count)| *count == 7000_i64.to_be_bytes()).ok_or_else(|| service.said())
+        last.filter(|(_, count)| *count == 7000_i64.to_be_bytes()).ok_or_else(|| service.output())
     });
-    service.end_well();
+    service.stop();
 }
 
-pub(crate) fn an_aggregate_survives_its_group_and_stops_for_its_changelog() {
+pub(crate) fn an_aggregate_survives_a_deleted_group_and_stops_on_a_lost_changelog() {
     let cluster = admin::cluster();
     for topic in ["account-commands", "account-events"] {
         admin::create(&cluster, topic, 1, &[]);
@@ -362,32 +366,32 @@ pub(crate) fn an_aggregate_survives_its_group_and_stops_for_its_changelog() {
         let account = Service::start("account", &cluster, &[]);
         account.wait_ready();
         for key in keys {
-            let (status, answer) = account.post(&format!("/commands?key={key}"), &"deposit 1".into());
-            assert_eq!((status, &answer["version"]), (200, &version.into()), "{answer}\n{}", account.said());
+            let (status, response) = account.post(&format!("/commands?key={key}"), &"deposit 1".into());
+            assert_eq!((status, &response["version"]), (200, &version.into()), "{response}\n{}", account.output());
         }
         account
     };
     admin::write_keyed(&cluster, "account-commands", 0, "ada", "deposit 1");
     admin::write_keyed(&cluster, "account-commands", 0, "bob", "deposit 1");
-    deposit(&["ada", "bob"], 2).end_well();
+    deposit(&["ada", "bob"], 2).stop();
     delete_group(&cluster, "accounts");
-    deposit(&["ada", "bob"], 3).end_well();
+    deposit(&["ada", "bob"], 3).stop();
 
     // Simulate a changelog that was recreated under a running instance, which then wrote one account and its
     // checkpoint.
     let records = admin::committed_messages(&cluster, ACCOUNTS);
     admin::delete(&cluster, ACCOUNTS);
     admin::create(&cluster, ACCOUNTS, 1, COMPACT);
-    let left: Vec<_> =
+    let remaining: Vec<_> =
         records.into_iter().filter(|record| !record.key().is_some_and(|key| key.ends_with(b"bob"))).collect();
-    admin::copy(&cluster, &left, ACCOUNTS);
+    admin::copy(&cluster, &remaining, ACCOUNTS);
     let stopping = Service::start("account", &cluster, &[]);
     expect_stop(stopping, "was deleted and recreated", "`topology aggregates rebuild account`");
 
-    ask(&cluster, "account", ("TOPOLOGY_HISTORY", &json!({ "rebuild": true })));
+    run_admin(&cluster, "account", ("TOPOLOGY_HISTORY", &json!({ "rebuild": true })));
     delete_group(&cluster, "accounts");
-    deposit(&["ada", "bob"], 4).end_well();
-    let verified = ask(&cluster, "account", ("TOPOLOGY_HISTORY", &json!({ "verify": true })));
+    deposit(&["ada", "bob"], 4).stop();
+    let verified = run_admin(&cluster, "account", ("TOPOLOGY_HISTORY", &json!({ "verify": true })));
     assert!(verified.contains(r#""differ":0"#), "{verified}");
 }
 
@@ -399,7 +403,7 @@ pub(crate) fn a_rebuild_includes_events_that_follow_an_open_transaction() {
     admin::create(&cluster, ACCOUNTS, 1, COMPACT);
     let account = Service::start("account", &cluster, &[]);
     account.wait_ready();
-    let deposit = || assert_eq!(account.post("/commands?key=ada", &"deposit 1".into()).0, 200, "{}", account.said());
+    let deposit = || assert_eq!(account.post("/commands?key=ada", &"deposit 1".into()).0, 200, "{}", account.output());
     deposit();
 
     // The transaction of a dead producer, which stays open until the broker aborts it.
@@ -411,32 +415,36 @@ pub(crate) fn a_rebuild_includes_events_that_follow_an_open_transaction() {
     dead.send(BaseRecord::to("account-events").key("eve").payload("aborted")).expect("the queue has room");
     dead.flush(timeout).expect("the record is written");
     deposit();
-    account.end_well();
+    account.stop();
 
-    let totals = ask(&cluster, "account", ("TOPOLOGY_HISTORY", &json!({ "rebuild": true })));
+    let totals = run_admin(&cluster, "account", ("TOPOLOGY_HISTORY", &json!({ "rebuild": true })));
     assert!(totals.contains(r#""events":2,"aggregates":1"#), "{totals}");
 }
 
 #[track_caller]
-fn expect_stop(mut service: Service, what: &str, command: &str) {
-    assert_eq!(service.wait_end(), 1, "{}", service.said());
-    service.wait_for(what, 1);
+fn expect_stop(mut service: Service, cause: &str, command: &str) {
+    assert_eq!(service.wait_exit(), 1, "{}", service.output());
+    service.wait_for(cause, 1);
     service.wait_for(command, 1);
 }
 
 /// Runs a service in admin mode, as `topology replay` and `topology aggregates` do, and returns its replies.
 #[track_caller]
-fn ask(cluster: &dyn Servers, role: &str, (variable, question): (&str, &Value)) -> String {
-    let folder = tempfile::tempdir().expect("a folder can be created");
+fn run_admin(cluster: &dyn Servers, role: &str, (variable, request): (&str, &Value)) -> String {
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let mut command = Command::new(std::env::current_exe().expect("this binary has a path"));
-    command.env(ROLE, role).env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers()).env(variable, question.to_string());
+    command.env(ROLE, role).env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers()).env(variable, request.to_string());
     command.env("TOPOLOGY_STATE_FOLDER", folder.path());
-    let mut child =
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("the service starts");
     // A replay aborts when its stdin is closed, so keep the pipe open.
-    let mut stdin = child.stdin.take().expect("it is piped");
-    stdin.write_all(b"go\n").expect("it listens");
-    let output = child.wait_with_output().expect("it ends");
+    let mut stdin = child.stdin.take().expect("stdin is piped");
+    stdin.write_all(b"go\n").expect("the process reads its stdin");
+    let output = child.wait_with_output().expect("the process exits");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
@@ -468,7 +476,7 @@ fn commit(cluster: &dyn Servers, offsets: &[(&str, i32, i64)], metadata: &str) {
     for (topic, partition, offset) in offsets {
         let mut list = TopicPartitionList::new();
         let mut element = list.add_partition(topic, *partition);
-        element.set_offset(Offset::Offset(*offset)).expect("it is an offset");
+        element.set_offset(Offset::Offset(*offset)).expect("the offset is valid");
         element.set_metadata(metadata);
         consumer.commit(&list, CommitMode::Sync).expect("the group has no members");
     }
@@ -485,7 +493,7 @@ fn truncate(cluster: &dyn Servers, start: Offset) {
     let altered = administer(cluster, async |admin| admin.alter_configs([&policy], &AdminOptions::new()).await);
     assert!(altered.is_ok_and(|altered| altered[0].is_ok()));
     let mut first = TopicPartitionList::new();
-    first.add_partition_offset(CHANGELOG, 0, start).expect("it is an offset");
+    first.add_partition_offset(CHANGELOG, 0, start).expect("the offset is valid");
     poll::until("the leader knows the new policy", 60, || {
         let deleted = administer(cluster, async |admin| admin.delete_records(&first, &AdminOptions::new()).await);
         deleted.and_then(|deleted| deleted.elements()[0].error()).map_err(|error| error.to_string())

@@ -26,12 +26,12 @@ const SETTINGS: [(&str, &str); 4] = [
 ];
 
 /// A cluster of three brokers that survives SIGKILL.
-pub(crate) trait Mortal: Servers {
+pub(crate) trait Killable: Servers {
     /// Kills as many brokers as is possible without losing acknowledged records, and restarts them.
     fn kill(&mut self, broker: usize);
 }
 
-impl Mortal for Kafka {
+impl Killable for Kafka {
     /// Waits until the previously killed broker is back, and then kills this one.
     fn kill(&mut self, broker: usize) {
         self.wait();
@@ -54,15 +54,18 @@ pub(crate) struct Embedded {
 impl Embedded {
     pub(crate) fn start() -> Self {
         // The ports must stay free while the cluster is down, so no outgoing connection may be assigned one of them.
-        let mut cluster =
-            Self { process: None, ports: ports::free(), folder: tempfile::tempdir().expect("a folder can be made") };
+        let mut cluster = Self {
+            process: None,
+            ports: ports::free(),
+            folder: tempfile::tempdir().expect("a temporary directory can be created"),
+        };
         cluster.serve();
         cluster
     }
 
     fn serve(&mut self) {
         let ports = self.ports.map(|port| port.to_string()).join(",");
-        let folder = self.folder.path().to_str().expect("it is text");
+        let folder = self.folder.path().to_str().expect("the path is UTF-8");
         self.process = Some(Service::start("cluster", self, &[(PORTS, &ports), (FOLDER, folder)]));
     }
 }
@@ -70,7 +73,7 @@ impl Embedded {
 impl Embedded {
     /// Injects a random fault that only the embedded cluster supports: a delay, a disconnect, a lost response, a
     /// coordinator that loses its state, or a leader change.
-    pub(crate) fn disturb(&self, random: &mut Rng, groups: &[&str], topics: &[&str]) {
+    pub(crate) fn disrupt(&self, random: &mut Rng, groups: &[&str], topics: &[&str]) {
         const APIS: [&str; 8] = [
             "Produce",
             "Fetch",
@@ -81,27 +84,27 @@ impl Embedded {
             "EndTxn",
             "FindCoordinator",
         ];
-        let mut cluster = Client::of_folder(self.folder.path()).expect("it listens");
+        let mut cluster = Client::of_folder(self.folder.path()).expect("the cluster listens");
         let times = random.u32(1..4);
-        let mishap = match random.usize(..6) {
+        let effect = match random.usize(..6) {
             0 => Mishap::Delay { millis: random.u64(10..1500) },
             1 => Mishap::Disconnect,
             2 | 3 => Mishap::LoseAnswer,
             4 => {
-                let key = (*random.choice(groups).expect("there is one")).to_owned();
+                let key = (*random.choice(groups).expect("the list is not empty")).to_owned();
                 let action = Action::ForgetCoordinator { coordinator: Coordinator::Group, key };
-                return cluster.perform(action).expect("it is known");
+                return cluster.perform(action).expect("the action is valid");
             }
             _ => {
-                let topic = (*random.choice(topics).expect("there is one")).to_owned();
+                let topic = (*random.choice(topics).expect("the list is not empty")).to_owned();
                 let action = Action::MoveLeader { topic, partition: random.i32(0..3), to: None };
                 // This fails if no other replica is in sync.
                 return drop(cluster.perform(action));
             }
         };
-        let api = random.choice(APIS).expect("there are some");
+        let api = random.choice(APIS).expect("the list is not empty");
         // This fails if the same fault is still active.
-        drop(cluster.inject(Fault::Requests(RequestFault::api(api, mishap).times(times))));
+        drop(cluster.inject(Fault::Requests(RequestFault::api(api, effect).times(times))));
     }
 }
 
@@ -111,19 +114,19 @@ impl Servers for Embedded {
     }
 }
 
-impl Mortal for Embedded {
+impl Killable for Embedded {
     /// Kills all brokers at once, because they are one process.
     fn kill(&mut self, _: usize) {
-        self.process.take().expect("it runs").kill();
+        self.process.take().expect("the process is running").kill();
         self.serve();
     }
 }
 
 /// The role `cluster`: runs an embedded cluster until the process is killed.
 pub(crate) fn serve() -> ExitCode {
-    let ports = env::var(PORTS).expect("the test sets it");
-    let ports = ports.split(',').map(|port| port.parse().expect("it is a port"));
-    let folder = PathBuf::from(env::var_os(FOLDER).expect("the test sets it"));
+    let ports = env::var(PORTS).expect("the test sets the variable");
+    let ports = ports.split(',').map(|port| port.parse().expect("the port is a number"));
+    let folder = PathBuf::from(env::var_os(FOLDER).expect("the test sets the variable"));
     let builder = Cluster::builder().brokers(3).ports(ports).folder(folder);
     let builder = SETTINGS.iter().fold(builder, |builder, (key, value)| builder.config(key, value));
     remote::serve(&builder, |_| {}, std::future::pending()).expect("the cluster starts");

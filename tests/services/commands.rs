@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use prost::Message;
 use runtime::codec::{Contract, Event, ReadError, SchemaFormat};
 use runtime::format::{Protobuf, Utf8};
-use runtime::stream::{Part, Query, Rejection, Rules, Sourced, State, Store, Table, decide, happen};
+use runtime::stream::{AggregateState, Decider, Query, Rejection, State, Store, SubTopology, Table, apply, decide};
 use runtime::{Output, Processor, ServiceInfo, Topic};
 use schema::{Document, Format, Source, Strictness};
 use serde_json::{Value, json};
@@ -78,7 +78,7 @@ impl Event for Sale {
         &[Contract { format: SchemaFormat::Protobuf, indexes: &[0], ..Contract::avro("shop.Sale", SCHEMA) }];
 
     fn write(&self, out: &mut Vec<u8>) {
-        self.encode(out).expect("a vector takes everything");
+        self.encode(out).expect("a vector grows as needed");
     }
 
     fn read(_: usize, bytes: &[u8]) -> Result<Self, ReadError> {
@@ -89,7 +89,7 @@ impl Event for Sale {
 /// An aggregate whose events are the `Debug` output of each sale.
 struct Till;
 
-impl Rules for Till {
+impl Decider for Till {
     type Id = str;
     type State = i64;
     type Command = Sale;
@@ -106,7 +106,7 @@ impl Rules for Till {
 
 #[derive(Debug)]
 struct Tills {
-    tills: Table<Utf8, Sourced<i64>>,
+    tills: Table<Utf8, AggregateState<i64>>,
 }
 
 impl State for Tills {
@@ -114,20 +114,20 @@ impl State for Tills {
         Self { tills: Table::new(1) }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see(CHANGELOG, &mut self.tills);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(CHANGELOG, &mut self.tills);
     }
 
     fn show(&self, query: &mut Query) {
-        query.describe("shop.Sale", files());
+        query.describe("shop.Sale", descriptor_set());
         query.stage("tills", &self.tills).gives::<runtime::format::Long>(|_, (), till| *till.state());
     }
 }
 
 /// The serialized descriptor set of the schema, as `protoc` would write it.
-fn files() -> &'static [u8] {
-    static FILES: OnceLock<Vec<u8>> = OnceLock::new();
-    FILES.get_or_init(|| {
+fn descriptor_set() -> &'static [u8] {
+    static DESCRIPTOR_SET: OnceLock<Vec<u8>> = OnceLock::new();
+    DESCRIPTOR_SET.get_or_init(|| {
         let parsed = Document::parse(&Source::new(Format::Protobuf, SCHEMA), Strictness::Strict);
         match parsed.or_reason() {
             Ok(Document::Protobuf(document)) => document.file().parent_pool().encode_to_vec(),
@@ -138,23 +138,23 @@ fn files() -> &'static [u8] {
 
 /// The aggregate service.
 pub(crate) fn till(info: ServiceInfo) -> ExitCode {
-    let ask = |id: &str, sale: &Sale, state: &mut Tills, output: &mut Output| {
+    let on_command = |id: &str, sale: &Sale, state: &mut Tills, output: &mut Output| {
         let events = decide::<Till, _>(&mut state.tills, id, sale, output).into_iter();
         events
             .into_iter()
             .try_for_each(|(version, event)| output.of_version(version, |output| output.send(&EVENTS, id, &event)))
     };
-    let again = |id: &str, event: &str, state: &mut Tills, output: &mut Output| {
-        happen::<Till, _>(&mut state.tills, id, &event.to_owned(), output)
+    let on_event = |id: &str, event: &str, state: &mut Tills, output: &mut Output| {
+        apply::<Till, _>(&mut state.tills, id, &event.to_owned(), output)
     };
     Processor::new(info, "tills")
-        .part(Part::<Tills>::new().input(COMMANDS, ask).past(EVENTS, again))
+        .part(SubTopology::<Tills>::new().input(COMMANDS, on_command).past(EVENTS, on_event))
         .commands(COMMANDS)
         .sink(EVENTS)
         .run()
 }
 
-pub(crate) fn a_command_in_protobuf_is_sent_as_json() {
+pub(crate) fn protobuf_commands_are_accepted_as_json() {
     let (cluster, registry) = (admin::cluster(), MockRegistry::start());
     registry.set_up(true);
     for topic in [COMMANDS.name(), EVENTS.name()] {
@@ -168,13 +168,13 @@ pub(crate) fn a_command_in_protobuf_is_sent_as_json() {
     let canonical = json!({
         "articleName": "tea", "cents": "9007199254740993", "way": "CARD", "mark": "AQI=", "table": 4, "lines": [{ "count": 2 }],
     });
-    let by_its_schema = json!({
+    let original_names = json!({
         "article_name": "tea", "cents": 9_007_199_254_740_993_i64, "way": 1, "mark": "AQI", "table": 4, "lines": [{ "count": 2 }],
     });
-    for (sale, version) in [canonical, by_its_schema].iter().zip(1..) {
+    for (sale, version) in [canonical, original_names].iter().zip(1..) {
         assert_eq!(send(sale), (200, json!({ "accepted": true, "version": version })));
     }
-    for (wrong, why) in [
+    for (invalid, expected) in [
         (json!({ "cents": "much" }), "`cents`"),
         (json!({ "lines": [{ "count": 1 }, { "count": true }] }), "`lines[1].count`"),
         (json!({ "lines": [{ "cuont": 1 }] }), "cuont"),
@@ -182,11 +182,11 @@ pub(crate) fn a_command_in_protobuf_is_sent_as_json() {
         (json!({ "member": "ada", "table": 4 }), "buyer"),
         (json!("tea"), "tea"),
     ] {
-        let (status, answer) = send(&wrong);
-        let error = answer["error"].as_str().unwrap_or_default();
-        assert!(status == 400 && error.contains(why), "{wrong}: {status} {answer}");
+        let (status, response) = send(&invalid);
+        let error = response["error"].as_str().unwrap_or_default();
+        assert!(status == 400 && error.contains(expected), "{invalid}: {status} {response}");
     }
-    till.end_well();
+    till.stop();
 
     let sale = Sale {
         article_name: "tea".to_owned(),

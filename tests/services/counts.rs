@@ -1,5 +1,5 @@
 //! Stateful processors under load and random kills: each count is correct, and is emitted once.
-#![expect(clippy::print_stdout, reason = "a long run is made for its figures")]
+#![expect(clippy::print_stdout, reason = "a long run prints statistics")]
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -11,13 +11,13 @@ use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use runtime::format::{Long, Nothing, Nullable, Utf8};
 use runtime::stream::aggregate::Count;
-use runtime::stream::{Part, State, Store, Table};
+use runtime::stream::{State, Store, SubTopology, Table};
 use runtime::{HandlerError, Output, Processor, ServiceInfo, Topic};
 use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
-use crate::clusters::{self, Embedded, Mortal};
+use crate::clusters::{self, Embedded, Killable};
 use crate::fleet::Fleet;
 use crate::interchange;
 use crate::kills::number;
@@ -44,16 +44,16 @@ impl State for Counts {
         Self { rates: Table::new(1), orders: Table::new(2).on_disk() }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("counters-rates-changelog", &mut self.rates);
-        see("counters-orders-changelog", &mut self.orders);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("counters-rates-changelog", &mut self.rates);
+        visit("counters-orders-changelog", &mut self.orders);
     }
 }
 
 pub(crate) fn counter(info: ServiceInfo) -> Processor {
     Processor::new(info, "counters")
         .flow(ORDERS, by_customer)
-        .part(Part::<Counts>::new().input(RATES, rate).input(BY_CUSTOMER, count))
+        .part(SubTopology::<Counts>::new().input(RATES, rate).input(BY_CUSTOMER, count))
         .repartition(BY_CUSTOMER)
         .sink(COUNTS)
 }
@@ -66,11 +66,11 @@ pub(crate) fn without_counts(info: ServiceInfo) -> Processor {
             Self(Table::new(1))
         }
 
-        fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-            see("counters-rates-changelog", &mut self.0);
+        fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+            visit("counters-rates-changelog", &mut self.0);
         }
     }
-    stateless(info).part(Part::<Rates>::new().input(RATES, |_, _, _, _| Ok(())))
+    stateless(info).part(SubTopology::<Rates>::new().input(RATES, |_, _, _, _| Ok(())))
 }
 
 /// The processor [`counter`], after an edit has removed all state. The group and the sink stay the same.
@@ -78,13 +78,13 @@ pub(crate) fn stateless(info: ServiceInfo) -> Processor {
     Processor::new(info, "counters").flow(ORDERS, |(), order, output| output.send(&COUNTS, order, &0)).sink(COUNTS)
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "handlers take keys so")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "handlers take keys by reference")]
 fn by_customer((): &(), order: &str, output: &mut Output) -> Result<(), HandlerError> {
     let number: i64 = order.parse().map_err(HandlerError::reject)?;
     output.send(&BY_CUSTOMER, &customer(number), order)
 }
 
-#[expect(clippy::ref_option, clippy::unnecessary_wraps, reason = "handlers take values so")]
+#[expect(clippy::ref_option, clippy::unnecessary_wraps, reason = "handlers have this signature")]
 fn rate(customer: &str, rate: &Option<i64>, counts: &mut Counts, output: &mut Output) -> Result<(), HandlerError> {
     counts.rates.replace(customer, output.time(), *rate);
     Ok(())
@@ -93,81 +93,93 @@ fn rate(customer: &str, rate: &Option<i64>, counts: &mut Counts, output: &mut Ou
 fn count(customer: &str, _: &str, counts: &mut Counts, output: &mut Output) -> Result<(), HandlerError> {
     let rate = counts.rates.get(customer).copied().unwrap_or_default();
     let (orders, time) = counts.orders.update(customer, output.time(), Count::add);
-    let told = orders.value::<i64>() * UNIT + rate;
-    output.at(time, |output| output.send(&COUNTS, customer, &told))
+    let emitted = orders.value::<i64>() * UNIT + rate;
+    output.at(time, |output| output.send(&COUNTS, customer, &emitted))
 }
 
 fn customer(number: i64) -> String {
     format!("customer-{}", number % CUSTOMERS)
 }
 
-pub(crate) fn counts_come_through_kills_on_the_embedded_cluster() {
+pub(crate) fn counts_survive_kills_on_the_embedded_cluster() {
     let mut cluster = Embedded::start();
-    make_topics(&cluster);
+    create_topics(&cluster);
     write_rates(&cluster);
-    let (_, said) = survive("the embedded cluster", &mut cluster, ("counter", 3), 12, kill_one);
-    assert!(said.contains(" keys) and "), "no instance has found the state of another: {said}");
+    let (_, log) = run_kill_loop("the embedded cluster", &mut cluster, ("counter", 3), 12, kill_one);
+    assert!(log.contains(" keys) and "), "no instance has restored from another's snapshot: {log}");
 }
 
 /// Responses are lost and coordinators lose their state during transactions, in an order that `TOPOLOGY_TEST_SEED`
 /// determines.
-pub(crate) fn counts_come_through_faults_of_the_cluster() {
+pub(crate) fn counts_survive_cluster_faults() {
     let mut cluster = Embedded::start();
-    make_topics(&cluster);
+    create_topics(&cluster);
     write_rates(&cluster);
-    survive("the embedded cluster with faults", &mut cluster, ("counter", 3), 12, |_, cluster, counters, random| {
-        for _ in 0..3 {
-            cluster.disturb(random, &["counters"], &[BY_CUSTOMER.name(), "counts", "counters-orders-changelog"]);
-        }
-        if random.usize(..4) == 0 {
-            counters.restart(random.usize(..counters.count()));
-        }
-    });
+    run_kill_loop(
+        "the embedded cluster with faults",
+        &mut cluster,
+        ("counter", 3),
+        12,
+        |_, cluster, counters, random| {
+            for _ in 0..3 {
+                cluster.disrupt(random, &["counters"], &[BY_CUSTOMER.name(), "counts", "counters-orders-changelog"]);
+            }
+            if random.usize(..4) == 0 {
+                counters.restart(random.usize(..counters.count()));
+            }
+        },
+    );
 }
 
 pub(crate) fn corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt() {
     let mut cluster = Embedded::start();
-    make_topics(&cluster);
+    create_topics(&cluster);
     write_rates(&cluster);
-    let (_, log) = survive("the embedded cluster", &mut cluster, ("counter on standby", 2), 1, |_, _, counters, _| {
-        let stores = poll::until("all active and standby stores have files", 120, || {
-            Some(counters.store_files()).filter(|stores| stores.len() >= 12).ok_or_else(|| counters.last_words())
-        });
-        for path in stores.iter().flatten() {
-            // A compaction may have deleted the file.
-            File::options().write(true).truncate(true).open(path).ok();
-        }
-        for repair in ["rebuilding a state store from its changelog", "rebuilding a state store of a standby replica"] {
-            poll::until(repair, 120, || {
-                let is_logged =
-                    (0..counters.count()).any(|instance| counters.instance(instance).said().contains(repair));
-                if is_logged { Ok(()) } else { Err(counters.last_words()) }
+    let (_, log) =
+        run_kill_loop("the embedded cluster", &mut cluster, ("counter on standby", 2), 1, |_, _, counters, _| {
+            let stores = poll::until("all active and standby stores have files", 120, || {
+                Some(counters.store_files()).filter(|stores| stores.len() >= 12).ok_or_else(|| counters.output_tails())
             });
-        }
-    });
+            for path in stores.iter().flatten() {
+                // A compaction may have deleted the file.
+                File::options().write(true).truncate(true).open(path).ok();
+            }
+            for repair in
+                ["rebuilding a state store from its changelog", "rebuilding a state store of a standby replica"]
+            {
+                poll::until(repair, 120, || {
+                    let is_logged =
+                        (0..counters.count()).any(|instance| counters.instance(instance).output().contains(repair));
+                    if is_logged { Ok(()) } else { Err(counters.output_tails()) }
+                });
+            }
+        });
     assert!(!log.contains("stopped standby replicas"), "{log}");
 }
 
-pub(crate) fn counts_come_through_kills_on_apache_kafka() {
-    survive_beside_java(&mut clusters::apache(), kill_one);
+pub(crate) fn counts_survive_kills_on_apache_kafka() {
+    run_kill_loop_with_java(&mut clusters::apache(), kill_one);
 }
 
 /// Kills only instances, because broker kills need a dedicated cluster.
 pub(crate) fn kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka() {
     let mut kafka = Kafka::shared_exclusively(SharedCluster::Single);
-    survive_beside_java(&mut kafka, |round, _, counters, random| kill_instance(round, counters, random));
+    run_kill_loop_with_java(&mut kafka, |round, _, counters, random| kill_instance(round, counters, random));
 }
 
 /// Runs the kill loop between two Java programs: one writes the rates, and Kafka Streams joins the counts with them.
-fn survive_beside_java(kafka: &mut Kafka, hurt: impl Fn(usize, &mut Kafka, &mut Fleet, &mut Rng)) {
-    make_topics(kafka);
+fn run_kill_loop_with_java(kafka: &mut Kafka, disrupt: impl Fn(usize, &mut Kafka, &mut Fleet, &mut Rng)) {
+    create_topics(kafka);
     interchange::write_rates(kafka);
-    let (told, said) = survive("Apache Kafka", kafka, ("counter on standby", 5), 4, hurt);
-    assert!(said.contains("restored state from a standby replica and "), "no instance has followed another: {said}");
-    interchange::joins_what_we_have_written(kafka, &told);
+    let (emitted, log) = run_kill_loop("Apache Kafka", kafka, ("counter on standby", 5), 4, disrupt);
+    assert!(
+        log.contains("restored state from a standby replica and "),
+        "no instance has restored from a standby replica: {log}"
+    );
+    interchange::assert_kafka_streams_joins(kafka, &emitted);
 }
 
-pub(crate) fn make_topics(cluster: &dyn Servers) {
+pub(crate) fn create_topics(cluster: &dyn Servers) {
     for topic in ["orders", "counts", BY_CUSTOMER.name()] {
         admin::create(cluster, topic, PARTITIONS, &[]);
     }
@@ -177,7 +189,7 @@ pub(crate) fn make_topics(cluster: &dyn Servers) {
 }
 
 /// Kills a broker or an instance, or restarts an instance.
-fn kill_one(number: usize, cluster: &mut impl Mortal, counters: &mut Fleet, random: &mut Rng) {
+fn kill_one(number: usize, cluster: &mut impl Killable, counters: &mut Fleet, random: &mut Rng) {
     if number % 4 == 3 {
         cluster.kill(random.usize(..3));
     } else {
@@ -197,69 +209,70 @@ fn kill_instance(number: usize, counters: &mut Fleet, random: &mut Rng) {
 
 /// Calls `disrupt` under load in each of `rounds` rounds, and asserts that each customer's count rose one by one to its
 /// number of orders. Returns all counts, and the output of the instances.
-pub(crate) fn survive<C: Servers>(
+pub(crate) fn run_kill_loop<C: Servers>(
     name: &str,
     cluster: &mut C,
     (role, instances): (&'static str, usize),
-    times: usize,
-    hurt: impl Fn(usize, &mut C, &mut Fleet, &mut Rng),
+    rounds: usize,
+    disrupt: impl Fn(usize, &mut C, &mut Fleet, &mut Rng),
 ) -> (Vec<(String, i64)>, String) {
-    let (times, seed) = (number("TOPOLOGY_TEST_KILLS", times), number("TOPOLOGY_TEST_SEED", 7));
-    let load = Load::begin(cluster, "orders", |number| number.to_string());
+    let (rounds, seed) = (number("TOPOLOGY_TEST_KILLS", rounds), number("TOPOLOGY_TEST_SEED", 7));
+    let load = Load::start(cluster, "orders", |number| number.to_string());
     let mut counters = Fleet::start(role, instances, cluster);
     let mut random = Rng::with_seed(seed as u64);
-    let mut gave_up = 0;
-    for time in 1..=times {
-        let counted = || admin::standing(cluster, "counters", BY_CUSTOMER.name()).map(|standing| standing.position);
-        let before = poll::until("the cluster answers", 60, counted);
-        poll::until("counting goes on", 120, || {
-            gave_up += counters.supervise();
+    let mut crashes = 0;
+    for round in 1..=rounds {
+        let counted =
+            || admin::group_progress(cluster, "counters", BY_CUSTOMER.name()).map(|progress| progress.committed);
+        let before = poll::until("the cluster responds", 60, counted);
+        poll::until("the counters make progress", 120, || {
+            crashes += counters.supervise();
             let now = counted()?;
-            if now > before { Ok(()) } else { Err(format!("{now}: {}", counters.last_words())) }
+            if now > before { Ok(()) } else { Err(format!("{now}: {}", counters.output_tails())) }
         });
         // The pause randomizes the moment of the kill.
         thread::sleep(Duration::from_millis(random.u64(..300)));
-        hurt(time, cluster, &mut counters, &mut random);
+        disrupt(round, cluster, &mut counters, &mut random);
     }
-    let written = load.end().len();
-    let told = poll::until("everything is counted", 180, || {
-        gave_up += counters.supervise();
-        let told = told(cluster);
-        if told.len() >= written {
-            Ok(told)
+    let written = load.stop().len();
+    let emitted = poll::until("everything is counted", 180, || {
+        crashes += counters.supervise();
+        let emitted = emitted_counts(cluster);
+        if emitted.len() >= written {
+            Ok(emitted)
         } else {
-            Err(format!("{} of {written}: {}", told.len(), counters.last_words()))
+            Err(format!("{} of {written}: {}", emitted.len(), counters.output_tails()))
         }
     });
-    let said = counters.end();
-    assert_exact(&told, written);
-    println!("{name}, seed {seed}, {times} blows: {written} records, each counted once; {gave_up} ended by themselves");
-    (told, said)
+    let log = counters.stop();
+    assert_exact(&emitted, written);
+    println!("{name}, seed {seed}, {rounds} faults: {written} records, each counted once; {crashes} crashes");
+    (emitted, log)
 }
 
 /// Asserts that each customer's count went up one by one to its share of `written` orders.
-pub(crate) fn assert_exact(told: &[(String, i64)], written: usize) {
-    let orders = i64::try_from(written).expect("there are not so many");
+pub(crate) fn assert_exact(emitted: &[(String, i64)], written: usize) {
+    let orders = i64::try_from(written).expect("the count fits");
     let mut by_customer: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
-    for (customer, count) in told {
+    for (customer, count) in emitted {
         by_customer.entry(customer).or_default().push(*count);
     }
-    let faults = (0..CUSTOMERS).filter_map(|number| {
+    let errors = (0..CUSTOMERS).filter_map(|number| {
         let orders = (orders + CUSTOMERS - 1 - number) / CUSTOMERS;
-        let told = by_customer.get(&*customer(number)).map_or(&[][..], Vec::as_slice);
-        fault(told, number, orders).map(|fault| format!("customer-{number}: {fault}"))
+        let emitted = by_customer.get(&*customer(number)).map_or(&[][..], Vec::as_slice);
+        mismatch(emitted, number, orders).map(|mismatch| format!("customer-{number}: {mismatch}"))
     });
-    let faults: Vec<String> = faults.collect();
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
+    let errors: Vec<String> = errors.collect();
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
 }
 
 /// Describes how a customer's counts differ from those expected for its `rate` and number of `orders`.
-fn fault(told: &[i64], rate: i64, orders: i64) -> Option<String> {
+fn mismatch(emitted: &[i64], rate: i64, orders: i64) -> Option<String> {
     let expected: Vec<i64> = (1..=orders).map(|count| count * UNIT + rate).collect();
-    let same = told.iter().zip(&expected).take_while(|(told, expected)| told == expected).count();
-    (told != expected).then(|| {
-        let next = &told[same..told.len().min(same + 3)];
-        format!("{} counts for {orders} orders; behind the first {same} comes {next:?}", told.len())
+    let same = emitted.iter().zip(&expected).take_while(|(emitted, expected)| emitted == expected).count();
+    (emitted != expected).then(|| {
+        let next = &emitted[same..emitted.len().min(same + 3)];
+        format!("{} counts for {orders} orders; the first {same} are correct, followed by {next:?}", emitted.len())
     })
 }
 
@@ -267,18 +280,18 @@ fn fault(told: &[i64], rate: i64, orders: i64) -> Option<String> {
 pub(crate) fn write_rates(cluster: &dyn Servers) {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2_random");
-    let producer: BaseProducer = config.create().expect("a client can be made");
+    let producer: BaseProducer = config.create().expect("a client can be created");
     for number in 0..CUSTOMERS {
         let (key, value) = (customer(number), number.to_be_bytes());
         let record = BaseRecord::to("rates").key(&key).payload(&value[..]).timestamp(1);
         assert!(producer.send(record).is_ok(), "there is room");
     }
-    producer.flush(Duration::from_secs(30)).expect("the brokers take them");
+    producer.flush(Duration::from_secs(30)).expect("the records are delivered");
 }
 
 /// All emitted counts as pairs of customer and value, in order for each customer.
-pub(crate) fn told(cluster: &dyn Servers) -> Vec<(String, i64)> {
+pub(crate) fn emitted_counts(cluster: &dyn Servers) -> Vec<(String, i64)> {
     let records = admin::committed_pairs(cluster, "counts").into_iter();
     let number = |value: Vec<u8>| i64::from_be_bytes(value.try_into().expect("counts have eight bytes"));
-    records.map(|(key, value)| (String::from_utf8(key).expect("customers are texts"), number(value))).collect()
+    records.map(|(key, value)| (String::from_utf8(key).expect("the key is UTF-8"), number(value))).collect()
 }

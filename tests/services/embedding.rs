@@ -29,7 +29,7 @@ fn info(name: &'static str) -> ServiceInfo {
 }
 
 fn tokio(mut builder: Builder) -> Runtime {
-    builder.enable_all().build().expect("a runtime can be built")
+    builder.enable_all().build().expect("a runtime can be created")
 }
 
 async fn connect(config: Config) -> Result<Connected<Producer>, Error> {
@@ -43,31 +43,32 @@ async fn queue(producer: &Producer, count: i64) -> Result<(), SendError> {
 /// The application runs in a child process, so that it can inspect its own threads and signal handlers.
 pub(crate) fn several_services_share_a_process_and_leave_nothing_behind() {
     let (cluster, state) = (admin::cluster(), tempfile::tempdir().expect("a temporary directory can be created"));
-    counts::make_topics(&cluster);
+    counts::create_topics(&cluster);
     let variables = [("TOPOLOGY_STATE_DIR", &*state.path().to_string_lossy())];
     let mut application = Service::start("application", &cluster, &variables);
     application.wait_for("round done", 2);
-    assert_eq!(application.wait_end(), 0, "{}", application.said());
-    assert_eq!(application.said().trim(), "round done\nround done", "no tracing subscriber is installed");
+    assert_eq!(application.wait_exit(), 0, "{}", application.output());
+    assert_eq!(application.output().trim(), "round done\nround done", "no tracing subscriber is installed");
     let counts = admin::committed_pairs(&cluster, "counts");
     assert_eq!(i64::try_from(counts.len()), Ok(2 * ROUND * CUSTOMERS), "each count is written once");
 }
 
 /// Starts and stops a producer, two instances of a stateful processor and a consumer, on each kind of runtime.
-#[expect(clippy::print_stdout, reason = "the test waits for it")]
+#[expect(clippy::print_stdout, reason = "the test waits for this output")]
 pub(crate) fn application() -> ExitCode {
     let handled = || {
-        let status = std::fs::read_to_string("/proc/self/status").expect("it is readable");
-        let mask = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).expect("it is listed");
+        let status = std::fs::read_to_string("/proc/self/status").expect("/proc is readable");
+        let mask =
+            status.lines().find_map(|line| line.strip_prefix("SigCgt:")).expect("the status lists the handled signals");
         // The bits of SIGINT and SIGTERM.
-        u64::from_str_radix(mask.trim(), 16).expect("it is a mask") & 0x4002
+        u64::from_str_radix(mask.trim(), 16).expect("the mask is hexadecimal") & 0x4002
     };
     for (round, builder) in (0..).zip([Builder::new_current_thread(), Builder::new_multi_thread()]) {
         tokio(builder).block_on(async {
             count_orders(round).await.expect("the services work");
-            eventually("the threads of the services end", || {
+            eventually("the threads of the services exit", || {
                 let names = ["rdk:", "service\n", "producer", "consumer", "transactions", "changelogs", "end-offsets"];
-                let threads = std::fs::read_dir("/proc/self/task").expect("it is readable").flatten();
+                let threads = std::fs::read_dir("/proc/self/task").expect("/proc is readable").flatten();
                 let threads = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("comm")).ok());
                 let left: String = threads.filter(|thread| names.iter().any(|name| thread.starts_with(name))).collect();
                 if left.is_empty() { Ok(()) } else { Err(left) }
@@ -81,7 +82,7 @@ pub(crate) fn application() -> ExitCode {
 }
 
 async fn eventually(what: &'static str, check: impl FnMut() -> Result<(), String> + Send + 'static) {
-    tokio::task::spawn_blocking(move || poll::until(what, 45, check)).await.expect("it happens in time");
+    tokio::task::spawn_blocking(move || poll::until(what, 45, check)).await.expect("the condition holds in time");
 }
 
 async fn count_orders(round: i64) -> Result<(), Box<dyn std::error::Error>> {
@@ -92,14 +93,15 @@ async fn count_orders(round: i64) -> Result<(), Box<dyn std::error::Error>> {
     let seen: Arc<Mutex<BTreeSet<(String, i64)>>> = Arc::default();
     let collected = Arc::clone(&seen);
     let board = Consumer::new(info("board"), "board").topic(COUNTS, move |count, _| {
-        collected.lock().expect("no panic").insert((count.key, count.value / 1000));
+        collected.lock().expect("the lock is not poisoned").insert((count.key, count.value / 1000));
         async { Ok(()) }
     });
     let services = [checkout.service().clone(), counter("0")?, counter("1")?, board.spawn(config.clone())?];
-    let of_customer = |customer| (1..=ROUND).map(move |count| (format!("customer-{customer}"), round * ROUND + count));
-    let expected: BTreeSet<_> = (0..CUSTOMERS).flat_map(of_customer).collect();
+    let customer_counts =
+        |customer| (1..=ROUND).map(move |count| (format!("customer-{customer}"), round * ROUND + count));
+    let expected: BTreeSet<_> = (0..CUSTOMERS).flat_map(customer_counts).collect();
     eventually("the counts continue from the last round", move || {
-        let seen = seen.lock().expect("no panic");
+        let seen = seen.lock().expect("the lock is not poisoned");
         if *seen == expected { Ok(()) } else { Err(format!("{} counts", seen.len())) }
     })
     .await;
@@ -117,22 +119,22 @@ pub(crate) fn a_queued_record_is_delivered_or_reported() {
     admin::create(&cluster, "orders", 3, &[]);
     // Only a flush sends these records.
     let config = Config::new(&cluster.servers()).kafka("linger.ms", "60000");
-    let forgotten = tokio(Builder::new_current_thread()).block_on(async {
-        let checkout = connect(config.clone()).await.expect("it connects");
-        queue(&checkout, 100).await.expect("they are queued");
+    let outliving = tokio(Builder::new_current_thread()).block_on(async {
+        let checkout = connect(config.clone()).await.expect("the service connects");
+        queue(&checkout, 100).await.expect("the records are queued");
         checkout
     });
     let runtime = tokio(Builder::new_multi_thread());
-    assert!(forgotten.service().metrics().contains("produced_total{topic=\"orders\"} 100"), "the runtime waited");
-    let late = runtime.block_on(forgotten.queue(&ORDERS, Payload::Lent(&()), Payload::Lent("late")));
+    assert!(outliving.service().metrics().contains("produced_total{topic=\"orders\"} 100"), "the runtime waited");
+    let late = runtime.block_on(outliving.queue(&ORDERS, Payload::Lent(&()), Payload::Lent("late")));
     assert!(matches!(late, Err(SendError::Closed { .. })), "{late:?}");
-    assert_eq!(admin::committed_records(&cluster, "orders").len(), 100);
+    assert_eq!(admin::committed_values(&cluster, "orders").len(), 100);
 
     let refusal = RequestFault::api("Produce", Mishap::Fail { error: "TOPIC_AUTHORIZATION_FAILED".to_owned() });
-    cluster.inject(Fault::Requests(refusal)).expect("it is a fault");
+    cluster.inject(Fault::Requests(refusal)).expect("a fault can be injected");
     let lost = runtime.block_on(async {
-        let checkout = connect(config).await.expect("it connects");
-        queue(&checkout, 1).await.expect("it is queued");
+        let checkout = connect(config).await.expect("the service connects");
+        queue(&checkout, 1).await.expect("the record is queued");
         checkout.service().shutdown().await
     });
     assert!(lost.as_ref().is_err_and(|error| error.to_string().contains("orders")), "{lost:?}");
@@ -149,13 +151,13 @@ pub(crate) fn a_backlog_does_not_starve_the_application() {
         async { Ok(()) }
     });
     tokio(Builder::new_current_thread()).block_on(async {
-        let board = board.spawn(Config::new(&cluster.servers())).expect("it starts");
+        let board = board.spawn(Config::new(&cluster.servers())).expect("the service starts");
         let mut records = Vec::new();
         while records.len() < BACKLOG {
             let at_once = received.recv_many(&mut records, BACKLOG).await;
             assert!((1..1000).contains(&at_once), "the application waited for {at_once} records");
         }
-        board.shutdown().await.expect("it stops");
+        board.shutdown().await.expect("the service shuts down");
     });
 }
 
@@ -171,12 +173,12 @@ pub(crate) fn failures_reach_the_application() {
     admin::write(&cluster, "orders", 0, &["poison"]);
     let strict = || Consumer::new(info("strict"), "strict").topic(ORDERS, async |_, _| Err(HandlerError::reject("no")));
     assert!(strict().spawn(config.clone()).is_err_and(|error| error.to_string().contains("outside a Tokio runtime")));
-    let failed = runtime.block_on(async { strict().spawn(config) }).expect("it starts");
+    let failed = runtime.block_on(async { strict().spawn(config) }).expect("the service starts");
     let error = runtime.block_on(failed.stopped()).expect_err("the record stops it");
     assert!(error.to_string().contains("orders"), "{error}");
     assert_eq!(runtime.block_on(failed.ready()), Err(error));
     assert!(matches!(get(&runtime, &failed, "/health"), Err(ureq::Error::StatusCode(503))));
-    assert_eq!(admin::committed(&cluster, "strict", "orders", 0).unwrap_or(0), 0);
+    assert_eq!(admin::committed_offset(&cluster, "strict", "orders", 0).unwrap_or(0), 0);
 }
 
 /// Mounts the router of a service, and sends it a GET request.
@@ -195,16 +197,16 @@ pub(crate) fn an_outbox_relays_inside_an_application() {
     let connect = || service().connect(&url, Config::new(&cluster.servers()));
     assert!(tokio(Builder::new_current_thread()).block_on(connect()).is_err());
     let runtime = tokio(Builder::new_multi_thread());
-    let outbox = runtime.block_on(connect()).expect("it connects");
+    let outbox = runtime.block_on(connect()).expect("the service connects");
     runtime.block_on(async {
         outbox.create_tables().await.expect("the database is writable");
-        let mut transaction = outbox.database().begin().await.expect("it begins");
-        outbox.insert(&mut transaction, &ORDERS, &(), "first").await.expect("it is inserted");
-        transaction.commit().await.expect("it commits");
+        let mut transaction = outbox.database().begin().await.expect("a transaction begins");
+        outbox.insert(&mut transaction, &ORDERS, &(), "first").await.expect("the row is inserted");
+        transaction.commit().await.expect("the transaction commits");
     });
-    poll::until("the record is relayed", 60, || match admin::committed_records(&cluster, "orders") {
+    poll::until("the record is relayed", 60, || match admin::committed_values(&cluster, "orders") {
         records if records == ["first"] => Ok(()),
         records => Err(format!("{records:?}")),
     });
-    runtime.block_on(outbox.service().shutdown()).expect("it stops");
+    runtime.block_on(outbox.service().shutdown()).expect("the service shuts down");
 }

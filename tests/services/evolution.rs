@@ -21,7 +21,7 @@ use topology_tests::{poll, project};
 
 use crate::admin::{self, Servers};
 use crate::executables::{self, build};
-use crate::fleet::{Fleet, SESSION};
+use crate::fleet::{Fleet, SHORT_SESSION};
 use crate::kills::number;
 use crate::process::Service;
 
@@ -39,14 +39,14 @@ fn versions() -> &'static [Version; 2] {
     static BUILT: OnceLock<[Version; 2]> = OnceLock::new();
     BUILT.get_or_init(|| {
         [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {
-            let make = || {
+            let create = || {
                 let Version(folder) = Version::of(name, fields);
                 for (before, after) in edits::REORDERED.iter().filter(|_| name == "new") {
                     project::edit(&folder.join("topology.yaml"), before, after);
                 }
                 build(folder, &["tracker", "counter", "ledger", "ballot"])
             };
-            Version(project::once(&format!("services-evolution-{name}"), make))
+            Version(project::once(&format!("services-evolution-{name}"), create))
         })
     })
 }
@@ -62,8 +62,8 @@ impl Version {
         self.0.join(name)
     }
 
-    fn run(&self, words: &[&str]) -> Outcome {
-        executables::run(&self.0, words)
+    fn run(&self, arguments: &[&str]) -> Outcome {
+        executables::run(&self.0, arguments)
     }
 
     fn apply(&self, cluster: &dyn Servers) {
@@ -83,11 +83,15 @@ impl Version {
     }
 
     fn try_admin(&self, cluster: &dyn Servers, name: &str, arguments: &[&str]) -> (i32, String) {
-        let (mut command, state) = (Command::new(self.program(name)), tempfile::tempdir().expect("it can be created"));
-        let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("it is text"));
-        let mut process =
-            Service::start_command(command.arg("admin").args(arguments), cluster, &[SESSION[0], SESSION[1], state]);
-        (process.wait_end(), process.last_words())
+        let (mut command, state) =
+            (Command::new(self.program(name)), tempfile::tempdir().expect("a temporary directory can be created"));
+        let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("the path is UTF-8"));
+        let mut process = Service::start_command(
+            command.arg("admin").args(arguments),
+            cluster,
+            &[SHORT_SESSION[0], SHORT_SESSION[1], state],
+        );
+        (process.wait_exit(), process.final_output())
     }
 }
 
@@ -106,11 +110,11 @@ impl Visits {
             (format!("page-{}", self.1.u32(..pages)), self.1.u32(..5000))
         };
         let visits = (0..count).map(|_| visit()).collect();
-        self.write_these(cluster, visits);
+        self.write_visits(cluster, visits);
     }
 
     /// Writes visits, each a page and a visitor.
-    fn write_these(&mut self, cluster: &dyn Servers, visits: Vec<(String, u32)>) {
+    fn write_visits(&mut self, cluster: &dyn Servers, visits: Vec<(String, u32)>) {
         let mut config = ClientConfig::new();
         config
             .set("bootstrap.servers", cluster.servers())
@@ -136,22 +140,22 @@ impl Visits {
         program: impl Fn(usize) -> PathBuf,
     ) {
         self.write(cluster, 2000);
-        admin::wait_done(cluster, GROUP, "visits");
+        admin::wait_caught_up(cluster, GROUP, "visits");
         for kill in 0..kills {
             fleet.deploy(&program(kill));
-            let progress = || (0..4).map(|partition| admin::end(cluster, "counts", partition)).sum::<i64>();
+            let progress = || (0..4).map(|partition| admin::end_offset(cluster, "counts", partition)).sum::<i64>();
             let before = progress();
             self.write(cluster, 1000);
             poll::until("there are more results", 120, || {
-                if progress() > before { Ok(()) } else { Err(fleet.last_words()) }
+                if progress() > before { Ok(()) } else { Err(fleet.output_tails()) }
             });
             fleet.kill(kill % fleet.count());
             if kill % 2 == 0 {
-                admin::wait_done(cluster, GROUP, "visits");
+                admin::wait_caught_up(cluster, GROUP, "visits");
             }
         }
         self.write(cluster, 2000);
-        self.expect_results(cluster, || fleet.last_words());
+        self.expect_results(cluster, || fleet.output_tails());
     }
 
     /// Waits for the results of `tracker`.
@@ -192,7 +196,7 @@ pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
     old.apply(&kafka);
     let mut fleet = Fleet::start_program(&old.program("tracker"), 3, &kafka);
     visits.write(&kafka, 4000);
-    visits.expect_results(&kafka, || fleet.last_words());
+    visits.expect_results(&kafka, || fleet.output_tails());
     let plan = new.plan(&kafka);
     for stage in ["counts", "histories"] {
         assert!(
@@ -215,7 +219,7 @@ pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
     let version = |kill| if kill % 3 == 2 && kill + 3 < kills { old } else { new }.program("tracker");
     visits.write_with_kills(&kafka, &mut fleet, kills, version);
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
-    let log = fleet.end();
+    let log = fleet.stop();
     assert!(log.contains("converting state that was written with another schema"), "{log}");
     assert!(log.contains("the state has fields that this version does not know"), "{log}");
     assert!(!log.contains("stopped standby replicas"), "{log}");
@@ -228,14 +232,14 @@ pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
 
 /// Values precede their schema in a changelog that a release without recorded schemas has written, once a later release
 /// has started on it.
-pub(crate) fn values_before_their_schema_are_converted() {
+pub(crate) fn values_that_precede_their_schema_are_converted() {
     let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
     old.apply(&first);
     old.apply(&second);
     let fleet = Fleet::start_program(&old.program("tracker"), 1, &first);
     visits.write(&first, 3000);
-    visits.expect_results(&first, || fleet.last_words());
-    fleet.end();
+    visits.expect_results(&first, || fleet.output_tails());
+    fleet.stop();
     let copy = |topic: &str, is_chosen: &dyn Fn(&[u8]) -> bool| {
         let mut records = admin::committed_messages(&first, topic);
         records.retain(|record: &OwnedMessage| is_chosen(record.key().unwrap_or_default()));
@@ -248,9 +252,10 @@ pub(crate) fn values_before_their_schema_are_converted() {
 
     assert!(new.plan(&second).contains("Processor tracker will not start"));
     let state = tempfile::tempdir().expect("a temporary directory can be created");
-    let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("it is text"));
-    let mut refused = Service::start_program(&new.program("tracker"), &second, &[SESSION[0], SESSION[1], state]);
-    let (code, log) = (refused.wait_end(), refused.last_words());
+    let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("the path is UTF-8"));
+    let mut refused =
+        Service::start_program(&new.program("tracker"), &second, &[SHORT_SESSION[0], SHORT_SESSION[1], state]);
+    let (code, log) = (refused.wait_exit(), refused.final_output());
     assert!(code == 1 && log.contains("holds the state of another version of this flow"), "{code}: {log}");
 
     for topic in [CHANGELOG, HISTORIES] {
@@ -260,11 +265,11 @@ pub(crate) fn values_before_their_schema_are_converted() {
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
     for instance in 0..fleet.count() {
         visits.write(&second, 2000);
-        visits.expect_results(&second, || fleet.last_words());
+        visits.expect_results(&second, || fleet.output_tails());
         fleet.restart(instance);
     }
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
-    let log = fleet.end();
+    let log = fleet.stop();
     assert!(log.contains("from a standby replica") && !log.contains("stopped standby replicas"), "{log}");
 }
 
@@ -276,8 +281,8 @@ pub(crate) fn chunks_without_a_fingerprint_have_the_initial_schema() {
     old.apply(&second);
     let fleet = Fleet::start_program(&old.program("tracker"), 1, &first);
     visits.write(&first, 4000);
-    visits.expect_results(&first, || fleet.last_words());
-    fleet.end();
+    visits.expect_results(&first, || fleet.output_tails());
+    fleet.stop();
     let mut chunks = 0;
     for topic in [CHANGELOG, HISTORIES, "site-tracker-visitors-changelog", "counts", "visitors", "checks"] {
         let records = admin::committed_messages(&first, topic).into_iter().filter_map(|record| {
@@ -297,8 +302,8 @@ pub(crate) fn chunks_without_a_fingerprint_have_the_initial_schema() {
         let fleet = Fleet::start_program(&version.program("tracker"), 2, &second);
         (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
         visits.write(&second, 1000);
-        visits.expect_results(&second, || fleet.last_words());
-        let log = fleet.end();
+        visits.expect_results(&second, || fleet.output_tails());
+        let log = fleet.stop();
         assert!(!log.contains("stopped standby replicas"), "{log}");
     }
 }
@@ -307,12 +312,12 @@ pub(crate) fn an_aggregate_continues_with_a_new_schema() {
     let ([old, new], cluster) = (versions(), cluster());
     old.apply(&cluster);
     let vote = |version: &Version, votes: &[(&str, i64)]| {
-        let instance = Service::start_program(&version.program("ballot"), &cluster, &SESSION);
+        let instance = Service::start_program(&version.program("ballot"), &cluster, &SHORT_SESSION);
         instance.wait_ready();
         for (key, vote) in votes {
             assert_eq!(instance.post(&format!("/commands?key={key}"), &(*vote).into()).0, 200);
         }
-        instance.end_well();
+        instance.stop();
     };
     vote(old, &[("ada", 3), ("bob", 4)]);
     assert!(new.plan(&cluster).contains("Aggregate ballot will convert its state to the new schema"));

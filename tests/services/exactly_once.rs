@@ -12,7 +12,7 @@ use topology_tests::poll;
 
 use crate::admin::{self, Servers};
 use crate::fixtures::GATE;
-use crate::fleet::SESSION;
+use crate::fleet::SHORT_SESSION;
 use crate::load::Load;
 use crate::process::Service;
 
@@ -22,27 +22,27 @@ const KILLS: usize = 8;
 /// How often a copier is frozen.
 const FREEZES: usize = 4;
 
-pub(crate) fn an_output_is_seen_while_the_next_record_is_in_work() {
+pub(crate) fn output_is_committed_while_the_next_record_is_in_flight() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     admin::create(&cluster, "copies", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
-    let service = Service::start("patient once", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
+    let service = Service::start("patient once", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
     admin::write(&cluster, "orders", 0, &["quick", "wait"]);
     let copies_are = |expected: &[&str]| {
         poll::until("the copies are committed", 30, || {
-            let copies = admin::committed_records(&cluster, "copies");
-            if copies == expected { Ok(()) } else { Err(format!("{copies:?} {}", service.said())) }
+            let copies = admin::committed_values(&cluster, "copies");
+            if copies == expected { Ok(()) } else { Err(format!("{copies:?} {}", service.output())) }
         });
     };
     copies_are(&["quick"]);
-    std::fs::write(&gate, "").expect("the folder is writable");
+    std::fs::write(&gate, "").expect("the directory is writable");
     copies_are(&["quick", "wait"]);
-    assert_eq!(service.end(), 0);
+    assert_eq!(service.terminate(), 0);
 }
 
-pub(crate) fn a_copier_that_is_killed_again_and_again_copies_each_record_once() {
+pub(crate) fn a_repeatedly_killed_copier_copies_each_record_once() {
     // Each start waits until the session of the killed copier has expired.
     let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]);
     admin::create(&cluster, "orders", 4, &[]);
@@ -53,29 +53,29 @@ pub(crate) fn a_copier_that_is_killed_again_and_again_copies_each_record_once() 
     }
     let mut copied = 0;
     for kill in 0..KILLS {
-        let copier = Service::start("copier once", &cluster, &SESSION);
+        let copier = Service::start("copier once", &cluster, &SHORT_SESSION);
         // Kill the copier once it has made progress, after a delay that differs in each round.
-        copied = poll::until("it goes on", 60, || {
-            let now = admin::committed_records(&cluster, "copies").len();
-            if now > copied || now == RECORDS { Ok(now) } else { Err(copier.said()) }
+        copied = poll::until("the copier makes progress", 60, || {
+            let now = admin::committed_values(&cluster, "copies").len();
+            if now > copied || now == RECORDS { Ok(now) } else { Err(copier.output()) }
         });
         std::thread::sleep(Duration::from_millis(13 * kill as u64));
         drop(copier);
     }
-    let copier = Service::start("copier once", &cluster, &SESSION);
+    let copier = Service::start("copier once", &cluster, &SHORT_SESSION);
     poll::until("everything is copied", 60, || {
-        let now = admin::committed_records(&cluster, "copies").len();
-        if now >= RECORDS { Ok(()) } else { Err(format!("{now} {}", copier.said())) }
+        let now = admin::committed_values(&cluster, "copies").len();
+        if now >= RECORDS { Ok(()) } else { Err(format!("{now} {}", copier.output())) }
     });
-    assert_eq!(copier.end(), 0);
-    each_is_there_once(&cluster, "copies", &values);
+    assert_eq!(copier.terminate(), 0);
+    assert_exactly_once(&cluster, "copies", &values);
 }
 
-pub(crate) fn a_copier_that_was_frozen_while_another_took_over_doubles_nothing() {
+pub(crate) fn a_zombie_copier_writes_no_duplicates() {
     let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "500")]);
     admin::create(&cluster, "orders", 4, &[]);
     admin::create(&cluster, "copies", 4, &[]);
-    let load = Load::begin(&cluster, "orders", |number| format!("order-{number}"));
+    let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
     let short = [("TOPOLOGY_KAFKA_SESSION_TIMEOUT_MS", "1000"), ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200")];
     let start = |instance| {
         let environment = [short[0], short[1], ("TOPOLOGY_INSTANCE", instance)];
@@ -87,30 +87,30 @@ pub(crate) fn a_copier_that_was_frozen_while_another_took_over_doubles_nothing()
     for freeze in 0..FREEZES {
         let (frozen, other) = (&copiers[freeze % 2], &copiers[(freeze + 1) % 2]);
         let owns_all = "owns orders[0] orders[1] orders[2] orders[3]";
-        let before = other.said().matches(owns_all).count();
+        let before = other.output().matches(owns_all).count();
         frozen.signal(Signal::STOP);
         other.wait_for(owns_all, before + 1);
-        let taken = frozen.said().matches("owns orders").count();
+        let taken = frozen.output().matches("owns orders").count();
         frozen.signal(Signal::CONT);
         frozen.wait_for("owns orders", taken + 1);
     }
-    let written = load.end();
-    admin::wait_done(&cluster, "copiers", "orders");
+    let written = load.stop();
+    admin::wait_caught_up(&cluster, "copiers", "orders");
     for copier in copiers {
-        copier.end_well();
+        copier.stop();
     }
-    each_is_there_once(&cluster, "copies", &written);
+    assert_exactly_once(&cluster, "copies", &written);
 }
 
-pub(crate) fn a_copier_whose_transaction_timed_out_goes_on() {
+pub(crate) fn a_copier_recovers_from_a_transaction_timeout() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 4, &[]);
     admin::create(&cluster, "copies", 4, &[]);
-    let load = Load::begin(&cluster, "orders", |number| format!("order-{number}"));
+    let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
     let copier = Service::start("copier once", &cluster, &[]);
     copier.wait_for("owns orders", 1);
-    let copied = || admin::committed_records(&cluster, "copies").len();
-    poll::until("it copies", 30, || if copied() > 0 { Ok(()) } else { Err(copier.said()) });
+    let copied = || admin::committed_values(&cluster, "copies").len();
+    poll::until("the copier makes progress", 30, || if copied() > 0 { Ok(()) } else { Err(copier.output()) });
     // Simulate brokers that return after half a minute: the coordinator has aborted the open transaction, and fenced
     // its producer.
     let slow = RequestFault::api("EndTxn", Mishap::Delay { millis: 3_000 }).times(1);
@@ -118,51 +118,55 @@ pub(crate) fn a_copier_whose_transaction_timed_out_goes_on() {
     std::thread::sleep(Duration::from_secs(1));
     cluster.perform(Action::ShiftClock { millis: 60_000 }).expect("the clock can jump");
     let before = copied();
-    poll::until("it goes on", 60, || if copied() > before + 5_000 { Ok(()) } else { Err(copier.said()) });
-    let written = load.end();
-    admin::wait_done(&cluster, "copiers", "orders");
-    copier.end_well();
-    each_is_there_once(&cluster, "copies", &written);
+    poll::until(
+        "the copier makes progress",
+        60,
+        || if copied() > before + 5_000 { Ok(()) } else { Err(copier.output()) },
+    );
+    let written = load.stop();
+    admin::wait_caught_up(&cluster, "copiers", "orders");
+    copier.stop();
+    assert_exactly_once(&cluster, "copies", &written);
 }
 
-pub(crate) fn a_copier_that_has_lost_its_partitions_goes_on_at_once() {
+pub(crate) fn a_copier_recovers_promptly_after_losing_its_partitions() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 4, &[]);
     admin::create(&cluster, "copies", 4, &[]);
-    let load = Load::begin(&cluster, "orders", |number| format!("order-{number}"));
+    let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
     let copier = Service::start("copier once", &cluster, &[("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200")]);
-    let copied = || admin::committed_records(&cluster, "copies").len();
-    let goes_on = |from| {
-        poll::until("it copies", 30, || if copied() > from { Ok(()) } else { Err(copier.said()) });
+    let copied = || admin::committed_values(&cluster, "copies").len();
+    let wait_for_copies = |from| {
+        poll::until("the copier makes progress", 30, || if copied() > from { Ok(()) } else { Err(copier.output()) });
     };
-    goes_on(0);
+    wait_for_copies(0);
     // Many records are processed during a slow commit. When the session expires, they all belong to another member.
     let slow = RequestFault::api("EndTxn", Mishap::Delay { millis: 4_000 }).times(1);
     cluster.inject(Fault::Requests(slow)).expect("a fault can be injected");
     std::thread::sleep(Duration::from_secs(2));
     cluster.perform(Action::ShiftClock { millis: 15_000 }).expect("the clock can jump");
     copier.wait_for("partitions were lost", 1);
-    goes_on(copied() + 5_000);
-    let written = load.end();
-    admin::wait_done(&cluster, "copiers", "orders");
-    let said = copier.end_well();
-    let aborted = said.matches("a transaction was aborted").count();
-    assert!(aborted <= 2, "{aborted} transactions were aborted: {said}");
-    each_is_there_once(&cluster, "copies", &written);
+    wait_for_copies(copied() + 5_000);
+    let written = load.stop();
+    admin::wait_caught_up(&cluster, "copiers", "orders");
+    let log = copier.stop();
+    let aborted = log.matches("a transaction was aborted").count();
+    assert!(aborted <= 2, "{aborted} transactions were aborted: {log}");
+    assert_exactly_once(&cluster, "copies", &written);
 }
 
 /// A process has died during a commit, and the group rebalances before its transaction times out.
-pub(crate) fn copiers_that_wait_for_an_open_transaction_do_not_begin_anew() {
+pub(crate) fn copiers_wait_for_pending_offsets_instead_of_resetting() {
     let cluster = admin::cluster_with(&[("transaction.abort.timed.out.transaction.cleanup.interval.ms", "200")]);
     admin::create(&cluster, "orders", 4, &[]);
     admin::create(&cluster, "copies", 4, &[]);
     let mut written = Vec::new();
-    let mut copy_more = |word: &str| {
+    let mut copy_more = |prefix: &str| {
         for partition in 0..4 {
-            written.push(format!("{word}-{partition}"));
-            admin::write(&cluster, "orders", partition, &[&format!("{word}-{partition}")]);
+            written.push(format!("{prefix}-{partition}"));
+            admin::write(&cluster, "orders", partition, &[&format!("{prefix}-{partition}")]);
         }
-        admin::wait_done(&cluster, "copiers", "orders");
+        admin::wait_caught_up(&cluster, "copiers", "orders");
     };
     let start = |instance| {
         let environment = [("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200"), ("TOPOLOGY_INSTANCE", instance)];
@@ -170,63 +174,63 @@ pub(crate) fn copiers_that_wait_for_an_open_transaction_do_not_begin_anew() {
     };
     let copier = start("0");
     copy_more("early");
-    copier.end_well();
+    copier.stop();
 
-    let _dead = leave_positions_open(&cluster, Duration::from_secs(6));
+    let _dead = leave_offsets_pending(&cluster, Duration::from_secs(6));
     let first = start("0");
-    poll::until("it has joined", 30, || {
-        let said = first.said();
-        if said.contains("owns orders") || said.contains("still open") { Ok(()) } else { Err(said) }
+    poll::until("the copier has joined the group", 30, || {
+        let log = first.output();
+        if log.contains("owns orders") || log.contains("still open") { Ok(()) } else { Err(log) }
     });
     let copiers = [first, start("1")];
     copy_more("late");
     for copier in copiers {
-        copier.end_well();
+        copier.stop();
     }
-    each_is_there_once(&cluster, "copies", &written);
+    assert_exactly_once(&cluster, "copies", &written);
 }
 
 /// Adds the copiers' current offsets to a transaction that stays open until the broker aborts it after `timeout`.
-fn leave_positions_open(cluster: &dyn Servers, lasts: Duration) -> BaseProducer {
+fn leave_offsets_pending(cluster: &dyn Servers, timeout: Duration) -> BaseProducer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers());
-    let outsider: BaseConsumer = config.clone().set("group.id", "copiers").create().expect("a client can be made");
-    config.set("transactional.id", "dead").set("transaction.timeout.ms", lasts.as_millis().to_string());
-    let producer: BaseProducer = config.create().expect("a client can be made");
-    let mut positions = TopicPartitionList::new();
-    positions.add_partition_range("orders", 0, 3);
-    positions.set_all_offsets(Offset::Offset(1)).expect("it is an offset");
-    let group = outsider.group_metadata().expect("it has a group");
-    producer.init_transactions(lasts).and_then(|()| producer.begin_transaction()).expect("a transaction begins");
-    producer.send_offsets_to_transaction(&positions, &group, lasts).expect("the group has no members");
+    let outsider: BaseConsumer = config.clone().set("group.id", "copiers").create().expect("a client can be created");
+    config.set("transactional.id", "dead").set("transaction.timeout.ms", timeout.as_millis().to_string());
+    let producer: BaseProducer = config.create().expect("a client can be created");
+    let mut offsets = TopicPartitionList::new();
+    offsets.add_partition_range("orders", 0, 3);
+    offsets.set_all_offsets(Offset::Offset(1)).expect("the offset is valid");
+    let group = outsider.group_metadata().expect("the consumer has a group id");
+    producer.init_transactions(timeout).and_then(|()| producer.begin_transaction()).expect("a transaction begins");
+    producer.send_offsets_to_transaction(&offsets, &group, timeout).expect("the group has no members");
     producer
 }
 
-pub(crate) fn of_two_copiers_with_one_identity_the_later_stays() {
+pub(crate) fn a_newer_copier_with_the_same_instance_id_fences_the_older() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 4, &[]);
     admin::create(&cluster, "copies", 4, &[]);
-    let load = Load::begin(&cluster, "orders", |number| format!("order-{number}"));
+    let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
     let mut first = Service::start("copier once", &cluster, &[]);
     first.wait_for("owns orders", 1);
     let second = Service::start("copier once", &cluster, &[]);
-    assert_eq!(first.wait_end(), 1);
-    assert!(first.said().contains("fenced by a newer instance"), "{}", first.said());
-    let written = load.end();
-    admin::wait_done(&cluster, "copiers", "orders");
-    second.end_well();
-    each_is_there_once(&cluster, "copies", &written);
+    assert_eq!(first.wait_exit(), 1);
+    assert!(first.output().contains("fenced by a newer instance"), "{}", first.output());
+    let written = load.stop();
+    admin::wait_caught_up(&cluster, "copiers", "orders");
+    second.stop();
+    assert_exactly_once(&cluster, "copies", &written);
 }
 
 /// Asserts that a `read_committed` consumer sees each of `values` once, and no other value.
 #[track_caller]
-pub(crate) fn each_is_there_once(cluster: &dyn Servers, topic: &str, values: &[String]) {
+pub(crate) fn assert_exactly_once(cluster: &dyn Servers, topic: &str, values: &[String]) {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    for value in admin::committed_records(cluster, topic) {
+    for value in admin::committed_values(cluster, topic) {
         *counts.entry(value).or_default() += 1;
     }
     let lost: Vec<_> = values.iter().filter(|value| !counts.contains_key(*value)).collect();
-    let doubled: Vec<_> = counts.iter().filter(|(_, count)| **count > 1).collect();
-    let first = (lost.iter().take(5).collect::<Vec<_>>(), doubled.iter().take(5).collect::<Vec<_>>());
-    assert_eq!((lost.len(), doubled.len(), counts.len()), (0, 0, values.len()), "{topic}: {first:?}");
+    let duplicated: Vec<_> = counts.iter().filter(|(_, count)| **count > 1).collect();
+    let first = (lost.iter().take(5).collect::<Vec<_>>(), duplicated.iter().take(5).collect::<Vec<_>>());
+    assert_eq!((lost.len(), duplicated.len(), counts.len()), (0, 0, values.len()), "{topic}: {first:?}");
 }

@@ -13,15 +13,15 @@ pub(crate) fn build(folder: PathBuf, services: &[&str]) -> PathBuf {
     let _lock = project::build_lock();
     run(&folder, &["build"]).expect_code(0);
     for service in services {
-        fs::copy(artifacts().join("debug").join(service), folder.join(service)).expect("it was built");
+        fs::copy(artifacts().join("debug").join(service), folder.join(service)).expect("the executable was built");
     }
     folder
 }
 
 /// Runs a command that may build the project in `folder`.
-pub(crate) fn run(folder: &Path, words: &[&str]) -> Outcome {
+pub(crate) fn run(folder: &Path, arguments: &[&str]) -> Outcome {
     let (artifacts, shared) = (artifacts().display().to_string(), binary::target());
-    binary::run_with(folder, words, &[("CARGO_TARGET_DIR", &artifacts), ("CARGO_BUILD_BUILD_DIR", &shared)])
+    binary::run_with(folder, arguments, &[("CARGO_TARGET_DIR", &artifacts), ("CARGO_BUILD_BUILD_DIR", &shared)])
 }
 
 /// The target directory of these fixtures. It is separate because the examples run concurrently, and have services with

@@ -29,79 +29,82 @@ fn header<'a>(message: &'a OwnedMessage, name: &str) -> Option<&'a str> {
     std::str::from_utf8(found.value?).ok()
 }
 
-pub(crate) fn a_record_that_is_given_up_is_a_dead_letter_with_its_story() {
+pub(crate) fn a_dead_letter_has_its_origin_and_error_in_headers() {
     let cluster = cluster();
     admin::write(&cluster, "orders", 0, &["first", "reject this", "panic", "last"]);
     let service = Service::start("fragile", &cluster, &[]);
     service.wait_for("handled last at 0[3]", 1);
-    let letters = poll::until("both records are there", 60, || {
-        let letters = admin::read(&cluster, DEAD_LETTERS);
-        if letters.len() == 2 { Ok(letters) } else { Err(format!("{letters:?} {}", service.said())) }
+    let dead_letters = poll::until("both records are dead-lettered", 60, || {
+        let dead_letters = admin::read(&cluster, DEAD_LETTERS);
+        if dead_letters.len() == 2 { Ok(dead_letters) } else { Err(format!("{dead_letters:?} {}", service.output())) }
     });
-    let origin = |letter: &OwnedMessage| {
+    let origin = |record: &OwnedMessage| {
         let names = ["topic", "partition", "offset", "tries", "kind", "error", "service"];
-        names.map(|name| header(letter, &format!("topology-{name}")).unwrap_or_default().to_owned())
+        names.map(|name| header(record, &format!("topology-{name}")).unwrap_or_default().to_owned())
     };
-    assert_eq!(letters[0].payload(), Some(&b"reject this"[..]));
-    assert_eq!(origin(&letters[0]), ["orders", "0", "1", "1", "rejected", "no", "fragile"]);
+    assert_eq!(dead_letters[0].payload(), Some(&b"reject this"[..]));
+    assert_eq!(origin(&dead_letters[0]), ["orders", "0", "1", "1", "rejected", "no", "fragile"]);
     // A panic is retriable: there were two immediate attempts, and two more after a second.
-    assert_eq!(letters[1].payload(), Some(&b"panic"[..]));
-    assert_eq!(origin(&letters[1]), ["orders", "0", "2", "4", "panicked", "the handler panicked: boom", "fragile"]);
-    let metrics = service.get("/metrics").expect("it answers");
+    assert_eq!(dead_letters[1].payload(), Some(&b"panic"[..]));
+    assert_eq!(
+        origin(&dead_letters[1]),
+        ["orders", "0", "2", "4", "panicked", "the handler panicked: boom", "fragile"]
+    );
+    let metrics = service.get("/metrics").expect("the service responds");
     assert!(metrics.contains("topology_records_dead_total{topic=\"orders\"} 1\n"), "{metrics}");
-    assert_eq!(service.end(), 0);
+    assert_eq!(service.terminate(), 0);
 }
 
-pub(crate) fn a_record_is_tried_again_later_while_others_are_handled() {
+pub(crate) fn a_retry_topic_does_not_block_other_records() {
     let cluster = cluster();
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
-    let service = Service::start("fragile", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
+    let service = Service::start("fragile", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
     admin::write(&cluster, "orders", 0, &["when open", "last"]);
     service.wait_for("handled last at 0[1]", 1);
-    fs::write(&gate, "").expect("the folder is writable");
+    fs::write(&gate, "").expect("the directory is writable");
     // After the retry topic, the record still has its original partition and offset.
     service.wait_for("handled when open at 0[0]", 1);
     assert!(admin::read(&cluster, DEAD_LETTERS).is_empty());
-    assert_eq!(service.end(), 0);
+    assert_eq!(service.terminate(), 0);
 }
 
-pub(crate) fn a_dead_letter_that_is_sent_back_is_tried_again() {
+pub(crate) fn a_replayed_dead_letter_is_retried() {
     let cluster = cluster();
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
-    let service = Service::start("fragile", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
+    let service = Service::start("fragile", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
     admin::write(&cluster, "orders", 0, &["when open"]);
-    let letters = poll::until("it is given up", 60, || {
-        let letters = admin::read(&cluster, DEAD_LETTERS);
-        if letters.is_empty() { Err(service.said()) } else { Ok(letters) }
+    let dead_letters = poll::until("the record is dead-lettered", 60, || {
+        let dead_letters = admin::read(&cluster, DEAD_LETTERS);
+        if dead_letters.is_empty() { Err(service.output()) } else { Ok(dead_letters) }
     });
-    fs::write(&gate, "").expect("the folder is writable");
-    admin::copy(&cluster, &letters[..1], "fragile-retry");
+    fs::write(&gate, "").expect("the directory is writable");
+    admin::copy(&cluster, &dead_letters[..1], "fragile-retry");
     service.wait_for("handled when open at 0[0]", 1);
     // A record in the retry topic without origin headers is dead-lettered.
     admin::write(&cluster, "fragile-retry", 0, &["from nowhere"]);
-    poll::until("it is given up", 60, || {
-        let letters = admin::read(&cluster, DEAD_LETTERS);
-        let errors: Vec<_> = letters.iter().map(|letter| header(letter, "topology-error")).collect();
-        let is_told = errors.len() == 2
+    poll::until("the record is dead-lettered", 60, || {
+        let dead_letters = admin::read(&cluster, DEAD_LETTERS);
+        let errors: Vec<_> = dead_letters.iter().map(|record| header(record, "topology-error")).collect();
+        let is_reported = errors.len() == 2
             && errors[1].is_some_and(|error| error.starts_with("it lacks valid `topology-*` failure headers"));
-        if is_told { Ok(()) } else { Err(format!("{errors:?}")) }
+        if is_reported { Ok(()) } else { Err(format!("{errors:?}")) }
     });
-    assert_eq!(service.end(), 0);
+    assert_eq!(service.terminate(), 0);
 }
 
-pub(crate) fn a_service_for_which_everything_fails_waits() {
+pub(crate) fn the_circuit_breaker_trips_when_all_records_fail() {
     let cluster = cluster();
     admin::write(&cluster, "orders", 0, &["when open"; 100]);
     let service = Service::start("stubborn", &cluster, &[]);
-    let ready = service.ready_until("it says that everything fails", |ready| {
+    let ready = service.ready_until("the service reports that all records fail", |ready| {
         ready["reasons"][0].as_str().is_some_and(|reason| reason.starts_with("all records fail: "))
     });
     assert_eq!(ready["ready"], json!(false));
-    let moved = admin::end(&cluster, "fragile-retry-1s", 0);
+    let moved = admin::end_offset(&cluster, "fragile-retry-1s", 0);
     assert!((15..25).contains(&moved), "{moved} of 100 were sent to the retry topic");
-    assert_eq!(service.end(), 0);
+    assert_eq!(service.terminate(), 0);
 }
 
 pub(crate) fn poison_records_and_retry_topics_do_not_trip_the_circuit_breaker() {
@@ -109,35 +112,37 @@ pub(crate) fn poison_records_and_retry_topics_do_not_trip_the_circuit_breaker() 
     let producer: BaseProducer = ClientConfig::new()
         .set("bootstrap.servers", cluster.bootstrap_servers())
         .create()
-        .expect("a client can be made");
+        .expect("a client can be created");
     // The last records fail between successes, and then return from the retry topic consecutively.
     let values =
         [[&b"\xff"[..]; 40], [&b"reject"[..]; 40]].concat().into_iter().chain([&b"when open"[..], b"fine"].repeat(40));
     for value in values {
-        producer.send(BaseRecord::<[u8], [u8]>::to("orders").payload(value)).expect("there is room");
+        producer.send(BaseRecord::<[u8], [u8]>::to("orders").payload(value)).expect("the queue has room");
     }
-    producer.flush(Duration::from_secs(30)).expect("the cluster takes them");
+    producer.flush(Duration::from_secs(30)).expect("the records are delivered");
     let service = Service::start("stubborn", &cluster, &[]);
-    poll::until("all that fail are dead letters", 60, || {
-        let letters = admin::end(&cluster, DEAD_LETTERS, 0);
-        if letters == 120 { Ok(()) } else { Err(format!("{letters}: {}", service.said())) }
+    poll::until("all failing records are dead-lettered", 60, || {
+        let dead_letters = admin::end_offset(&cluster, DEAD_LETTERS, 0);
+        if dead_letters == 120 { Ok(()) } else { Err(format!("{dead_letters}: {}", service.output())) }
     });
-    assert!(!service.end_well().contains("all records fail"));
+    assert!(!service.stop().contains("all records fail"));
 }
 
-pub(crate) fn many_that_fail_at_a_time_wait_together() {
+pub(crate) fn the_circuit_breaker_holds_back_concurrent_failures() {
     let cluster = cluster();
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
     admin::write(&cluster, "orders", 0, &["when open"; 200]);
-    let service = Service::start("hasty", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
-    let given_up = || admin::read(&cluster, DEAD_LETTERS).len();
+    let service = Service::start("hasty", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
+    let count_dead_letters = || admin::read(&cluster, DEAD_LETTERS).len();
     // Despite the open circuit breaker, a record gets its last attempt after a pause.
-    poll::until("one is given up all the same", 60, || if given_up() >= 20 { Ok(()) } else { Err(service.said()) });
-    fs::write(&gate, "").expect("the folder is writable");
-    admin::wait_done(&cluster, "hasty", "orders");
-    let letters = given_up();
-    assert!(letters < 25, "{letters} of 200 were given up");
-    assert_eq!(service.said().matches("handled when open").count(), 200 - letters);
-    assert!(service.end_well().contains("records succeed again"));
+    poll::until("a record is dead-lettered despite the circuit breaker", 60, || {
+        if count_dead_letters() >= 20 { Ok(()) } else { Err(service.output()) }
+    });
+    fs::write(&gate, "").expect("the directory is writable");
+    admin::wait_caught_up(&cluster, "hasty", "orders");
+    let dead_letters = count_dead_letters();
+    assert!(dead_letters < 25, "{dead_letters} of 200 were dead-lettered");
+    assert_eq!(service.output().matches("handled when open").count(), 200 - dead_letters);
+    assert!(service.stop().contains("records succeed again"));
 }

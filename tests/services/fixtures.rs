@@ -1,5 +1,5 @@
 //! The services that this binary can run as, one for each role. They are written as generated services are.
-#![expect(clippy::print_stdout, reason = "a service says to the test what it does")]
+#![expect(clippy::print_stdout, reason = "services report to the test on stdout")]
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
@@ -61,14 +61,14 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "caller" => accounts::caller(info("caller")),
         "copier" => copier(info("copier")).run(),
         "copier once" => copier(info("copier")).exactly_once().run(),
-        "keeper once" => keeper(info("keeper"), Then::DeadLetter, Some("copiers-dead-letters")).run(),
-        "strict once" => keeper(info("strict"), Then::Stop, None).run(),
+        "keeper once" => strict_copier(info("keeper"), Then::DeadLetter, Some("copiers-dead-letters")).run(),
+        "strict once" => strict_copier(info("strict"), Then::Stop, None).run(),
         "biller" => Consumer::new(info("biller"), "billers").handler(COPIES, Biller).sink(INVOICES).run(),
         "biller once" => {
             Consumer::new(info("biller"), "billers-once").exactly_once().handler(COPIES, Biller).sink(INVOICES).run()
         }
         "patient once" => {
-            Consumer::new(info("patient"), "patient").exactly_once().handler(ORDERS, Patient).sink(COPIES).run()
+            Consumer::new(info("patient"), "patient").exactly_once().handler(ORDERS, WaitingCopier).sink(COPIES).run()
         }
         "scribe" => refusals::scribe(info("scribe")),
         "blocker" => ProducerService::new(info("blocker")).topic(ORDERS).run(async |producer, _| {
@@ -101,13 +101,14 @@ pub(crate) fn run(role: &str) -> ExitCode {
     }
 }
 
+/// Copies `orders` to `copies`, and skips records that fail.
 fn copier(info: ServiceInfo) -> Processor {
     let on_error = OnError { then: Then::Skip, ..OnError::default() };
     Processor::new(info, "copiers").on_error(on_error).source(ORDERS, copy).sink(COPIES)
 }
 
 /// An exactly-once copier that dead-letters a failed record or stops at it, instead of skipping it.
-fn keeper(info: ServiceInfo, then: Then, dead_letters: Option<&'static str>) -> Processor {
+fn strict_copier(info: ServiceInfo, then: Then, dead_letters: Option<&'static str>) -> Processor {
     let topics = FailureTopics { dead_letters, ..FailureTopics::default() };
     copier(info).exactly_once().on_error(OnError { then, ..OnError::default() }).failure_topics(topics)
 }
@@ -123,9 +124,9 @@ impl Handler<Nothing, Utf8> for Biller {
 }
 
 /// Copies each record, and hangs at some records as [`handle`] does.
-struct Patient;
+struct WaitingCopier;
 
-impl Handler<Nothing, Utf8> for Patient {
+impl Handler<Nothing, Utf8> for WaitingCopier {
     async fn handle(
         &self,
         message: Message<(), String>,
@@ -144,7 +145,7 @@ impl Handler<Nothing, Utf8> for Billing {
     async fn handle(&self, order: Message<(), String>, _: &Context, output: &mut Output) -> Result<(), HandlerError> {
         // The invoice of a failed attempt must be discarded.
         output.send(&INVOICES, &(), &order.value)?;
-        refuse(&order.value)
+        fail_on_request(&order.value)
     }
 }
 
@@ -154,13 +155,14 @@ async fn handle_slowly(_: Message<(), String>, _: Context) -> Result<(), Handler
     Ok(())
 }
 
+/// An at-least-once consumer with two retry topics and a dead-letter topic.
 fn fragile(info: ServiceInfo, backoff_max: Duration) -> Consumer {
     const TOPICS: FailureTopics = FailureTopics {
         retry: &[("fragile-retry", Duration::ZERO), ("fragile-retry-1s", Duration::from_secs(1))],
         dead_letters: Some("fragile-dead-letters"),
     };
     let on_error = OnError { retries: 1, backoff_min: Duration::from_millis(10), backoff_max, then: Then::DeadLetter };
-    Consumer::new(info, "fragile").on_error(on_error).failure_topics(TOPICS).topic(ORDERS, handle_if_possible)
+    Consumer::new(info, "fragile").on_error(on_error).failure_topics(TOPICS).topic(ORDERS, handle_or_fail)
 }
 
 /// An exactly-once consumer, whose retry and dead-letter records are transactional too.
@@ -180,19 +182,19 @@ fn hasty(info: ServiceInfo) -> Consumer {
     const TOPICS: FailureTopics = FailureTopics { retry: &[], dead_letters: Some("fragile-dead-letters") };
     let backoff = Duration::from_millis(10);
     let on_error = OnError { retries: 1, backoff_min: backoff, backoff_max: backoff, then: Then::DeadLetter };
-    let most = const { NonZeroUsize::new(16).unwrap() };
-    let consumer = Consumer::new(info, "hasty").on_error(on_error).failure_topics(TOPICS).concurrency(most);
-    consumer.topic(ORDERS, handle_if_possible)
+    let concurrency = const { NonZeroUsize::new(16).unwrap() };
+    let consumer = Consumer::new(info, "hasty").on_error(on_error).failure_topics(TOPICS).concurrency(concurrency);
+    consumer.topic(ORDERS, handle_or_fail)
 }
 
 /// Handles a record, unless its value requests a failure.
-async fn handle_if_possible(message: Message<(), String>, context: Context) -> Result<(), HandlerError> {
-    refuse(&message.value)?;
+async fn handle_or_fail(message: Message<(), String>, context: Context) -> Result<(), HandlerError> {
+    fail_on_request(&message.value)?;
     handle(message, context).await
 }
 
 /// Fails as the value requests: always, at random, or until the gate is open.
-fn refuse(value: &str) -> Result<(), HandlerError> {
+fn fail_on_request(value: &str) -> Result<(), HandlerError> {
     let is_open = || std::env::var(GATE).is_ok_and(|gate| Path::new(&gate).exists());
     match value {
         value if value.starts_with("reject") => Err(HandlerError::reject("no")),

@@ -10,7 +10,7 @@ use crate::admin::Servers;
 use crate::process::Service;
 
 /// A short session timeout, so that the group soon notices a dead member.
-pub(crate) const SESSION: [(&str, &str); 2] =
+pub(crate) const SHORT_SESSION: [(&str, &str); 2] =
     [("TOPOLOGY_KAFKA_SESSION_TIMEOUT_MS", "2000"), ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "400")];
 
 /// The running instances of a service, and the output of those that have exited.
@@ -19,7 +19,7 @@ pub(crate) struct Fleet {
     servers: String,
     variables: &'static [(&'static str, &'static str)],
     instances: Vec<Service>,
-    said: String,
+    output: String,
     /// The state directory, to which instances write snapshots on a graceful shutdown.
     state: TempDir,
 }
@@ -43,13 +43,13 @@ impl Fleet {
     }
 
     fn of(program: Program, count: usize, cluster: &dyn Servers) -> Self {
-        let state = tempfile::tempdir().expect("a temporary folder can be made");
+        let state = tempfile::tempdir().expect("a temporary directory can be created");
         let mut fleet = Self {
             program,
             servers: cluster.servers(),
             variables: cluster.variables(),
             instances: Vec::new(),
-            said: String::new(),
+            output: String::new(),
             state,
         };
         fleet.instances = (0..count).map(|instance| fleet.service(instance)).collect();
@@ -78,11 +78,11 @@ impl Fleet {
 
     /// Restarts the instances that have exited by themselves, as a supervisor does. Returns their number.
     pub(crate) fn supervise(&mut self) -> usize {
-        let ended: Vec<usize> = (0..self.count()).filter(|instance| self.instances[*instance].has_ended()).collect();
-        for instance in &ended {
+        let exited: Vec<usize> = (0..self.count()).filter(|instance| self.instances[*instance].has_exited()).collect();
+        for instance in &exited {
             self.kill(*instance);
         }
-        ended.len()
+        exited.len()
     }
 
     /// Replaces the executable that instances run from their next start on.
@@ -99,26 +99,28 @@ impl Fleet {
     pub(crate) fn restart(&mut self, instance: usize) {
         // SIGTERM would kill a process that has only just started and has no signal handler yet.
         self.instances[instance].wait_ready();
-        self.replace(instance, Service::end_well);
+        self.replace(instance, Service::stop);
     }
 
     /// Suspends an instance until the others own its partitions, and then resumes it.
     pub(crate) fn freeze(&self, instance: usize) {
-        let moves = || {
+        let assignments = || {
             let others = self.instances.iter().enumerate().filter(|(number, _)| *number != instance);
-            others.map(|(_, other)| other.said().matches(" owns ").count()).sum::<usize>()
+            others.map(|(_, other)| other.output().matches(" owns ").count()).sum::<usize>()
         };
         // Suspending an instance that has not joined the group would cause no rebalance.
         self.instances[instance].wait_ready();
-        let before = moves();
+        let before = assignments();
         self.instances[instance].signal(Signal::STOP);
-        poll::until("others take over", 60, || if moves() > before { Ok(()) } else { Err(self.last_words()) });
+        poll::until("other instances take over", 60, || {
+            if assignments() > before { Ok(()) } else { Err(self.output_tails()) }
+        });
         self.instances[instance].signal(Signal::CONT);
     }
 
     /// Kills all instances. Their state directory stays.
-    pub(crate) fn stop(&mut self) {
-        self.said.extend(self.instances.drain(..).map(Service::kill));
+    pub(crate) fn kill_all(&mut self) {
+        self.output.extend(self.instances.drain(..).map(Service::kill));
     }
 
     /// Starts `count` instances, after [`kill_all`](Self::kill_all).
@@ -127,29 +129,29 @@ impl Fleet {
     }
 
     /// Shuts all instances down gracefully. Returns the output of all instances, including earlier ones.
-    pub(crate) fn end(mut self) -> String {
-        let said: String = self.instances.drain(..).map(Service::end_well).collect();
-        self.said + &said
+    pub(crate) fn stop(mut self) -> String {
+        let output: String = self.instances.drain(..).map(Service::stop).collect();
+        self.output + &output
     }
 
     /// The last lines of output of each instance, newest first.
-    pub(crate) fn last_words(&self) -> String {
-        let said = self.instances.iter().map(Service::said);
-        said.map(|said| said.lines().rev().take(12).collect::<Vec<_>>().join("\n") + "\n--\n").collect()
+    pub(crate) fn output_tails(&self) -> String {
+        let output = self.instances.iter().map(Service::output);
+        output.map(|output| output.lines().rev().take(12).collect::<Vec<_>>().join("\n") + "\n--\n").collect()
     }
 
     fn replace(&mut self, instance: usize, end: impl FnOnce(Service) -> String) {
-        self.said += &end(self.instances.remove(instance));
+        self.output += &end(self.instances.remove(instance));
         self.instances.insert(instance, self.service(instance));
     }
 
     fn service(&self, instance: usize) -> Service {
         let number = instance.to_string();
-        let state = self.state.path().to_str().expect("it is text");
+        let state = self.state.path().to_str().expect("the path is UTF-8");
         // With this budget, stores on disk write a checkpoint every few commits.
         let memory = ("TOPOLOGY_STATE_MEMORY", "1MiB");
         let own = [("TOPOLOGY_INSTANCE", number.as_str()), ("TOPOLOGY_STATE_FOLDER", state), memory];
-        let environment = [&SESSION[..], &own, self.variables].concat();
+        let environment = [&SHORT_SESSION[..], &own, self.variables].concat();
         match &self.program {
             Program::Role(role) => Service::start(role, &self.servers, &environment),
             Program::Generated(program) => Service::start_program(program, &self.servers, &environment),

@@ -43,15 +43,15 @@ pub(crate) fn services_on_one_thread_see_their_own_settings() {
     admin::create(&cluster, "orders", 3, &[]);
     admin::create(&cluster, "copies", 3, &[]);
     let tokio = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    let tokio = tokio.expect("a runtime can be built");
+    let tokio = tokio.expect("a runtime can be created");
     let _entered = tokio.enter();
     let spawn =
         |factor| processor(factor).spawn(Config::new(&cluster.servers()).set("TOPOLOGY_SETTING_FACTOR", factor));
     assert!(spawn("many").is_err_and(|error| error.to_string().contains("FACTOR: expected an integer")));
-    let _services = ["2", "3"].map(|factor| spawn(factor).expect("it starts"));
+    let _services = ["2", "3"].map(|factor| spawn(factor).expect("the service starts"));
     (0..3).for_each(|partition| admin::write(&cluster, "orders", partition, &["tea"; 100]));
     poll::until("each service has used its own factor", 60, || {
-        let copies = admin::committed_records(&cluster, "copies");
+        let copies = admin::committed_values(&cluster, "copies");
         let counts = ["2", "3"].map(|factor| copies.iter().filter(|copy| *copy == factor).count());
         if counts == [300, 300] { Ok(()) } else { Err(format!("{counts:?}")) }
     });

@@ -5,15 +5,15 @@ use rustix::process::Signal;
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
-use crate::exactly_once::each_is_there_once;
+use crate::exactly_once::assert_exactly_once;
 use crate::fixtures::GATE;
 use crate::process::Service;
 
 const STOP: (&str, &str) = ("TOPOLOGY_ON_GAP", "stop");
 
 /// Writes `count` orders with the values `WORD-NUMBER`.
-fn write(cluster: &dyn Servers, partition: i32, word: &str, count: usize) -> Vec<String> {
-    let values: Vec<String> = (0..count).map(|number| format!("{word}-{number}")).collect();
+fn write(cluster: &dyn Servers, partition: i32, prefix: &str, count: usize) -> Vec<String> {
+    let values: Vec<String> = (0..count).map(|number| format!("{prefix}-{number}")).collect();
     admin::write(cluster, "orders", partition, &values.iter().map(String::as_str).collect::<Vec<_>>());
     values
 }
@@ -24,7 +24,7 @@ fn expect_gap(service: &Service, offsets: &str, count: usize) {
     service.ready_until("the gap is the last error", |ready| ready["last_error"].to_string().contains(&what));
     service.wait_for(&what, 1);
     let (metrics, series) =
-        (service.get("/metrics").expect("it answers"), "topology_records_lost_total{topic=\"orders\"}");
+        (service.get("/metrics").expect("the service responds"), "topology_records_lost_total{topic=\"orders\"}");
     assert!(metrics.lines().any(|line| line == format!("{series} {count}")), "{metrics}");
 }
 
@@ -35,8 +35,8 @@ pub(crate) fn deleted_records_are_reported(cluster: &dyn Servers) {
     let roles = [("reader", "readers"), ("copier once", "copiers")];
     for (role, group) in roles {
         let service = Service::start(role, cluster, &[]);
-        admin::wait_done(cluster, group, "orders");
-        assert!(!service.end_well().contains("were deleted"));
+        admin::wait_caught_up(cluster, group, "orders");
+        assert!(!service.stop().contains("were deleted"));
     }
     write(cluster, 0, "lost", 10);
     admin::truncate(cluster, "orders", 0, Offset::End);
@@ -45,59 +45,59 @@ pub(crate) fn deleted_records_are_reported(cluster: &dyn Servers) {
 
     write(cluster, 0, "left", 2);
     let mut strict = Service::start("copier once", cluster, &[STOP]);
-    assert_eq!(strict.wait_end(), 1);
+    assert_eq!(strict.wait_exit(), 1);
     strict.wait_for("`topology offsets reset copier --topic orders --partition 0 --to earliest`", 1);
-    assert_eq!(admin::committed(cluster, "copiers", "orders", 0), Some(5));
-    assert_eq!(admin::committed_records(cluster, "copies").len(), 5);
+    assert_eq!(admin::committed_offset(cluster, "copiers", "orders", 0), Some(5));
+    assert_eq!(admin::committed_values(cluster, "copies").len(), 5);
 
     let copier = Service::start("copier once", cluster, &[]);
-    admin::wait_done(cluster, "copiers", "orders");
+    admin::wait_caught_up(cluster, "copiers", "orders");
     reader.wait_for("handled left-1", 1);
     for service in [reader, copier] {
         expect_gap(&service, "5 to 14", 10);
-        service.end_well();
+        service.stop();
     }
 }
 
 pub(crate) fn records_deleted_under_a_running_service_are_reported() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
-    let folder = tempfile::tempdir().expect("a folder can be created");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
+    let reader = Service::start("reader", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
     admin::write(&cluster, "orders", 0, &["wait"]);
     // More records than the reader prefetches.
     write(&cluster, 0, "order", 29_999);
     reader.ready_until("the reader waits at the first record", |ready| ready["lag"] == 30_000);
     admin::truncate(&cluster, "orders", 0, Offset::Offset(29_990));
-    std::fs::write(&gate, "").expect("the folder is writable");
+    std::fs::write(&gate, "").expect("the directory is writable");
     reader.wait_for("at 0[29999]", 1);
-    let handled = reader.said().matches("handled ").count();
+    let handled = reader.output().matches("handled ").count();
     expect_gap(&reader, &format!("{} to 29989", handled - 10), 30_000 - handled);
 }
 
-pub(crate) fn deleted_transaction_markers_are_no_gap(cluster: &dyn Servers) {
+pub(crate) fn deleted_transaction_markers_are_not_a_gap(cluster: &dyn Servers) {
     for topic in ["orders", "copies", "invoices"] {
         admin::create(cluster, topic, 1, &[]);
     }
     write(cluster, 0, "order", 3);
     let copier = Service::start("copier once", cluster, &[]);
-    admin::wait_done(cluster, "copiers", "orders");
+    admin::wait_caught_up(cluster, "copiers", "orders");
     for (role, group) in [("biller", "billers"), ("biller once", "billers-once")] {
         let service = Service::start(role, cluster, &[STOP]);
         // The offset of the last marker is committed too.
-        admin::wait_done(cluster, group, "copies");
-        service.end_well();
+        admin::wait_caught_up(cluster, group, "copies");
+        service.stop();
     }
     admin::truncate(cluster, "copies", 0, Offset::End);
     write(cluster, 0, "later", 1);
-    admin::wait_done(cluster, "copiers", "orders");
+    admin::wait_caught_up(cluster, "copiers", "orders");
     for (role, group) in [("biller", "billers"), ("biller once", "billers-once")] {
         let service = Service::start(role, cluster, &[STOP]);
-        admin::wait_done(cluster, group, "copies");
-        service.end_well();
+        admin::wait_caught_up(cluster, group, "copies");
+        service.stop();
     }
-    copier.end_well();
+    copier.stop();
 }
 
 pub(crate) fn a_recreated_topic_is_processed_once(cluster: &dyn Servers) {
@@ -105,14 +105,15 @@ pub(crate) fn a_recreated_topic_is_processed_once(cluster: &dyn Servers) {
     admin::create(cluster, "copies", 1, &[]);
     let first = Service::start("copier once", cluster, &[]);
     let mut expected = Vec::new();
-    let mut copy = |word: &str, count: usize| {
-        (0..2).for_each(|partition| expected.extend(write(cluster, partition, &format!("{word}-{partition}"), count)));
+    let mut copy = |prefix: &str, count: usize| {
+        (0..2)
+            .for_each(|partition| expected.extend(write(cluster, partition, &format!("{prefix}-{partition}"), count)));
         first.signal(Signal::CONT);
         poll::until("the orders are copied", 60, || {
-            let copies = admin::committed_records(cluster, "copies");
-            if expected.iter().all(|order| copies.contains(order)) { Ok(()) } else { Err(first.said()) }
+            let copies = admin::committed_values(cluster, "copies");
+            if expected.iter().all(|order| copies.contains(order)) { Ok(()) } else { Err(first.output()) }
         });
-        admin::wait_done(cluster, "copiers", "orders");
+        admin::wait_caught_up(cluster, "copiers", "orders");
     };
     // The copier is frozen, so that it never sees the topic missing, and continues in the new topic at its old offsets.
     let recreate = || {
@@ -130,9 +131,9 @@ pub(crate) fn a_recreated_topic_is_processed_once(cluster: &dyn Servers) {
     let second = Service::start("copier once", cluster, &[("TOPOLOGY_INSTANCE", "1")]);
     second.wait_for("owns orders[", 1);
     copy("last", 1);
-    second.end_well();
-    first.end_well();
-    each_is_there_once(cluster, "copies", &expected);
+    second.stop();
+    first.stop();
+    assert_exactly_once(cluster, "copies", &expected);
 }
 
 pub(crate) fn a_shutdown_commits_no_offset_of_a_deleted_topic() {
@@ -140,21 +141,21 @@ pub(crate) fn a_shutdown_commits_no_offset_of_a_deleted_topic() {
     admin::create(&cluster, "orders", 1, &[]);
     write(&cluster, 0, "old", 10);
     let reader = Service::start("reader", &cluster, &[]);
-    admin::wait_done(&cluster, "readers", "orders");
+    admin::wait_caught_up(&cluster, "readers", "orders");
     reader.signal(Signal::STOP);
     admin::delete(&cluster, "orders");
     admin::create(&cluster, "orders", 1, &[]);
     reader.signal(Signal::TERM);
     reader.signal(Signal::CONT);
-    reader.end_well();
+    reader.stop();
     write(&cluster, 0, "new", 30);
     let reader = Service::start("reader", &cluster, &[]);
-    admin::wait_done(&cluster, "readers", "orders");
-    assert_eq!(reader.said().matches("handled new-").count(), 30);
+    admin::wait_caught_up(&cluster, "readers", "orders");
+    assert_eq!(reader.output().matches("handled new-").count(), 30);
 
     admin::delete(&cluster, "orders");
     reader
-        .ready_until("the deletion is a reason", |ready| ready["reasons"].to_string().contains("`orders` was deleted"));
+        .ready_until("the deletion is reported", |ready| ready["reasons"].to_string().contains("`orders` was deleted"));
 }
 
 pub(crate) fn the_log_start_offset_of_an_expired_partition_is_committed() {
@@ -166,15 +167,15 @@ pub(crate) fn the_log_start_offset_of_an_expired_partition_is_committed() {
     let services = ["reader", "copier once"].map(|role| Service::start(role, &cluster, &[STOP]));
     let both_commit = |offset| {
         poll::until(&format!("offset {offset} is committed"), 60, || {
-            let committed = ["readers", "copiers"].map(|group| admin::committed(&cluster, group, "orders", 0));
+            let committed = ["readers", "copiers"].map(|group| admin::committed_offset(&cluster, group, "orders", 0));
             if committed == [Some(offset); 2] { Ok(()) } else { Err(format!("{committed:?}")) }
         });
     };
     both_commit(20);
     write(&cluster, 0, "later", 1);
     both_commit(21);
-    assert_eq!(admin::committed_records(&cluster, "copies").len(), 1);
+    assert_eq!(admin::committed_values(&cluster, "copies").len(), 1);
     for service in services {
-        assert!(!service.end_well().contains("were deleted"));
+        assert!(!service.stop().contains("were deleted"));
     }
 }

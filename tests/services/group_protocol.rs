@@ -34,9 +34,9 @@ impl Servers for OptedIn {
 pub(crate) fn counts_are_exact_through_rebalances_on_the_newest_kafka() {
     let kafka = Kafka::newest(&SHORT_SESSIONS);
     let mut cluster = OptedIn(kafka.servers());
-    counts::make_topics(&cluster);
+    counts::create_topics(&cluster);
     counts::write_rates(&cluster);
-    counts::survive("KIP-848", &mut cluster, ("counter", 3), 3, |round, _, counters, random| {
+    counts::run_kill_loop("KIP-848", &mut cluster, ("counter", 3), 3, |round, _, counters, random| {
         let instance = random.usize(..counters.count());
         match round % 3 {
             1 => counters.restart(instance),
@@ -59,9 +59,9 @@ pub(crate) fn operations_work_on_the_newest_kafka() {
         a_static_member_resumes_where_it_started,
         standalone::an_aggregate_is_verified_and_rebuilt,
         standalone::a_processor_is_replayed,
-        topics::new_partitions_are_counted_read_and_written,
-        topics::a_topic_made_anew_is_read_whole_and_committed,
-        topics::a_topic_made_anew_is_copied_once,
+        topics::new_partitions_are_consumed_and_count_in_the_lag,
+        topics::a_recreated_topic_is_read_in_full_and_committed,
+        topics::a_recreated_topic_is_copied_once,
         gaps::a_recreated_topic_is_processed_once,
         gaps::deleted_records_are_reported,
     ];
@@ -80,16 +80,17 @@ fn a_group_is_converted_and_seen_as_active(cluster: &dyn Servers) {
         ),
         cluster.servers(),
     );
-    let run = |words: &[&str]| binary::run(folder.path(), &[words, &["--bootstrap-servers", &servers]].concat());
+    let run =
+        |arguments: &[&str]| binary::run(folder.path(), &[arguments, &["--bootstrap-servers", &servers]].concat());
     run(&["apply", "--yes"]).expect_code(0);
     let classic = Service::start("reader", &servers, &[]);
     classic.wait_for("owns orders[0] orders[1]", 1);
     // One instance is assigned no partition, and must still be ready.
     let instances = ["1", "2", "3"].map(|number| Service::start("reader", cluster, &[("TOPOLOGY_INSTANCE", number)]));
     instances.iter().for_each(Service::wait_ready);
-    classic.end_well();
+    classic.stop();
     (0..2).for_each(|partition| admin::write(cluster, "orders", partition, &["tea"]));
-    admin::wait_done(cluster, "readers", "orders");
+    admin::wait_caught_up(cluster, "readers", "orders");
 
     let shown = run(&["offsets", "show", "readers", "--format", "json"]).expect_code(0).stdout;
     assert_eq!(shown.matches(r#""lag": 0"#).count().min(2), 2, "{shown}");
@@ -98,26 +99,26 @@ fn a_group_is_converted_and_seen_as_active(cluster: &dyn Servers) {
     assert!(refusal.contains("reader-1") && refusal.contains("reader-3"), "{refusal}");
     let destroyed = run(&["destroy", "--yes"]);
     assert!(destroyed.code != 0 && destroyed.transcript().contains("readers"), "{}", destroyed.transcript());
-    drop(instances.map(Service::end_well));
+    drop(instances.map(Service::stop));
     reset().expect_code(0);
     let classic = Service::start("reader", &servers, &[]);
     classic.wait_for("handled tea", 2);
-    classic.end_well();
+    classic.stop();
 }
 
 fn a_static_member_resumes_where_it_started(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
-    poll::until("the topic has a leader", 60, || admin::standing(cluster, "late", "orders"));
+    poll::until("the topic has a leader", 60, || admin::group_progress(cluster, "late", "orders"));
     admin::write(cluster, "orders", 0, &["before"]);
     let start = || Service::start("late", cluster, &[("TOPOLOGY_KAFKA_GROUP_INSTANCE_ID", "one")]);
     let first = start();
     first.wait_for("owns orders[0]", 1);
     start().wait_for("another member has this TOPOLOGY_KAFKA_GROUP_INSTANCE_ID", 1);
-    let log = first.end_well();
+    let log = first.stop();
     admin::write(cluster, "orders", 0, &["between"]);
     let second = start();
     second.wait_for("handled between", 1);
-    assert!(!(log + &second.end_well()).contains("handled before"));
+    assert!(!(log + &second.stop()).contains("handled before"));
 }
 
 pub(crate) fn variables_that_the_brokers_would_override_are_refused() {
@@ -129,7 +130,7 @@ pub(crate) fn variables_that_the_brokers_would_override_are_refused() {
         (("TOPOLOGY_KAFKA_GROUP_REMOTE_ASSIGNOR", "mine"), "`group.consumer.assignors`"),
     ] {
         let mut reader = Service::start("reader", &cluster, &[PROTOCOL, variable]);
-        assert_eq!(reader.wait_end(), 1);
+        assert_eq!(reader.wait_exit(), 1);
         reader.wait_for(help, 1);
     }
 }
@@ -138,6 +139,6 @@ pub(crate) fn a_cluster_without_the_protocol_stops_the_service() {
     let kafka = Kafka::single(&[("group.coordinator.rebalance.protocols", "classic")]);
     admin::create(&kafka, "orders", 1, &[]);
     let mut reader = Service::start("reader", &kafka, &[PROTOCOL]);
-    assert_eq!(reader.wait_end(), 1);
+    assert_eq!(reader.wait_exit(), 1);
     reader.wait_for("the cluster does not support the consumer rebalance protocol", 1);
 }

@@ -9,32 +9,38 @@ use crate::admin;
 use crate::fixtures::GATE;
 use crate::process::Service;
 
-pub(crate) fn a_handler_that_hangs_is_named_until_it_comes_back() {
+pub(crate) fn a_hanging_handler_is_reported_until_it_returns() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 2, &[]);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
-    let environment = [(GATE, gate.to_str().expect("it is text")), ("TOPOLOGY_STUCK_AFTER", "1s")];
+    let environment = [(GATE, gate.to_str().expect("the path is UTF-8")), ("TOPOLOGY_STUCK_AFTER", "1s")];
     let service = Service::start("reader", &cluster, &environment);
     service.wait_ready();
     admin::write(&cluster, "orders", 1, &["first", "wait", "last"]);
-    let ready = service.ready_until("the record is named", |ready| ready["stuck"][0]["seconds"].as_u64() >= Some(2));
+    let ready =
+        service.ready_until("the stuck record is reported", |ready| ready["stuck"][0]["seconds"].as_u64() >= Some(2));
     let stuck = &ready["stuck"][0];
     assert_eq!((&stuck["topic"], &stuck["partition"], &stuck["offset"]), (&json!("orders"), &json!(1), &json!(1)));
     assert_eq!(ready["ready"], false);
     let reason = ready["reasons"][0].as_str().unwrap_or_default();
     assert!(reason.starts_with("the record at orders[1] offset 1 has been in flight for "), "{ready}");
-    assert_eq!(service.said().matches("has been in flight for").count(), 1, "one line tells it: {}", service.said());
-    fs::write(&gate, "").expect("the folder is writable");
+    assert_eq!(
+        service.output().matches("has been in flight for").count(),
+        1,
+        "the record is logged once: {}",
+        service.output()
+    );
+    fs::write(&gate, "").expect("the directory is writable");
     service.wait_ready();
     service.wait_for("handled last", 1);
-    assert_eq!(service.end(), 0);
+    assert_eq!(service.terminate(), 0);
 }
 
-pub(crate) fn handlers_that_block_every_thread_are_named() {
+pub(crate) fn handlers_that_block_every_thread_are_reported() {
     let cluster = admin::cluster();
     let threads = std::thread::available_parallelism().map_or(4, |cores| cores.get().max(4));
-    let partitions = i32::try_from(threads + 2).expect("there are not so many cores");
+    let partitions = i32::try_from(threads + 2).expect("the count fits");
     admin::create(&cluster, "orders", partitions, &[]);
     let service = Service::start("reader", &cluster, &[("TOPOLOGY_STUCK_AFTER", "1s")]);
     service.wait_ready();
@@ -44,10 +50,10 @@ pub(crate) fn handlers_that_block_every_thread_are_named() {
     });
     assert!(service.get("/metrics").is_ok_and(|text| text.contains("topology_consumer_lag")));
     // The records in flight get 10 seconds to finish, and then the process exits anyway.
-    assert_eq!(service.end(), 0);
+    assert_eq!(service.terminate(), 0);
 }
 
-pub(crate) fn a_header_whose_name_is_no_text_is_handled_and_passed_on() {
+pub(crate) fn a_header_with_a_non_utf8_name_is_handled_and_forwarded() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     admin::create(&cluster, "copies", 1, &[]);
@@ -56,7 +62,11 @@ pub(crate) fn a_header_whose_name_is_no_text_is_handled_and_passed_on() {
     reader.wait_for("handled odd at 0[0] caf\u{FFFD}=None trace=Some([49])", 1);
     let copier = Service::start("copier", &cluster, &[]);
     poll::until("the copy has the same header", 60, || {
-        if latin1_header::is_in_partition(&cluster.addresses()[&1], "copies", 0) { Ok(()) } else { Err(copier.said()) }
+        if latin1_header::is_in_partition(&cluster.addresses()[&1], "copies", 0) {
+            Ok(())
+        } else {
+            Err(copier.output())
+        }
     });
-    assert_eq!((reader.end(), copier.end()), (0, 0));
+    assert_eq!((reader.terminate(), copier.terminate()), (0, 0));
 }

@@ -2,7 +2,7 @@
 //!
 //! `TOPOLOGY_TEST_KILLS` sets the number of kills on each cluster, and `TOPOLOGY_TEST_SEED` changes their order:
 //! `TOPOLOGY_TEST_KILLS=200 cargo test --package topology-tests --test services -- kills_lose`
-#![expect(clippy::print_stdout, reason = "a long run is made for its figures")]
+#![expect(clippy::print_stdout, reason = "a long run prints statistics")]
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,8 +13,8 @@ use fastrand::Rng;
 use topology_tests::{binary, poll};
 
 use crate::admin::{self, Servers};
-use crate::clusters::{self, Embedded, Mortal};
-use crate::exactly_once::each_is_there_once;
+use crate::clusters::{self, Embedded, Killable};
+use crate::exactly_once::assert_exactly_once;
 use crate::fleet::Fleet;
 use crate::load::Load;
 
@@ -25,17 +25,17 @@ const SERVICES: [(&str, &str); 3] = [("copier once", "copiers"), ("fragile", "fr
 const FRAGILE: &str = "fragile";
 const BILLING: &str = "billing";
 
-pub(crate) fn kills_lose_and_double_nothing_on_the_embedded_cluster() {
-    survive("the embedded cluster", Embedded::start(), 10);
+pub(crate) fn kills_lose_and_duplicate_nothing_on_the_embedded_cluster() {
+    run_kill_loop("the embedded cluster", Embedded::start(), 10);
 }
 
-pub(crate) fn kills_lose_and_double_nothing_on_apache_kafka() {
-    survive("Apache Kafka", clusters::apache(), 5);
+pub(crate) fn kills_lose_and_duplicate_nothing_on_apache_kafka() {
+    run_kill_loop("Apache Kafka", clusters::apache(), 5);
 }
 
 /// Kills at least `kills` processes under load. Asserts that no record is lost, and that exactly-once services
 /// duplicate no output, including dead letters.
-fn survive(name: &str, cluster: impl Mortal, kills: usize) {
+fn run_kill_loop(name: &str, cluster: impl Killable, kills: usize) {
     let (kills, seed) = (number("TOPOLOGY_TEST_KILLS", kills), number("TOPOLOGY_TEST_SEED", 11));
     for topic in ["orders", "copies", "invoices"] {
         admin::create(&cluster, topic, 6, &[]);
@@ -45,43 +45,43 @@ fn survive(name: &str, cluster: impl Mortal, kills: usize) {
         admin::create(&cluster, &format!("{}-1s", retry(group)), 3, &[]);
         admin::create(&cluster, &dead_letters(group), 1, &[]);
     }
-    let began = Instant::now();
-    let load = Load::begin(&cluster, "orders", order);
+    let start_time = Instant::now();
+    let load = Load::start(&cluster, "orders", order);
     let mut system = System::start(cluster);
     let mut random = Rng::with_seed(seed as u64);
-    let mut events = 1..;
-    while system.seen.services + system.seen.brokers < kills
-        && let Some(event) = events.next()
+    let mut rounds = 1..;
+    while system.disruptions.services + system.disruptions.brokers < kills
+        && let Some(round) = rounds.next()
     {
-        system.goes_on();
+        system.wait_for_progress();
         // The pause randomizes the moment of the kill.
         thread::sleep(Duration::from_millis(random.u64(..300)));
-        system.disturb(event, &mut random);
-        if event % 4 == 0 {
+        system.disrupt(round, &mut random);
+        if round % 4 == 0 {
             system.replay();
         }
     }
-    let seen = system.seen;
-    let fate = system.end(&load.end());
-    println!("{name}, seed {seed}, {seen}, {} s: {fate}", began.elapsed().as_secs());
+    let disruptions = system.disruptions;
+    let summary = system.audit(&load.stop());
+    println!("{name}, seed {seed}, {disruptions}, {} s: {summary}", start_time.elapsed().as_secs());
 }
 
 /// The numbers of kills and other disruptions so far.
 #[derive(Clone, Copy, Default)]
-struct Seen {
+struct Disruptions {
     services: usize,
     brokers: usize,
     /// Freezes and graceful restarts of services.
     others: usize,
     /// How often a service exited by itself.
-    gave_up: usize,
+    crashes: usize,
 }
 
-impl fmt::Display for Seen {
+impl fmt::Display for Disruptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { services, brokers, others, gave_up } = self;
+        let Self { services, brokers, others, crashes } = self;
         write!(f, "{services} kills of services and {brokers} of brokers, {others} freezes and restarts, ")?;
-        write!(f, "{gave_up} services ended by themselves")
+        write!(f, "{crashes} crashes")
     }
 }
 
@@ -89,63 +89,64 @@ impl fmt::Display for Seen {
 struct System<C> {
     cluster: C,
     fleets: [Fleet; 3],
-    seen: Seen,
+    disruptions: Disruptions,
 }
 
-impl<C: Mortal> System<C> {
+impl<C: Killable> System<C> {
     fn start(cluster: C) -> Self {
         let fleets = SERVICES.map(|(role, _)| Fleet::start(role, 2, &cluster));
-        Self { cluster, fleets, seen: Seen::default() }
+        Self { cluster, fleets, disruptions: Disruptions::default() }
     }
 
     /// Polls the cluster until `probe` succeeds, and restarts the services that exit meanwhile.
-    fn wait<T>(&mut self, what: &str, look: impl Fn(&C) -> Result<T, String>) -> T {
+    fn wait<T>(&mut self, what: &str, probe: impl Fn(&C) -> Result<T, String>) -> T {
         poll::until(what, 120, || {
-            self.seen.gave_up += self.fleets.iter_mut().map(Fleet::supervise).sum::<usize>();
-            let last_words = || self.fleets.iter().map(Fleet::last_words).collect::<String>();
-            look(&self.cluster).map_err(|seen| format!("{seen}\n{}", last_words()))
+            self.disruptions.crashes += self.fleets.iter_mut().map(Fleet::supervise).sum::<usize>();
+            let output_tails = || self.fleets.iter().map(Fleet::output_tails).collect::<String>();
+            probe(&self.cluster).map_err(|error| format!("{error}\n{}", output_tails()))
         })
     }
 
     /// Waits until the committed offsets of every group have advanced.
-    fn goes_on(&mut self) {
-        let position = |cluster: &C, group| admin::standing(cluster, group, "orders").map(|standing| standing.position);
-        let before = SERVICES.map(|(_, group)| self.wait("the cluster answers", |cluster| position(cluster, group)));
+    fn wait_for_progress(&mut self) {
+        let committed =
+            |cluster: &C, group| admin::group_progress(cluster, group, "orders").map(|progress| progress.committed);
+        let before = SERVICES.map(|(_, group)| self.wait("the cluster responds", |cluster| committed(cluster, group)));
         for ((_, group), before) in SERVICES.into_iter().zip(before) {
-            self.wait(&format!("`{group}` goes on"), |cluster| match position(cluster, group)? {
+            self.wait(&format!("`{group}` makes progress"), |cluster| match committed(cluster, group)? {
                 now if now > before => Ok(()),
-                now => Err(format!("it is at {now}")),
+                now => Err(format!("its committed offsets add up to {now}")),
             });
         }
     }
 
     /// Kills brokers in one round of five. In the other rounds, kills one instance of each service, or occasionally
     /// freezes or restarts it.
-    fn disturb(&mut self, event: usize, random: &mut Rng) {
-        if event % 5 == 2 {
+    fn disrupt(&mut self, round: usize, random: &mut Rng) {
+        if round % 5 == 2 {
             self.cluster.kill(random.usize(..3));
-            self.seen.brokers += 1;
+            self.disruptions.brokers += 1;
             return;
         }
         for fleet in &mut self.fleets {
-            let (instance, way) = (random.usize(..fleet.count()), random.usize(..10));
-            match way {
+            let (instance, action) = (random.usize(..fleet.count()), random.usize(..10));
+            match action {
                 0..8 => fleet.kill(instance),
                 8 => fleet.restart(instance),
                 _ => fleet.freeze(instance),
             }
-            *if way < 8 { &mut self.seen.services } else { &mut self.seen.others } += 1;
+            *if action < 8 { &mut self.disruptions.services } else { &mut self.disruptions.others } += 1;
         }
     }
 
     /// Replays the dead letters with `topology dlq replay`, as an operator would.
     fn replay(&mut self) {
         let servers = self.cluster.servers();
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
         for group in [FRAGILE, BILLING] {
-            self.wait(&format!("the dead letters of `{group}` are sent back"), |_| {
-                let words = ["dlq", "replay", group, "--bootstrap-servers", &servers];
-                let replayed = binary::run(folder.path(), &words);
+            self.wait(&format!("the dead letters of `{group}` are replayed"), |_| {
+                let arguments = ["dlq", "replay", group, "--bootstrap-servers", &servers];
+                let replayed = binary::run(folder.path(), &arguments);
                 if replayed.code == 0 { Ok(()) } else { Err(replayed.transcript()) }
             });
         }
@@ -154,14 +155,16 @@ impl<C: Mortal> System<C> {
     /// Waits until every record has been processed.
     fn settle(&mut self, written: &[String]) {
         // The order matters, because failed records move from each topic to the next.
-        let set_aside = ["orders", "fragile-retry", "fragile-retry-1s"].map(|topic| (FRAGILE, topic));
-        for (group, topic) in [("copiers", "orders"), (BILLING, "orders")].into_iter().chain(set_aside) {
-            self.wait(&format!("`{group}` is done with `{topic}`"), |cluster| admin::is_done(cluster, group, topic));
+        let retry_chain = ["orders", "fragile-retry", "fragile-retry-1s"].map(|topic| (FRAGILE, topic));
+        for (group, topic) in [("copiers", "orders"), (BILLING, "orders")].into_iter().chain(retry_chain) {
+            self.wait(&format!("`{group}` has no lag in `{topic}`"), |cluster| {
+                admin::check_caught_up(cluster, group, topic)
+            });
         }
         // Transaction markers follow the records in these retry topics, so the lag does not show that all records were
         // read.
-        self.wait("`billing` is done with what it has set aside", |cluster| {
-            let lost = Balance::of(cluster, BILLING, written, admin::committed_records(cluster, "invoices")).lost;
+        self.wait("`billing` has processed its retry topics", |cluster| {
+            let lost = Balance::of(cluster, BILLING, written, admin::committed_values(cluster, "invoices")).lost;
             if lost.is_empty() {
                 return Ok(());
             }
@@ -172,39 +175,40 @@ impl<C: Mortal> System<C> {
     }
 
     /// Waits until all records are processed, and accounts for each of them. Returns a summary.
-    fn end(mut self, written: &[String]) -> String {
+    fn audit(mut self, written: &[String]) -> String {
         self.settle(written);
-        let letters = [FRAGILE, BILLING].map(|group| admin::committed_records(&self.cluster, &dead_letters(group)));
+        let letters = [FRAGILE, BILLING].map(|group| admin::committed_values(&self.cluster, &dead_letters(group)));
         self.replay();
         for (group, letters) in [FRAGILE, BILLING].into_iter().zip(letters) {
-            let lost = Balance::new(admin::committed_records(&self.cluster, &retry(group)), letters).lost;
-            assert!(lost.is_empty(), "{} letters of `{group}` were not sent back: {:?}", lost.len(), first(&lost));
+            let lost = Balance::new(admin::committed_values(&self.cluster, &retry(group)), letters).lost;
+            assert!(lost.is_empty(), "{} dead letters of `{group}` were not replayed: {:?}", lost.len(), first(&lost));
         }
         self.settle(written);
 
         let Self { cluster, fleets: [copiers, handlers, billers], .. } = self;
-        copiers.end();
-        billers.end();
-        let handled = handled(&handlers.end());
-        each_is_there_once(&cluster, "orders", written);
-        each_is_there_once(&cluster, "copies", written);
-        let billed = Balance::of(&cluster, BILLING, written, admin::committed_records(&cluster, "invoices"));
+        copiers.stop();
+        billers.stop();
+        let handled = handled(&handlers.stop());
+        assert_exactly_once(&cluster, "orders", written);
+        assert_exactly_once(&cluster, "copies", written);
+        let billed = Balance::of(&cluster, BILLING, written, admin::committed_values(&cluster, "invoices"));
         let handled = Balance::of(&cluster, FRAGILE, written, handled);
-        let faults = [("billed", &billed.lost), ("billed once", &billed.doubled), ("handled", &handled.lost)];
+        let faults = [("billed", &billed.lost), ("billed once", &billed.duplicated), ("handled", &handled.lost)];
         for (what, faults) in faults {
             assert!(faults.is_empty(), "{} were not {what}: {:?}", faults.len(), first(faults));
         }
-        let count = |topic: String| admin::committed_records(&cluster, &topic).len();
-        let [once, least] = [BILLING, FRAGILE].map(|group| (count(dead_letters(group)), count(retry(group))));
+        let count = |topic: String| admin::committed_values(&cluster, &topic).len();
+        let [exactly_once, at_least_once] =
+            [BILLING, FRAGILE].map(|group| (count(dead_letters(group)), count(retry(group))));
         format!(
-            "{} records, none lost; exactly once: none doubled, nor of {} dead letters and {} replays; at least once: {} \
+            "{} records, none lost; exactly once: no duplicates, including {} dead letters and {} replays; at least once: {} \
              handled again, {} dead letters and {} replays",
             written.len(),
-            once.0,
-            once.1,
-            handled.doubled.len(),
-            least.0,
-            least.1
+            exactly_once.0,
+            exactly_once.1,
+            handled.duplicated.len(),
+            at_least_once.0,
+            at_least_once.1
         )
     }
 }
@@ -212,27 +216,27 @@ impl<C: Mortal> System<C> {
 /// The records that have fewer or more outcomes than inputs.
 struct Balance {
     lost: Vec<String>,
-    doubled: Vec<String>,
+    duplicated: Vec<String>,
 }
 
 impl Balance {
     /// The balance of a group with a dead-letter topic. A record is an input when it is written and whenever it is
     /// replayed. Its outcome is an output record or a dead letter.
     fn of(cluster: &dyn Servers, group: &str, written: &[String], outputs: Vec<String>) -> Self {
-        let letters = admin::committed_records(cluster, &dead_letters(group));
-        let replays = admin::committed_records(cluster, &retry(group));
+        let letters = admin::committed_values(cluster, &dead_letters(group));
+        let replays = admin::committed_values(cluster, &retry(group));
         Self::new(outputs.into_iter().chain(letters), replays.into_iter().chain(written.iter().cloned()))
     }
 
-    fn new(ends: impl IntoIterator<Item = String>, beginnings: impl IntoIterator<Item = String>) -> Self {
+    fn new(outcomes: impl IntoIterator<Item = String>, inputs: impl IntoIterator<Item = String>) -> Self {
         let mut counts: BTreeMap<String, i64> = BTreeMap::new();
-        ends.into_iter().for_each(|value| *counts.entry(value).or_default() += 1);
-        beginnings.into_iter().for_each(|value| *counts.entry(value).or_default() -= 1);
-        let (mut lost, mut doubled) = (Vec::new(), Vec::new());
+        outcomes.into_iter().for_each(|value| *counts.entry(value).or_default() += 1);
+        inputs.into_iter().for_each(|value| *counts.entry(value).or_default() -= 1);
+        let (mut lost, mut duplicated) = (Vec::new(), Vec::new());
         for (value, count) in counts.into_iter().filter(|(_, count)| *count != 0) {
-            if count < 0 { &mut lost } else { &mut doubled }.push(value);
+            if count < 0 { &mut lost } else { &mut duplicated }.push(value);
         }
-        Self { lost, doubled }
+        Self { lost, duplicated }
     }
 }
 
@@ -263,6 +267,6 @@ fn order(number: usize) -> String {
 }
 
 /// The values that handlers have printed as handled.
-fn handled(said: &str) -> Vec<String> {
-    said.lines().filter_map(|line| Some(line.strip_prefix("handled ")?.split_once(" at ")?.0.to_owned())).collect()
+fn handled(log: &str) -> Vec<String> {
+    log.lines().filter_map(|line| Some(line.strip_prefix("handled ")?.split_once(" at ")?.0.to_owned())).collect()
 }

@@ -20,13 +20,13 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_mins(3);
 
 /// A thread that produces records until it is stopped.
 pub(crate) struct Load {
-    is_over: Arc<AtomicBool>,
+    is_stopped: Arc<AtomicBool>,
     writer: JoinHandle<Vec<String>>,
 }
 
 impl Load {
     /// Starts to produce `value(0)`, `value(1)` and so on, at about a thousand records a second.
-    pub(crate) fn begin(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String) -> Self {
+    pub(crate) fn start(cluster: &dyn Servers, topic: &'static str, value: fn(usize) -> String) -> Self {
         Self::with_pause(cluster, topic, value, PAUSE)
     }
 
@@ -41,19 +41,19 @@ impl Load {
         config
             .set("message.timeout.ms", DELIVERY_TIMEOUT.as_millis().to_string())
             .set("reconnect.backoff.max.ms", "200");
-        let producer = config.create().expect("a client can be made");
-        let is_over = Arc::new(AtomicBool::new(false));
+        let producer = config.create().expect("a client can be created");
+        let is_stopped = Arc::new(AtomicBool::new(false));
         let writer = {
-            let is_over = Arc::clone(&is_over);
-            thread::spawn(move || write(&producer, topic, value, (pause, &is_over)))
+            let is_stopped = Arc::clone(&is_stopped);
+            thread::spawn(move || write(&producer, topic, value, (pause, &is_stopped)))
         };
-        Self { is_over, writer }
+        Self { is_stopped, writer }
     }
 
     /// Stops the producer, and returns all values once they are acknowledged.
-    pub(crate) fn end(self) -> Vec<String> {
-        self.is_over.store(true, Ordering::Relaxed);
-        self.writer.join().expect("the cluster takes all records")
+    pub(crate) fn stop(self) -> Vec<String> {
+        self.is_stopped.store(true, Ordering::Relaxed);
+        self.writer.join().expect("every record is acknowledged")
     }
 }
 
@@ -61,10 +61,10 @@ fn write(
     producer: &ThreadedProducer<DefaultProducerContext>,
     topic: &str,
     value: fn(usize) -> String,
-    (pause, is_over): (Duration, &AtomicBool),
+    (pause, is_stopped): (Duration, &AtomicBool),
 ) -> Vec<String> {
     let mut written = Vec::new();
-    while !is_over.load(Ordering::Relaxed) {
+    while !is_stopped.load(Ordering::Relaxed) {
         for _ in 0..BURST {
             let value = value(written.len());
             match producer.send(BaseRecord::<[u8], str>::to(topic).payload(&value)) {

@@ -78,17 +78,17 @@ macro_rules! test_cases {
 
 const TEST_CASES: &[&[TestCase]] = test_cases! {
     accounts as "" {
-        accounts_come_through_kills_on_the_embedded_cluster,
-        accounts_come_through_kills_on_apache_kafka,
-        accounts_do_not_begin_anew_when_their_changelog_is_lost,
-        an_instance_takes_back_nothing_in_partitions_that_it_has_given_up,
+        accounts_survive_kills_on_the_embedded_cluster,
+        accounts_survive_kills_on_apache_kafka,
+        accounts_are_not_reset_when_their_changelog_is_lost,
+        a_delayed_commit_does_not_rewind_revoked_partitions,
         a_command_whose_state_the_changelog_refuses_is_rejected,
-        commands_in_any_partition_reach_the_one_aggregate_of_their_key,
+        commands_in_any_partition_reach_the_aggregate_of_their_key,
     }
     #[cfg(feature = "tls")]
     acls as "" {
-        services_need_each_right_that_is_derived_and_no_other,
-        services_need_each_derived_right_on_apache_kafka,
+        derived_acls_are_necessary_and_sufficient_on_the_embedded_cluster,
+        derived_acls_are_necessary_and_sufficient_on_apache_kafka,
     }
     added_partitions as "added_partitions::" { the_old_partitions_keep_running }
     #[cfg(feature = "tls")]
@@ -111,27 +111,27 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     checkpoints as "checkpoints::" {
         deleted_offsets_are_recovered(&admin::cluster()),
-        offsets_that_are_moved_back_apply_nothing_twice,
-        inputs_that_are_recreated_meanwhile_are_read_from_their_beginning,
-        offsets_that_are_moved_ahead_skip_records,
+        rewound_offsets_apply_no_record_twice,
+        inputs_recreated_during_downtime_are_read_from_the_beginning,
+        advanced_offsets_skip_records,
         a_truncated_changelog_stops_the_service_until_a_replay(&admin::cluster()),
         a_deleted_or_recreated_changelog_stops_the_service_until_a_replay,
         state_without_a_checkpoint_is_adopted_only_with_its_offsets,
         a_flow_that_would_strand_results_stops_until_a_replay,
         a_flow_that_loses_its_only_store_stops_until_a_reset,
-        a_stage_that_returns_does_not_continue_with_its_old_state,
+        a_removed_and_restored_stage_does_not_reuse_its_old_state,
         a_removed_stage_is_detected_after_the_offsets_have_expired,
-        an_aggregate_survives_its_group_and_stops_for_its_changelog,
+        an_aggregate_survives_a_deleted_group_and_stops_on_a_lost_changelog,
         a_rebuild_includes_events_that_follow_an_open_transaction,
         lost_offsets_state_and_records_on_apache_kafka,
     }
-    commands as "" { a_command_in_protobuf_is_sent_as_json }
+    commands as "" { protobuf_commands_are_accepted_as_json }
     counts as "" {
-        counts_come_through_kills_on_the_embedded_cluster,
+        counts_survive_kills_on_the_embedded_cluster,
         corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt,
-        counts_come_through_kills_on_apache_kafka,
+        counts_survive_kills_on_apache_kafka,
         kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka,
-        counts_come_through_faults_of_the_cluster,
+        counts_survive_cluster_faults,
     }
     embedding as "embedding::" {
         several_services_share_a_process_and_leave_nothing_behind,
@@ -142,11 +142,11 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
     }
     evolution as "evolution::" {
         a_rolling_upgrade_converts_state_on_apache_kafka,
-        values_before_their_schema_are_converted,
+        values_that_precede_their_schema_are_converted,
         chunks_without_a_fingerprint_have_the_initial_schema,
         an_aggregate_continues_with_a_new_schema,
     }
-    evolution::edits as "evolution::" { an_edited_flow_is_right_or_refused_until_a_replay }
+    evolution::edits as "evolution::" { an_edited_flow_stays_correct_or_is_refused_until_a_replay }
     evolution::partitions as "evolution::" {
         state_follows_its_keys_into_added_partitions_on_apache_kafka,
         the_derived_acls_suffice_to_move_state,
@@ -158,27 +158,27 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_rolling_upgrade_converts_retracted_and_joined_rows_on_apache_kafka,
     }
     exactly_once as "" {
-        an_output_is_seen_while_the_next_record_is_in_work,
-        a_copier_that_is_killed_again_and_again_copies_each_record_once,
-        a_copier_that_was_frozen_while_another_took_over_doubles_nothing,
-        a_copier_that_has_lost_its_partitions_goes_on_at_once,
-        copiers_that_wait_for_an_open_transaction_do_not_begin_anew,
-        of_two_copiers_with_one_identity_the_later_stays,
-        a_copier_whose_transaction_timed_out_goes_on,
+        output_is_committed_while_the_next_record_is_in_flight,
+        a_repeatedly_killed_copier_copies_each_record_once,
+        a_zombie_copier_writes_no_duplicates,
+        a_copier_recovers_promptly_after_losing_its_partitions,
+        copiers_wait_for_pending_offsets_instead_of_resetting,
+        a_newer_copier_with_the_same_instance_id_fences_the_older,
+        a_copier_recovers_from_a_transaction_timeout,
     }
     exit_codes as "" {
-        a_setting_that_is_not_understood_ends_a_service,
-        a_reader_that_was_fenced_ends,
-        an_instance_that_is_back_in_time_has_its_partitions_again,
-        a_writer_that_the_cluster_rejects_for_good_ends,
+        invalid_settings_stop_a_service,
+        a_fenced_consumer_exits,
+        a_static_member_that_rejoins_in_time_retains_its_partitions,
+        a_producer_exits_on_a_fatal_authorization_error,
     }
     failures as "" {
-        a_record_that_is_given_up_is_a_dead_letter_with_its_story,
-        a_record_is_tried_again_later_while_others_are_handled,
-        a_dead_letter_that_is_sent_back_is_tried_again,
-        a_service_for_which_everything_fails_waits,
+        a_dead_letter_has_its_origin_and_error_in_headers,
+        a_retry_topic_does_not_block_other_records,
+        a_replayed_dead_letter_is_retried,
+        the_circuit_breaker_trips_when_all_records_fail,
         poison_records_and_retry_topics_do_not_trip_the_circuit_breaker,
-        many_that_fail_at_a_time_wait_together,
+        the_circuit_breaker_holds_back_concurrent_failures,
     }
     flow_settings as "flow_settings::" {
         unit_tests_use_defaults_or_given_settings,
@@ -190,7 +190,7 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         the_log_start_offset_of_an_expired_partition_is_committed,
         deleted_records_are_reported(&admin::cluster()),
         records_deleted_under_a_running_service_are_reported,
-        deleted_transaction_markers_are_no_gap(&admin::cluster()),
+        deleted_transaction_markers_are_not_a_gap(&admin::cluster()),
         a_recreated_topic_is_processed_once(&admin::cluster()),
     }
     group_protocol as "group_protocol::" {
@@ -201,57 +201,57 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_cluster_without_the_protocol_stops_the_service,
     }
     handlers as "" {
-        a_handler_that_hangs_is_named_until_it_comes_back,
-        handlers_that_block_every_thread_are_named,
-        a_header_whose_name_is_no_text_is_handled_and_passed_on,
+        a_hanging_handler_is_reported_until_it_returns,
+        handlers_that_block_every_thread_are_reported,
+        a_header_with_a_non_utf8_name_is_handled_and_forwarded,
     }
     kills as "" {
-        kills_lose_and_double_nothing_on_the_embedded_cluster,
-        kills_lose_and_double_nothing_on_apache_kafka,
+        kills_lose_and_duplicate_nothing_on_the_embedded_cluster,
+        kills_lose_and_duplicate_nothing_on_apache_kafka,
     }
     late_requests as "late_requests::" {
         a_late_commit_cannot_end_a_later_transaction,
-        two_hundred_late_commits_double_nothing_on_apache_kafka,
+        two_hundred_late_commits_duplicate_nothing_on_apache_kafka,
         a_torn_transaction_stops_the_service,
     }
     #[cfg(feature = "tls")]
     networks as "networks::" {
         commands_accept_the_broker_certificates_that_services_accept,
         a_renewed_ca_is_trusted_without_a_restart,
-        errors_name_the_proxy_and_loopback_needs_none,
+        errors_name_the_proxy_and_loopback_bypasses_it,
         a_service_raises_its_limit_of_open_files,
     }
     other_clients as "" {
-        a_record_of_ten_megabytes_passes_and_one_without_its_key_does_not,
-        kcat_finds_the_traceparent_that_it_wrote_behind_two_services,
+        a_ten_megabyte_record_is_copied_and_a_keyless_one_is_skipped,
+        kcat_reads_its_traceparent_back_after_two_services,
     }
     outbox as "" {
-        what_is_committed_in_postgres_comes_once_and_in_order,
-        an_outbox_in_postgres_says_what_it_waits_for_and_goes_on,
-        a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved,
-        reordering_the_topics_of_an_outbox_in_postgres_doubles_nothing,
+        rows_committed_in_postgres_are_relayed_once_and_in_order,
+        an_outbox_in_postgres_reports_outages_and_recovers,
+        a_relay_frozen_in_a_postgres_transaction_is_replaced,
+        reordering_the_topics_of_an_outbox_in_postgres_duplicates_nothing,
         an_outbox_in_postgres_works_through_pgbouncer,
-        what_is_committed_in_sqlite_comes_once_and_in_order,
+        rows_committed_in_sqlite_are_relayed_once_and_in_order,
     }
     outbox as "late_requests::" { an_outbox_relay_fences_its_late_commits }
     purge as "" { a_refused_purge_of_a_repartition_topic_is_reported }
     queueing as "" {
-        what_is_queued_arrives_as_it_was_given,
+        queued_records_retain_their_order_headers_and_timestamps,
         a_queued_record_that_is_lost_is_reported,
     }
     record_sizes as "" {
-        records_of_a_refused_batch_are_written_but_for_the_one_too_large,
-        records_may_be_as_large_as_their_topic_says,
-        a_lower_limit_costs_only_the_records_above_it(&admin::cluster()),
-        a_record_above_the_limit_is_given_up_in_a_transaction,
-        records_close_to_the_limit_do_not_hold_up_a_transaction,
+        only_the_oversized_record_of_a_refused_batch_fails,
+        records_may_be_as_large_as_their_topic_allows,
+        a_lowered_limit_fails_only_the_records_above_it(&admin::cluster()),
+        an_oversized_record_is_dead_lettered_in_a_transaction,
+        records_close_to_the_limit_do_not_block_a_transaction,
     }
     recovery as "" {
-        a_copier_that_is_fenced_again_and_again_goes_on,
-        a_copier_whose_end_txn_times_out_goes_on,
+        a_copier_recovers_from_repeated_fencing,
+        a_copier_recovers_from_end_txn_timeouts,
         a_copier_reconnects_after_metadata_without_brokers,
-        services_say_that_their_broker_hangs_and_end_in_time,
-        a_producer_that_blocks_its_thread_ends_in_time_and_reports_its_lost_record,
+        services_report_a_hanging_broker_and_shut_down_in_time,
+        a_producer_that_blocks_its_thread_exits_in_time_and_reports_its_lost_record,
         a_service_whose_fetches_fail_is_not_ready,
     }
     refusals as "" {
@@ -259,27 +259,27 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         refusals_fail_only_their_records_on_apache_kafka,
         a_refused_timestamp_fails_only_its_record(&admin::cluster()),
         state_that_outgrows_its_changelog_fails_only_its_record(&admin::cluster()),
-        a_record_too_large_for_the_dead_letters_loses_only_its_value,
+        an_oversized_dead_letter_loses_only_its_value,
     }
     replays as "" {
-        a_replay_that_nobody_waits_for_changes_nothing_and_another_one_does,
+        a_replay_replaces_state_only_after_confirmation,
         an_admin_error_is_a_reply_only_if_the_cli_accepts_one,
     }
     #[cfg(feature = "tls")]
     scram as "" { services_work_over_tls_with_scram }
     #[cfg(feature = "tls")]
-    secrets as "secrets::" { a_marker_appears_nowhere }
-    slow_handler as "" { a_handler_slower_than_the_stream_keeps_its_memory_and_its_partitions }
+    secrets as "secrets::" { no_secret_appears_in_any_output }
+    slow_handler as "" { a_slow_handler_has_bounded_memory_and_retains_its_partitions }
     tokens as "tokens::" { state_and_commands_need_the_token }
     topics as "" {
-        records_that_are_deleted_before_they_are_read_are_passed_over(&admin::cluster()),
-        records_that_are_deleted_under_a_transaction_are_passed_over(&admin::cluster()),
-        new_partitions_are_counted_read_and_written(&admin::cluster()),
-        what_waits_behind_a_full_queue_is_counted,
-        a_topic_that_is_gone_stays_gone,
-        a_topic_made_anew_is_read_whole_and_committed(&admin::cluster()),
-        a_topic_made_anew_is_copied_once(&admin::cluster()),
-        who_begins_at_the_end_says_so_and_misses_no_new_partition,
+        a_consumer_skips_records_deleted_before_it_reads_them(&admin::cluster()),
+        an_exactly_once_consumer_skips_deleted_records(&admin::cluster()),
+        new_partitions_are_consumed_and_count_in_the_lag(&admin::cluster()),
+        lag_includes_records_behind_a_full_fetch_queue,
+        services_never_auto_create_a_topic,
+        a_recreated_topic_is_read_in_full_and_committed(&admin::cluster()),
+        a_recreated_topic_is_copied_once(&admin::cluster()),
+        starting_at_latest_is_logged_and_misses_no_new_partition,
         topics_change_under_services_on_apache_kafka,
     }
     traces as "traces::" {
@@ -288,9 +288,9 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_failing_collector_never_blocks_records(&traces::Receiver::start()),
         spans_pass_through_jaeger,
     }
-    watermarks::backlog as "watermarks::" { a_day_of_backlog_has_the_results_of_a_batch_on_apache_kafka }
+    watermarks::backlog as "watermarks::" { a_day_of_backlog_matches_a_batch_computation_on_apache_kafka }
     watermarks::disk as "watermarks::" {
-        state_on_disk_survives_kills_and_damage_on_apache_kafka,
+        state_on_disk_survives_kills_and_corruption_on_apache_kafka,
         an_unusable_state_directory_stops_the_service,
     }
     watermarks::inputs as "watermarks::" {
@@ -301,11 +301,11 @@ const TEST_CASES: &[&[TestCase]] = test_cases! {
         a_partition_that_is_added_while_running_loses_nothing,
         a_short_producer_delay_closes_a_window_within_a_second,
     }
-    watermarks::manifest as "watermarks::" { tests_of_the_manifest_run_on_real_partitions }
+    watermarks::manifest as "watermarks::" { manifest_tests_run_on_the_declared_partitions }
     watermarks::producers as "watermarks::producers::" {
         batching_and_a_fast_clock_make_no_record_late_on_the_embedded_cluster,
         batching_and_a_fast_clock_make_no_record_late_on_apache_kafka,
-        a_quiet_partition_follows_its_peers,
+        an_idle_partition_follows_the_watermark_of_its_peers,
         a_tombstone_takes_effect_no_later_than_the_next_row,
         overlapping_transactions_of_a_table_delay_a_lookup_and_are_reported,
         the_idle_timeout_runs_while_a_table_is_updated,

@@ -79,7 +79,7 @@ impl Identity {
     /// The certificate and the private key.
     fn pem(&self) -> [String; 2] {
         [self.certificate.to_pem(), self.key.private_key_to_pem_pkcs8()]
-            .map(|pem| String::from_utf8(pem.expect("it can be encoded")).expect("PEM is ASCII"))
+            .map(|pem| String::from_utf8(pem.expect("PEM encoding succeeds")).expect("PEM is ASCII"))
     }
 
     fn tls(&self) -> Tls {
@@ -91,9 +91,13 @@ impl Identity {
     /// request.
     fn serve(&self) -> (u16, Receiver<()>) {
         let mut acceptor = SslAcceptor::mozilla_intermediate_v5(SslMethod::tls()).expect("OpenSSL works");
-        acceptor.set_certificate(&self.certificate).and(acceptor.set_private_key(&self.key)).expect("they match");
+        acceptor
+            .set_certificate(&self.certificate)
+            .and(acceptor.set_private_key(&self.key))
+            .expect("the key matches the certificate");
         let (acceptor, listener) = (acceptor.build(), TcpListener::bind("127.0.0.1:0").expect("a port is free"));
-        let (port, (sender, requests)) = (listener.local_addr().expect("it is bound").port(), mpsc::channel());
+        let (port, (sender, requests)) =
+            (listener.local_addr().expect("the listener is bound").port(), mpsc::channel());
         thread::spawn(move || {
             for mut stream in listener.incoming().flatten().filter_map(|socket| acceptor.accept(socket).ok()) {
                 stream.read_exact(&mut [0]).ok().and_then(|()| sender.send(()).ok());
@@ -138,10 +142,10 @@ pub(crate) fn commands_accept_the_broker_certificates_that_services_accept() {
     let cluster = cluster.start().expect("a cluster starts");
     let security = "protocol: sasl_ssl, mechanism: scram-sha-512, username: ada, password: pw, cert_file: own.pem, key_file: own.pem";
     let folder = project(&cluster.bootstrap_servers_of("SASL_SSL"), security, &authority);
-    let log_in = |issuer, words: &[&str]| {
+    let log_in = |issuer, arguments: &[&str]| {
         let own = Identity::new("ada", Kind::Modern, 30, Some(issuer)).pem().concat();
         fs::write(folder.path().join("own.pem"), own).expect("the directory is writable");
-        binary::run(folder.path(), words)
+        binary::run(folder.path(), arguments)
     };
     log_in(&authority, &["apply", "--yes"]).expect_code(0);
     assert!(admin::topics(&cluster).contains(&"orders".to_owned()));
@@ -187,9 +191,10 @@ pub(crate) fn a_renewed_ca_is_trusted_without_a_restart() {
     reader.wait_for("handled later", 1);
 }
 
-pub(crate) fn errors_name_the_proxy_and_loopback_needs_none() {
+pub(crate) fn errors_name_the_proxy_and_loopback_bypasses_it() {
     let (cluster, proxy, registry) = (admin::cluster(), RefusingServer::start(403), RefusingServer::start(401));
-    let (folder, url) = (tempfile::tempdir().expect("a directory can be created"), format!("http://{}", proxy.address));
+    let (folder, url) =
+        (tempfile::tempdir().expect("a temporary directory can be created"), format!("http://{}", proxy.address));
     let variables = [
         ("https_proxy", &*url),
         ("http_proxy", ""),
@@ -208,8 +213,8 @@ pub(crate) fn errors_name_the_proxy_and_loopback_needs_none() {
     assert!([&*proxy.address, "https_proxy", "NO_PROXY"].iter().all(|part| output.contains(part)), "{output}");
     let socks = url.replace("http", "socks5");
     let ignored = [&variables[1..], &[("https_proxy", &*socks), ("HTTPS_PROXY", "")]].concat();
-    let words = ["registry", "export", "out", "--registry-url", "https://registry.invalid"];
-    let output = binary::run_with(folder.path(), &words, &ignored).expect_code(3).stderr;
+    let arguments = ["registry", "export", "out", "--registry-url", "https://registry.invalid"];
+    let output = binary::run_with(folder.path(), &arguments, &ignored).expect_code(3).stderr;
     assert_eq!(output.matches("warning: https_proxy is ignored").count(), 1, "{output}");
 
     admin::create(&cluster, "orders", 1, &[]);
@@ -243,7 +248,7 @@ pub(crate) fn a_service_raises_its_limit_of_open_files() {
     let service = Service::start_command(&mut shell, &cluster, &[(ROLE, "reader")]);
     service.wait_for("/limits", 1);
     service.wait_for("listening on", 1);
-    let path = service.said().lines().find(|line| line.starts_with("/proc/")).map(str::to_owned);
+    let path = service.output().lines().find(|line| line.starts_with("/proc/")).map(str::to_owned);
     let limits = fs::read_to_string(path.expect("the shell has printed it")).expect("the service runs");
     let line = limits.lines().find_map(|line| line.strip_prefix("Max open files")).expect("Linux has this limit");
     let [soft, hard, _] = line.split_whitespace().collect::<Vec<_>>()[..] else { panic!("{line}") };

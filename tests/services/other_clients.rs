@@ -12,7 +12,7 @@ use crate::process::Service;
 /// A W3C Trace Context header: version, trace id, parent id and flags.
 const TRACE: &str = "traceparent=00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
-pub(crate) fn kcat_finds_the_traceparent_that_it_wrote_behind_two_services() {
+pub(crate) fn kcat_reads_its_traceparent_back_after_two_services() {
     let cluster = admin::cluster();
     for topic in ["orders", "copies", "invoices"] {
         admin::create(&cluster, topic, 1, &[]);
@@ -23,36 +23,36 @@ pub(crate) fn kcat_finds_the_traceparent_that_it_wrote_behind_two_services() {
     let invoice = kcat(&cluster, &read, "");
     assert_eq!(invoice, format!("{TRACE},tracestate=congo=t61rcWkgMzE,source=billing o1"));
     for service in services {
-        service.end_well();
+        service.stop();
     }
 }
 
 fn kcat(cluster: &dyn Servers, arguments: &[&str], input: &str) -> String {
     let mut command = Command::new("kcat");
     command.args(["-b", &cluster.servers()]).args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut process = command.spawn().expect("kcat is installed: it is a package of Debian and others");
-    process.stdin.take().expect("it is piped").write_all(input.as_bytes()).expect("kcat reads");
-    let output = process.wait_with_output().expect("kcat ends");
+    let mut process = command.spawn().expect("kcat is installed; Debian and other distributions package it");
+    process.stdin.take().expect("stdin is piped").write_all(input.as_bytes()).expect("kcat reads");
+    let output = process.wait_with_output().expect("kcat exits");
     assert!(output.status.success(), "{arguments:?}: {}", output.status);
-    String::from_utf8(output.stdout).expect("it is text")
+    String::from_utf8(output.stdout).expect("the bytes are UTF-8")
 }
 
-pub(crate) fn a_record_of_ten_megabytes_passes_and_one_without_its_key_does_not() {
+pub(crate) fn a_ten_megabyte_record_is_copied_and_a_keyless_one_is_skipped() {
     let cluster = admin::cluster();
     let size = [("max.message.bytes", "11000000")];
     admin::create(&cluster, "scans", 1, &size);
     admin::create(&cluster, "archive", 1, &size);
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("message.max.bytes", "11000000");
-    let producer: BaseProducer = config.create().expect("a client can be made");
+    let producer: BaseProducer = config.create().expect("a client can be created");
     let scan: String = (0..10_000_000_u32).map(|byte| char::from(b'a' + (byte % 23) as u8)).collect();
-    let send = |record| producer.send::<str, str>(record).expect("there is room");
+    let send = |record| producer.send::<str, str>(record).expect("the queue has room");
     send(BaseRecord::to("scans").payload("no key"));
     send(BaseRecord::to("scans").key("s1").payload(&scan));
-    producer.flush(std::time::Duration::from_secs(30)).expect("the cluster takes them");
+    producer.flush(std::time::Duration::from_secs(30)).expect("the records are delivered");
     let archiver = Service::start("archiver", &cluster, &[]);
-    admin::wait_done(&cluster, "archivers", "scans");
-    let archive = admin::committed_records(&cluster, "archive");
-    assert!(archive.len() == 1 && archive[0] == scan, "{} records; {}", archive.len(), archiver.said());
-    assert!(archiver.end_well().contains("its key cannot be decoded"), "the other one was skipped for that");
+    admin::wait_caught_up(&cluster, "archivers", "scans");
+    let archive = admin::committed_values(&cluster, "archive");
+    assert!(archive.len() == 1 && archive[0] == scan, "{} records; {}", archive.len(), archiver.output());
+    assert!(archiver.stop().contains("its key cannot be decoded"), "the record without a key was skipped");
 }

@@ -130,7 +130,7 @@ bank!(Sqlite, SqliteConnection, "BEGIN IMMEDIATE", 2);
 
 /// The role `bank`: runs the service on the database that [`DATABASE`] names.
 pub(crate) fn run() -> ExitCode {
-    let url = env::var(DATABASE).expect("the test sets it");
+    let url = env::var(DATABASE).expect("the test sets the variable");
     if url.starts_with("postgres") { Postgres::run(&url) } else { Sqlite::run(&url) }
 }
 
@@ -140,18 +140,18 @@ fn two_accounts() -> [String; 2] {
     [first.min(second), first.max(second).max(first.min(second) + 1)].map(|number| format!("account-{number}"))
 }
 
-pub(crate) fn what_is_committed_in_postgres_comes_once_and_in_order() {
+pub(crate) fn rows_committed_in_postgres_are_relayed_once_and_in_order() {
     let postgres = postgres::Postgres::start();
-    survive::<Postgres>(postgres.url(), 12);
+    run_kill_loop::<Postgres>(postgres.url(), 12);
 }
 
-pub(crate) fn what_is_committed_in_sqlite_comes_once_and_in_order() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    survive::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()), 4);
+pub(crate) fn rows_committed_in_sqlite_are_relayed_once_and_in_order() {
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
+    run_kill_loop::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()), 4);
 }
 
 pub(crate) fn an_outbox_relay_fences_its_late_commits() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let fixture = BankFixture::new::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()));
     payments::<Sqlite>(&fixture.url);
     fixture.registry.set_up(true);
@@ -159,8 +159,8 @@ pub(crate) fn an_outbox_relay_fences_its_late_commits() {
     proxy.delay(3, Symptom::Disconnect);
     let environment = [(DATABASE, fixture.url.as_str()), ("TOPOLOGY_SCHEMA_REGISTRY_URL", fixture.registry.url())];
     let bank = Service::start("bank", &proxy.servers(), &environment);
-    proxy.expect_refused(3, || bank.said());
-    fixture.end::<Sqlite>([bank]);
+    proxy.expect_refused(3, || bank.output());
+    fixture.stop_and_audit::<Sqlite>([bank]);
 }
 
 /// A bank with its cluster and its registry.
@@ -185,31 +185,31 @@ impl BankFixture {
     }
 
     /// Drops the response to one request of a Kafka transaction, so that the client cannot know its outcome.
-    fn disturb(&self, random: &mut Rng) {
+    fn disrupt(&self, random: &mut Rng) {
         const APIS: [&str; 5] = ["Produce", "AddPartitionsToTxn", "TxnOffsetCommit", "EndTxn", "InitProducerId"];
-        let api = random.choice(APIS).expect("there are some");
+        let api = random.choice(APIS).expect("the list is not empty");
         // This fails if the same fault is still active.
         drop(self.cluster.inject(Fault::Requests(RequestFault::api(api, Mishap::LoseAnswer).times(1))));
     }
 
     /// Waits until the topic has more than `seen` payments, and returns their number.
     #[track_caller]
-    fn goes_on(&self, seen: usize, banks: &[Service]) -> usize {
-        poll::until("payments come", 60, || {
+    fn wait_for_payments(&self, seen: usize, banks: &[Service]) -> usize {
+        poll::until("more payments are relayed", 60, || {
             let now = admin::committed_pairs(&self.cluster, "payments").len();
-            if now > seen { Ok(now) } else { Err(banks.iter().map(Service::said).collect()) }
+            if now > seen { Ok(now) } else { Err(banks.iter().map(Service::output).collect()) }
         })
     }
 
     /// Stops the instances, and asserts that the topic has each committed payment once, in order for each account.
-    fn end<D: Bank>(self, banks: impl IntoIterator<Item = Service>) {
-        banks.into_iter().for_each(|bank| drop(bank.end_well()));
+    fn stop_and_audit<D: Bank>(self, banks: impl IntoIterator<Item = Service>) {
+        banks.into_iter().for_each(|bank| drop(bank.stop()));
         let mut found: BTreeMap<String, Vec<i64>> = BTreeMap::new();
         for (account, value) in admin::committed_pairs(&self.cluster, "payments") {
             let (frame, payment) = value.split_at(5);
             assert_eq!(frame, [0, 0, 0, 0, mock_registry::ID]);
-            let Payment(number) = Payment::read(0, payment).expect("it is a payment");
-            found.entry(String::from_utf8(account).expect("it is text")).or_default().push(number);
+            let Payment(number) = Payment::read(0, payment).expect("the value is a payment");
+            found.entry(String::from_utf8(account).expect("the bytes are UTF-8")).or_default().push(number);
         }
         for (account, payments) in payments::<D>(&self.url) {
             assert_eq!(found.remove(&account).unwrap_or_default(), (1..=payments).collect::<Vec<_>>(), "{account}");
@@ -219,7 +219,7 @@ impl BankFixture {
 
 /// Runs two instances, and replaces one of them `kills` times. The instance is either killed, or frozen while a
 /// successor with the same instance id takes over. The registry is down when they start.
-fn survive<D: Bank>(url: String, kills: usize) {
+fn run_kill_loop<D: Bank>(url: String, kills: usize) {
     payments::<D>(&url);
     let fixture = BankFixture::new::<D>(url);
     let mut random = Rng::with_seed(number("TOPOLOGY_TEST_SEED", 11) as u64);
@@ -228,13 +228,13 @@ fn survive<D: Bank>(url: String, kills: usize) {
     for kill in 0..number("TOPOLOGY_TEST_KILLS", kills) {
         thread::sleep(Duration::from_millis(random.u64(..150)));
         fixture.registry.set_up(true);
-        seen = fixture.goes_on(seen, &banks);
+        seen = fixture.wait_for_payments(seen, &banks);
         // The pause randomizes the moment of the kill.
         thread::sleep(Duration::from_millis(random.u64(..150)));
         let (instance, freezes) = (random.usize(..2), kill % 4 == 3);
         banks[instance].signal(if freezes { Signal::STOP } else { Signal::KILL });
         fixture.registry.set_up(freezes);
-        fixture.disturb(&mut random);
+        fixture.disrupt(&mut random);
         let next = fixture.start(instance);
         if freezes {
             next.wait_ready();
@@ -247,12 +247,12 @@ fn survive<D: Bank>(url: String, kills: usize) {
     // Only the active relay drains the outbox on shutdown, and the previous relay may have been killed with a commit in
     // flight. Wait until a relay makes progress.
     for _ in 0..2 {
-        fixture.goes_on(admin::committed_pairs(&fixture.cluster, "payments").len(), &banks);
+        fixture.wait_for_payments(admin::committed_pairs(&fixture.cluster, "payments").len(), &banks);
     }
-    fixture.end::<D>(banks);
+    fixture.stop_and_audit::<D>(banks);
 }
 
-pub(crate) fn an_outbox_in_postgres_says_what_it_waits_for_and_goes_on() {
+pub(crate) fn an_outbox_in_postgres_reports_outages_and_recovers() {
     let mut postgres = postgres::Postgres::start();
     let fixture = BankFixture::new::<Postgres>(postgres.url());
     let bank = fixture.start(0);
@@ -263,45 +263,47 @@ pub(crate) fn an_outbox_in_postgres_says_what_it_waits_for_and_goes_on() {
     fixture.registry.set_up(true);
     waits_for("topology_outbox");
     payments::<Postgres>(&fixture.url);
-    let seen = fixture.goes_on(0, slice::from_ref(&bank));
+    let seen = fixture.wait_for_payments(0, slice::from_ref(&bank));
     postgres.stop();
     waits_for("cannot read the outbox");
     postgres.serve();
-    let seen = fixture.goes_on(seen, slice::from_ref(&bank));
-    admin::limit(&fixture.cluster, "payments", "90");
+    let seen = fixture.wait_for_payments(seen, slice::from_ref(&bank));
+    admin::set_max_message_bytes(&fixture.cluster, "payments", "90");
     waits_for("of `topology_outbox` cannot be produced");
-    admin::limit(&fixture.cluster, "payments", "1000000");
+    admin::set_max_message_bytes(&fixture.cluster, "payments", "1000000");
     bank.wait_ready();
-    fixture.goes_on(seen, slice::from_ref(&bank));
-    fixture.end::<Postgres>([bank]);
+    fixture.wait_for_payments(seen, slice::from_ref(&bank));
+    fixture.stop_and_audit::<Postgres>([bank]);
 }
 
-pub(crate) fn a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved() {
-    const RELAYER: &str = "SELECT name FROM topology_outbox_relay";
-    const HELD_UP: &str = "SELECT query FROM pg_stat_activity \
+pub(crate) fn a_relay_frozen_in_a_postgres_transaction_is_replaced() {
+    const RELAY_NAME: &str = "SELECT name FROM topology_outbox_relay";
+    const BLOCKED: &str = "SELECT query FROM pg_stat_activity \
                            WHERE wait_event_type = 'Lock' AND query LIKE 'UPDATE topology_outbox_relay%'";
     let postgres = postgres::Postgres::start();
     payments::<Postgres>(&postgres.url());
     let fixture = BankFixture::new::<Postgres>(postgres.url());
     fixture.registry.set_up(true);
     let frozen = fixture.start(0);
-    fixture.goes_on(0, slice::from_ref(&frozen));
+    fixture.wait_for_payments(0, slice::from_ref(&frozen));
 
     // A row lock blocks the relay at the last statement of a transaction, where it is frozen before it can commit.
     let (mut holder, mut watcher) = (postgres.session(), postgres.session());
-    holder.ask("BEGIN");
-    let relayer = holder.ask("SELECT name FROM topology_outbox_relay FOR UPDATE");
-    poll::until("the relay waits", 60, || watcher.ask(HELD_UP).pop().ok_or_else(|| frozen.said()));
+    holder.query("BEGIN");
+    let relay_name = holder.query("SELECT name FROM topology_outbox_relay FOR UPDATE");
+    poll::until("the relay waits", 60, || watcher.query(BLOCKED).pop().ok_or_else(|| frozen.output()));
     frozen.signal(Signal::STOP);
-    holder.ask("ROLLBACK");
+    holder.query("ROLLBACK");
 
     let next = fixture.start(0);
-    poll::until("the next one relays", 60, || if watcher.ask(RELAYER) == relayer { Err(next.said()) } else { Ok(()) });
+    poll::until("the next instance becomes the relay", 60, || {
+        if watcher.query(RELAY_NAME) == relay_name { Err(next.output()) } else { Ok(()) }
+    });
     frozen.kill();
-    fixture.end::<Postgres>([next]);
+    fixture.stop_and_audit::<Postgres>([next]);
 }
 
-pub(crate) fn reordering_the_topics_of_an_outbox_in_postgres_doubles_nothing() {
+pub(crate) fn reordering_the_topics_of_an_outbox_in_postgres_duplicates_nothing() {
     let postgres = postgres::Postgres::start();
     payments::<Postgres>(&postgres.url());
     let fixture = BankFixture::new::<Postgres>(postgres.url());
@@ -310,17 +312,17 @@ pub(crate) fn reordering_the_topics_of_an_outbox_in_postgres_doubles_nothing() {
 
     // The relay commits its first records in Kafka, and cannot delete their rows.
     let mut session = postgres.session();
-    session.ask("CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''no''; END'");
-    session.ask("CREATE TRIGGER refuse BEFORE DELETE ON topology_outbox EXECUTE FUNCTION refuse()");
+    session.query("CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''no''; END'");
+    session.query("CREATE TRIGGER refuse BEFORE DELETE ON topology_outbox EXECUTE FUNCTION refuse()");
     let first = fixture.start(0);
-    let seen = fixture.goes_on(0, slice::from_ref(&first));
+    let seen = fixture.wait_for_payments(0, slice::from_ref(&first));
     first.kill();
-    session.ask("DROP TRIGGER refuse ON topology_outbox");
+    session.query("DROP TRIGGER refuse ON topology_outbox");
 
     let registry = ("TOPOLOGY_SCHEMA_REGISTRY_URL", fixture.registry.url());
     let next = Service::start("bank", &fixture.cluster, &[(DATABASE, &fixture.url), registry, (REFUNDS_FIRST, "1")]);
-    fixture.goes_on(seen, slice::from_ref(&next));
-    fixture.end::<Postgres>([next]);
+    fixture.wait_for_payments(seen, slice::from_ref(&next));
+    fixture.stop_and_audit::<Postgres>([next]);
 }
 
 pub(crate) fn an_outbox_in_postgres_works_through_pgbouncer() {
@@ -329,9 +331,9 @@ pub(crate) fn an_outbox_in_postgres_works_through_pgbouncer() {
     let mut fixture = BankFixture::new::<Postgres>(postgres.start_pgbouncer());
     fixture.registry.set_up(true);
     let bank = fixture.start(0);
-    fixture.goes_on(0, slice::from_ref(&bank));
+    fixture.wait_for_payments(0, slice::from_ref(&bank));
     fixture.url = postgres.url();
-    fixture.end::<Postgres>([bank]);
+    fixture.stop_and_audit::<Postgres>([bank]);
 }
 
 /// Creates the tables of a bank in SQLite.
@@ -341,6 +343,6 @@ pub(crate) fn prepare(url: &str) {
 }
 
 fn payments<D: Bank>(url: &str) -> BTreeMap<String, i64> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-    runtime.block_on(D::payments(url)).expect("the database answers")
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
+    runtime.block_on(D::payments(url)).expect("the database responds")
 }

@@ -24,16 +24,16 @@ pub(crate) struct Postgres {
 
 impl Postgres {
     pub(crate) fn start() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
         let user = getuid().is_root().then(unprivileged);
         if let Some((user, group)) = user {
-            chown(folder.path(), Some(user), Some(group)).expect("root can give folders away");
+            chown(folder.path(), Some(user), Some(group)).expect("root can change the owner");
         }
         let mut postgres = Self { folder, user, server: None, pgbouncer: None };
         let mut initdb = postgres.command("initdb");
         initdb.args(["--username", "bank", "--auth", "trust", "--no-sync", "--encoding", "UTF8", "--pgdata"]);
-        let made = initdb.arg(postgres.data()).output().expect("PostgreSQL's `initdb` is in the path");
-        assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
+        let output = initdb.arg(postgres.data()).output().expect("PostgreSQL's `initdb` is in the path");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         postgres.serve();
         postgres
     }
@@ -54,8 +54,8 @@ impl Postgres {
     /// Stops the server with a fast shutdown, which aborts open transactions.
     pub(crate) fn stop(&mut self) {
         if let Some(mut server) = self.server.take() {
-            kill_process(Pid::from_child(&server), Signal::INT).expect("it runs");
-            server.wait().expect("it ends");
+            kill_process(Pid::from_child(&server), Signal::INT).expect("the process is running");
+            server.wait().expect("the process exits");
         }
     }
 
@@ -65,8 +65,9 @@ impl Postgres {
         let settings = format!(
             "[databases]\npostgres = host={folder} user=bank\n[pgbouncer]\nunix_socket_dir = {folder}\nauth_type = any\n"
         );
-        std::fs::write(self.folder.path().join("pgbouncer.ini"), settings).expect("the folder is writable");
-        self.pgbouncer = Some(self.command("pgbouncer").arg("pgbouncer.ini").spawn().expect("it is in the path"));
+        std::fs::write(self.folder.path().join("pgbouncer.ini"), settings).expect("the directory is writable");
+        self.pgbouncer =
+            Some(self.command("pgbouncer").arg("pgbouncer.ini").spawn().expect("`pgbouncer` is on the PATH"));
         format!("postgres://bank@localhost:6432/postgres?host={folder}")
     }
 
@@ -75,8 +76,8 @@ impl Postgres {
     }
 
     pub(crate) fn session(&self) -> Session {
-        let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-        let connection = runtime.block_on(PgConnection::connect(&self.url())).expect("the server answers");
+        let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
+        let connection = runtime.block_on(PgConnection::connect(&self.url())).expect("the server responds");
         Session { connection, runtime }
     }
 
@@ -122,8 +123,8 @@ pub(crate) struct Session {
 
 impl Session {
     /// Runs a statement, and returns the strings in the first column of its result.
-    pub(crate) fn ask(&mut self, statement: &'static str) -> Vec<String> {
-        let answer = sqlx::query_scalar(statement).fetch_all(&mut self.connection);
-        self.runtime.block_on(answer).expect("the server answers")
+    pub(crate) fn query(&mut self, statement: &'static str) -> Vec<String> {
+        let rows = sqlx::query_scalar(statement).fetch_all(&mut self.connection);
+        self.runtime.block_on(rows).expect("the server responds")
     }
 }

@@ -19,9 +19,9 @@ pub(crate) const ROLE: &str = "SERVICE_ROLE";
 /// A service in a child process, which is killed on drop.
 pub(crate) struct Service {
     child: Child,
-    said: Arc<Mutex<String>>,
+    output: Arc<Mutex<String>>,
     /// The threads that collect stdout and stderr. They finish when the process exits.
-    listeners: [Option<JoinHandle<()>>; 2],
+    collectors: [Option<JoinHandle<()>>; 2],
 }
 
 impl Service {
@@ -45,31 +45,31 @@ impl Service {
         command.envs(environment.iter().chain(cluster.variables()).copied());
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("the service starts");
-        let said = Arc::default();
-        let stdout = collect(child.stdout.take().expect("it is piped"), &said);
-        let stderr = collect(child.stderr.take().expect("it is piped"), &said);
-        Self { child, said, listeners: [Some(stdout), Some(stderr)] }
+        let output = Arc::default();
+        let stdout = collect(child.stdout.take().expect("stdout is piped"), &output);
+        let stderr = collect(child.stderr.take().expect("stderr is piped"), &output);
+        Self { child, output, collectors: [Some(stdout), Some(stderr)] }
     }
 
     /// The lines of stdout and stderr so far.
-    pub(crate) fn said(&self) -> String {
-        self.said.lock().expect("nobody panics with it").clone()
+    pub(crate) fn output(&self) -> String {
+        self.output.lock().expect("the lock is not poisoned").clone()
     }
 
     /// Waits until the output contains `text` at least `times` times.
     #[track_caller]
     pub(crate) fn wait_for(&self, text: &str, times: usize) {
-        poll::until(&format!("the service says {text:?}"), 60, || {
-            let said = self.said();
-            if said.matches(text).count() >= times { Ok(()) } else { Err(said) }
+        poll::until(&format!("the service prints {text:?}"), 60, || {
+            let output = self.output();
+            if output.matches(text).count() >= times { Ok(()) } else { Err(output) }
         });
     }
 
     /// The address of the HTTP port, as `host:port`.
     pub(crate) fn address(&self) -> Result<String, String> {
-        let said = self.said();
-        let address = said.split("listening on http://").nth(1).and_then(|rest| rest.split_whitespace().next());
-        address.map(str::to_owned).ok_or_else(|| format!("no port yet: {said}"))
+        let output = self.output();
+        let address = output.split("listening on http://").nth(1).and_then(|rest| rest.split_whitespace().next());
+        address.map(str::to_owned).ok_or_else(|| format!("no port yet: {output}"))
     }
 
     fn url(&self, path: &str) -> Result<String, String> {
@@ -79,25 +79,25 @@ impl Service {
     /// Sends a GET request to the HTTP port, and returns the body of the response.
     pub(crate) fn get(&self, path: &str) -> Result<String, String> {
         let url = self.url(path)?;
-        let mut answer = agent(5).get(&url).call().map_err(|error| format!("{url}: {error}"))?;
-        answer.body_mut().read_to_string().map_err(|error| error.to_string())
+        let mut response = agent(5).get(&url).call().map_err(|error| format!("{url}: {error}"))?;
+        response.body_mut().read_to_string().map_err(|error| error.to_string())
     }
 
     /// Posts JSON to the HTTP port, and returns the status and the body of the response.
     #[track_caller]
     pub(crate) fn post(&self, path: &str, body: &Value) -> (u16, Value) {
-        let url = self.url(path).expect("it has a port");
-        let mut answer = agent(30).post(&url).send_json(body).expect("it answers");
-        (answer.status().as_u16(), answer.body_mut().read_json().expect("it answers with JSON"))
+        let url = self.url(path).expect("the service listens");
+        let mut response = agent(30).post(&url).send_json(body).expect("the service responds");
+        (response.status().as_u16(), response.body_mut().read_json().expect("the response is JSON"))
     }
 
     /// Polls `/ready` until `is_expected` accepts the response, and returns that response.
     #[track_caller]
     pub(crate) fn ready_until(&self, what: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
         poll::until(what, 60, || {
-            let answer = self.get("/ready")?;
-            let ready: Value = serde_json::from_str(&answer).map_err(|error| format!("{error}: {answer}"))?;
-            if is_expected(&ready) { Ok(ready) } else { Err(format!("{answer}{}", self.said())) }
+            let response = self.get("/ready")?;
+            let ready: Value = serde_json::from_str(&response).map_err(|error| format!("{error}: {response}"))?;
+            if is_expected(&ready) { Ok(ready) } else { Err(format!("{response}{}", self.output())) }
         })
     }
 
@@ -108,59 +108,61 @@ impl Service {
     }
 
     /// The peak resident memory of the process.
-    pub(crate) fn most_megabytes(&self) -> u64 {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).expect("it runs");
-        let line = status.lines().find(|line| line.starts_with("VmHWM:")).expect("memory is accounted");
-        let kilobytes: u64 = line.split_whitespace().nth(1).and_then(|text| text.parse().ok()).expect("it is a number");
+    pub(crate) fn peak_megabytes(&self) -> u64 {
+        let status =
+            std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).expect("the process is running");
+        let line = status.lines().find(|line| line.starts_with("VmHWM:")).expect("the status has the peak memory");
+        let kilobytes: u64 =
+            line.split_whitespace().nth(1).and_then(|text| text.parse().ok()).expect("the value is a number");
         kilobytes / 1024
     }
 
     pub(crate) fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(&self.child), signal).expect("it runs");
+        kill_process(Pid::from_child(&self.child), signal).expect("the process is running");
     }
 
     /// Sends SIGTERM, as a supervisor does, and returns the exit code.
     #[track_caller]
-    pub(crate) fn end(mut self) -> i32 {
+    pub(crate) fn terminate(mut self) -> i32 {
         self.signal(Signal::TERM);
-        self.wait_end()
+        self.wait_exit()
     }
 
     /// Sends SIGTERM, asserts that the exit code is 0, and returns the complete output.
     #[track_caller]
-    pub(crate) fn end_well(mut self) -> String {
+    pub(crate) fn stop(mut self) -> String {
         self.signal(Signal::TERM);
-        assert_eq!(self.wait_end(), 0, "{}", self.last_words());
-        self.last_words()
+        assert_eq!(self.wait_exit(), 0, "{}", self.final_output());
+        self.final_output()
     }
 
-    pub(crate) fn has_ended(&mut self) -> bool {
-        self.child.try_wait().expect("it can be waited for").is_some()
+    pub(crate) fn has_exited(&mut self) -> bool {
+        self.child.try_wait().expect("the process can be waited for").is_some()
     }
 
     /// Kills the process with SIGKILL, and returns the complete output.
     pub(crate) fn kill(mut self) -> String {
-        self.child.kill().expect("it can be killed");
-        self.child.wait().expect("it ends");
-        self.last_words()
+        self.child.kill().expect("the process can be killed");
+        self.child.wait().expect("the process exits");
+        self.final_output()
     }
 
     /// The complete output. Blocks until the process has exited.
-    pub(crate) fn last_words(&mut self) -> String {
-        for listener in self.listeners.iter_mut().filter_map(Option::take) {
-            listener.join().expect("listening does not fail");
+    pub(crate) fn final_output(&mut self) -> String {
+        for collector in self.collectors.iter_mut().filter_map(Option::take) {
+            collector.join().expect("the collector thread does not panic");
         }
-        self.said()
+        self.output()
     }
 
     /// Waits for the process to exit. Returns the exit code, or the negated number of the signal that killed it.
     #[track_caller]
-    pub(crate) fn wait_end(&mut self) -> i32 {
-        let status = poll::until("the service ends", 60, || {
-            self.child.try_wait().map_err(|error| error.to_string())?.ok_or_else(|| self.said())
+    pub(crate) fn wait_exit(&mut self) -> i32 {
+        let status = poll::until("the service exits", 60, || {
+            self.child.try_wait().map_err(|error| error.to_string())?.ok_or_else(|| self.output())
         });
         // The caller may inspect the output next, and the threads that collect it can lag behind.
-        self.last_words();
+        self.final_output();
         status.code().unwrap_or_else(|| -status.signal().unwrap_or(1))
     }
 }
@@ -178,13 +180,13 @@ fn agent(seconds: u64) -> ureq::Agent {
     config.timeout_global(Some(std::time::Duration::from_secs(seconds))).build().into()
 }
 
-fn collect(pipe: impl Read + Send + 'static, said: &Arc<Mutex<String>>) -> JoinHandle<()> {
-    let said = Arc::clone(said);
+fn collect(pipe: impl Read + Send + 'static, output: &Arc<Mutex<String>>) -> JoinHandle<()> {
+    let output = Arc::clone(output);
     thread::spawn(move || {
         for line in BufReader::new(pipe).lines().map_while(Result::ok) {
-            let mut said = said.lock().expect("nobody panics with it");
-            said.push_str(&line);
-            said.push('\n');
+            let mut output = output.lock().expect("the lock is not poisoned");
+            output.push_str(&line);
+            output.push('\n');
         }
     })
 }

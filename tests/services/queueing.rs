@@ -5,19 +5,19 @@ use rdkafka::message::{Headers, Message};
 use crate::admin;
 use crate::process::Service;
 
-pub(crate) fn what_is_queued_arrives_as_it_was_given() {
+pub(crate) fn queued_records_retain_their_order_headers_and_timestamps() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     admin::create(&cluster, "copies", 2, &[]);
     let mut service = Service::start("queueing", &cluster, &[]);
-    assert_eq!(service.wait_end(), 0, "{}", service.said());
-    assert_eq!(admin::committed_records(&cluster, "orders"), ["1", "2", "3", "4", "5", "6"]);
+    assert_eq!(service.wait_exit(), 0, "{}", service.output());
+    assert_eq!(admin::committed_values(&cluster, "orders"), ["1", "2", "3", "4", "5", "6"]);
     let copies = admin::read(&cluster, "copies");
     assert_eq!(copies.len(), 20, "all are in the first of two partitions");
     for (copy, number) in copies.iter().zip(0..) {
         assert_eq!(copy.timestamp().to_millis(), Some(1_000 + number));
         let headers: Vec<_> =
-            copy.headers().expect("it has some").iter().map(|header| (header.key, header.value)).collect();
+            copy.headers().expect("the record has headers").iter().map(|header| (header.key, header.value)).collect();
         assert_eq!(headers, [("source", Some(&b"web"[..])), ("source", Some(&[0xff]))]);
     }
 }
@@ -27,13 +27,13 @@ pub(crate) fn a_queued_record_that_is_lost_is_reported() {
     // The service does not know this limit.
     admin::create(&cluster, "orders", 1, &[("max.message.bytes", "20000")]);
     let mut service = Service::start("losing", &cluster, &[("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "none")]);
-    assert_eq!(service.wait_end(), 1);
-    let said = service.said();
+    assert_eq!(service.wait_exit(), 1);
+    let log = service.output();
     for expected in [
         "flush: Err(Lost { records: 1, first: Refused",
         "the next call said so",
         "error: 1 queued record was not written",
     ] {
-        assert!(said.contains(expected), "{expected}: {said}");
+        assert!(log.contains(expected), "{expected}: {log}");
     }
 }

@@ -8,50 +8,50 @@ use rustix::process::Signal;
 use topology_tests::poll;
 
 use crate::admin;
-use crate::exactly_once::each_is_there_once;
-use crate::fleet::SESSION;
+use crate::exactly_once::assert_exactly_once;
+use crate::fleet::SHORT_SESSION;
 use crate::load::Load;
 use crate::process::Service;
 
 const REPLACED: &str = "the transactional producer has failed and is replaced";
 
 /// Runs a copier under load while `disrupt` injects faults, and asserts that it copies each record once.
-fn copies_once_despite(environment: &[(&str, &str)], disturb: impl FnOnce(&Cluster, &Service)) {
+fn copies_once_despite(environment: &[(&str, &str)], disrupt: impl FnOnce(&Cluster, &Service)) {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 2, &[]);
     admin::create(&cluster, "copies", 2, &[]);
-    let load = Load::begin(&cluster, "orders", |number| format!("order-{number}"));
-    let copier = Service::start("copier once", &cluster, &[&[SESSION[1]], environment].concat());
-    commits_again(&cluster, &copier);
-    disturb(&cluster, &copier);
-    commits_again(&cluster, &copier);
-    let written = load.end();
-    admin::wait_done(&cluster, "copiers", "orders");
-    copier.end_well();
-    each_is_there_once(&cluster, "copies", &written);
+    let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
+    let copier = Service::start("copier once", &cluster, &[&[SHORT_SESSION[1]], environment].concat());
+    wait_for_commit(&cluster, &copier);
+    disrupt(&cluster, &copier);
+    wait_for_commit(&cluster, &copier);
+    let written = load.stop();
+    admin::wait_caught_up(&cluster, "copiers", "orders");
+    copier.stop();
+    assert_exactly_once(&cluster, "copies", &written);
 }
 
 /// Waits until the copier has committed the records that were written before this call.
-fn commits_again(cluster: &Cluster, copier: &Service) {
-    let standing = || admin::standing(cluster, "copiers", "orders");
-    let before = poll::until("the cluster answers", 60, standing);
+fn wait_for_commit(cluster: &Cluster, copier: &Service) {
+    let progress = || admin::group_progress(cluster, "copiers", "orders");
+    let before = poll::until("the cluster responds", 60, progress);
     poll::until("the copier commits", 60, || {
-        if standing()?.position > before.position + before.lag { Ok(()) } else { Err(copier.said()) }
+        if progress()?.committed > before.committed + before.lag { Ok(()) } else { Err(copier.output()) }
     });
 }
 
-pub(crate) fn a_copier_that_is_fenced_again_and_again_goes_on() {
+pub(crate) fn a_copier_recovers_from_repeated_fencing() {
     copies_once_despite(&[], |cluster, copier| {
-        poll::until("it was fenced three times", 120, || {
+        poll::until("the copier is fenced three times", 120, || {
             // Simulate a long pause, after which any open transaction has timed out.
             cluster.perform(Action::ShiftClock { millis: 60_000 }).expect("the clock can jump");
-            commits_again(cluster, copier);
-            if copier.said().matches(REPLACED).count() >= 3 { Ok(()) } else { Err(copier.said()) }
+            wait_for_commit(cluster, copier);
+            if copier.output().matches(REPLACED).count() >= 3 { Ok(()) } else { Err(copier.output()) }
         });
     });
 }
 
-pub(crate) fn a_copier_whose_end_txn_times_out_goes_on() {
+pub(crate) fn a_copier_recovers_from_end_txn_timeouts() {
     copies_once_despite(&[], |cluster, copier| {
         let timeout = RequestFault::api("EndTxn", Mishap::Fail { error: "REQUEST_TIMED_OUT".to_owned() });
         cluster.inject(Fault::Requests(timeout.times(4))).expect("a fault can be injected");
@@ -71,13 +71,13 @@ pub(crate) fn a_copier_reconnects_after_metadata_without_brokers() {
         let empty = Fault::Requests(RequestFault { client_id: Some("copier-0".to_owned()), ..empty });
         cluster.inject(empty.clone()).expect("a fault can be injected");
         poll::until("all of its clients have had time to refresh their metadata", 60, || {
-            if cluster.faults().iter().any(|fault| fault.hits >= 10) { Ok(()) } else { Err(copier.said()) }
+            if cluster.faults().iter().any(|fault| fault.hits >= 10) { Ok(()) } else { Err(copier.output()) }
         });
         cluster.lift(&empty).expect("the fault is active");
     });
 }
 
-pub(crate) fn services_say_that_their_broker_hangs_and_end_in_time() {
+pub(crate) fn services_report_a_hanging_broker_and_shut_down_in_time() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     admin::create(&cluster, "copies", 1, &[]);
@@ -86,32 +86,32 @@ pub(crate) fn services_say_that_their_broker_hangs_and_end_in_time() {
     let refusal = RequestFault::api("EndTxn", Mishap::Fail { error: "COORDINATOR_LOAD_IN_PROGRESS".to_owned() });
     cluster.inject(Fault::Requests(refusal)).expect("a fault can be injected");
     admin::write(&cluster, "orders", 0, &["first"]);
-    admin::wait_done(&cluster, "readers", "orders");
-    services[1].ready_until("it says that nothing is committed", |ready| {
+    admin::wait_caught_up(&cluster, "readers", "orders");
+    services[1].ready_until("the copier reports that its output is not committed", |ready| {
         ready["reasons"].to_string().contains("the brokers have not accepted the output of orders[0]")
     });
     cluster.inject(Fault::BrokerFrozen { broker: 1 }).expect("a fault can be injected");
-    let began = Instant::now();
+    let start_time = Instant::now();
     for service in &services {
         service.signal(Signal::TERM);
     }
     for service in &mut services {
-        assert_eq!(service.wait_end(), 0, "{}", service.said());
+        assert_eq!(service.wait_exit(), 0, "{}", service.output());
     }
-    assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
+    assert!(start_time.elapsed() < Duration::from_secs(20), "{:?}", start_time.elapsed());
 }
 
-pub(crate) fn a_producer_that_blocks_its_thread_ends_in_time_and_reports_its_lost_record() {
+pub(crate) fn a_producer_that_blocks_its_thread_exits_in_time_and_reports_its_lost_record() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     let refusal = RequestFault::api("Produce", Mishap::Fail { error: "NOT_ENOUGH_REPLICAS".to_owned() });
     cluster.inject(Fault::Requests(refusal)).expect("a fault can be injected");
     let mut blocker = Service::start("blocker", &cluster, &[]);
     blocker.wait_ready();
-    let began = Instant::now();
+    let start_time = Instant::now();
     blocker.signal(Signal::TERM);
-    assert_eq!(blocker.wait_end(), 1);
-    assert!(began.elapsed() < Duration::from_secs(22), "{:?}", began.elapsed());
+    assert_eq!(blocker.wait_exit(), 1);
+    assert!(start_time.elapsed() < Duration::from_secs(22), "{:?}", start_time.elapsed());
     blocker.wait_for("error: 1 records were not acknowledged", 1);
 }
 
@@ -120,13 +120,13 @@ pub(crate) fn a_service_whose_fetches_fail_is_not_ready() {
     admin::create(&cluster, "orders", 1, &[]);
     let failing =
         Fault::Requests(RequestFault::api("Fetch", Mishap::Fail { error: "NOT_LEADER_OR_FOLLOWER".to_owned() }));
-    cluster.inject(failing.clone()).expect("it is a fault");
+    cluster.inject(failing.clone()).expect("a fault can be injected");
     admin::write(&cluster, "orders", 0, &["order"]);
     let reader = Service::start("reader", &cluster, &[]);
-    reader.ready_until("the fetches are a reason", |ready| {
+    reader.ready_until("the failing fetches are reported", |ready| {
         ready["reasons"].to_string().contains("orders[0] has new records")
     });
-    cluster.lift(&failing).expect("it is in force");
+    cluster.lift(&failing).expect("the fault is active");
     reader.wait_for("handled order", 1);
     reader.wait_ready();
 }

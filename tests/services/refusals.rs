@@ -9,7 +9,7 @@ use rdkafka::config::ClientConfig;
 use rdkafka::message::{Headers as _, Message as _};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use runtime::format::Utf8;
-use runtime::stream::{Part, State, Store, Table};
+use runtime::stream::{State, Store, SubTopology, Table};
 use runtime::{
     BatchHandler, Consumer, Context, FailureTopics, HandlerError, Message, OnError, Output, Processor, ServiceInfo,
     Then, Topic,
@@ -39,8 +39,8 @@ impl State for Texts {
         Self(Table::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see(CHANGELOG, &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(CHANGELOG, &mut self.0);
     }
 }
 
@@ -66,7 +66,7 @@ impl BatchHandler<Utf8, Utf8> for Copier {
 
 /// Runs the role `scribe`.
 pub(crate) fn scribe(info: ServiceInfo) -> ExitCode {
-    let kind = std::env::var(KIND).expect("the test sets it");
+    let kind = std::env::var(KIND).expect("the test sets the variable");
     let on_error = OnError { retries: 0, then: Then::DeadLetter, ..OnError::default() };
     let topics = FailureTopics { retry: &[], dead_letters: Some(DEAD_LETTERS) };
     let strict = Processor::new(info, GROUP).sink(LENGTHS);
@@ -77,8 +77,8 @@ pub(crate) fn scribe(info: ServiceInfo) -> ExitCode {
         consumer.batch_handler(NOTES, const { NonZeroUsize::new(50).unwrap() }, Copier)
     };
     match kind.as_str() {
-        "stateful" => lenient().part(Part::<Texts>::new().input(NOTES, append)).run(),
-        "stateful, strict" => strict.part(Part::<Texts>::new().input(NOTES, append)).run(),
+        "stateful" => lenient().part(SubTopology::<Texts>::new().input(NOTES, append)).run(),
+        "stateful, strict" => strict.part(SubTopology::<Texts>::new().input(NOTES, append)).run(),
         "at least once" => copying(lenient()).run(),
         "exactly once" => copying(lenient()).exactly_once().run(),
         "exactly once, strict" => copying(strict).exactly_once().run(),
@@ -109,10 +109,10 @@ fn refused_timestamps(cluster: &dyn Servers, kinds: &[&str]) {
         create_topics(cluster, &TIMESTAMP_LIMITS);
         write(cluster, (0..300).map(note));
         let scribe = Service::start("scribe", cluster, &[(KIND, kind)]);
-        admin::wait_done(cluster, GROUP, NOTES.name());
-        let said = scribe.end_well();
-        assert_eq!(dead_offsets(cluster), bad.map(|(offset, _)| offset), "{kind}: {said}");
-        let (mut written, mut lengths) = (admin::committed_records(cluster, LENGTHS.name()), BTreeMap::new());
+        admin::wait_caught_up(cluster, GROUP, NOTES.name());
+        let log = scribe.stop();
+        assert_eq!(dead_letter_offsets(cluster), bad.map(|(offset, _)| offset), "{kind}: {log}");
+        let (mut written, mut lengths) = (admin::committed_values(cluster, LENGTHS.name()), BTreeMap::new());
         let output = |(key, note, _): &(String, String, i64)| {
             let length = lengths.entry(key.clone()).or_insert(0);
             *length += note.len();
@@ -122,7 +122,7 @@ fn refused_timestamps(cluster: &dyn Servers, kinds: &[&str]) {
             written.sort();
             written.dedup();
         }
-        assert_eq!(written, good.iter().map(output).collect::<Vec<_>>(), "{kind}: {said}");
+        assert_eq!(written, good.iter().map(output).collect::<Vec<_>>(), "{kind}: {log}");
         delete_topics(cluster);
     }
 }
@@ -133,39 +133,42 @@ pub(crate) fn state_that_outgrows_its_changelog_fails_only_its_record(cluster: &
         |key: &str, bytes| (key.to_owned(), std::iter::repeat_with(fastrand::alphanumeric).take(bytes).collect(), 0);
     write(cluster, (0..13).map(|_| note("home", 100_000)).chain([note("other", 1)]));
     let scribe = Service::start("scribe", cluster, &[(KIND, "stateful")]);
-    admin::wait_done(cluster, GROUP, NOTES.name());
-    assert_eq!(dead_offsets(cluster), [10, 11, 12], "{}", scribe.said());
+    admin::wait_caught_up(cluster, GROUP, NOTES.name());
+    assert_eq!(dead_letter_offsets(cluster), [10, 11, 12], "{}", scribe.output());
     scribe.wait_for("the state of key `home` would have 1100008 bytes", 3);
 
     // Only the broker knows this limit, and the state of one key already exceeds it.
-    admin::limit(cluster, CHANGELOG, "20000");
+    admin::set_max_message_bytes(cluster, CHANGELOG, "20000");
     write(cluster, [note("home", 1), note("other", 15_000), note("other", 15_000), note("other", 2)]);
-    admin::wait_done(cluster, GROUP, NOTES.name());
-    let said = scribe.end_well();
-    assert_eq!(dead_offsets(cluster), [10, 11, 12, 14, 16], "{said}");
-    assert_eq!(admin::committed_records(cluster, LENGTHS.name())[9..], ["1000000", "1", "15001", "15003"], "{said}");
+    admin::wait_caught_up(cluster, GROUP, NOTES.name());
+    let log = scribe.stop();
+    assert_eq!(dead_letter_offsets(cluster), [10, 11, 12, 14, 16], "{log}");
+    assert_eq!(admin::committed_values(cluster, LENGTHS.name())[9..], ["1000000", "1", "15001", "15003"], "{log}");
     delete_topics(cluster);
 }
 
-pub(crate) fn a_record_too_large_for_the_dead_letters_loses_only_its_value() {
+pub(crate) fn an_oversized_dead_letter_loses_only_its_value() {
     let cluster = admin::cluster();
     for kind in ["stateful", "at least once"] {
         create_topics(&cluster, &[]);
         let mut config = ClientConfig::new();
         config.set("bootstrap.servers", cluster.servers()).set("message.max.bytes", "9000000");
-        let producer: BaseProducer = config.set("compression.type", "lz4").create().expect("a client can be made");
+        let producer: BaseProducer = config.set("compression.type", "lz4").create().expect("a client can be created");
         for note in ["x".repeat(3_000_000), "next".to_owned()] {
             producer
                 .send(BaseRecord::to(NOTES.name()).key("ada").payload(&note))
                 .map_err(|(error, _)| error)
-                .expect("there is room");
-            producer.flush(Duration::from_secs(30)).expect("the cluster takes it");
+                .expect("the queue has room");
+            producer.flush(Duration::from_secs(30)).expect("the record is delivered");
         }
         let scribe = Service::start("scribe", &cluster, &[(KIND, kind)]);
-        admin::wait_done(&cluster, GROUP, NOTES.name());
-        let said = scribe.end_well();
-        assert!(said.contains("dead-lettered without its value"), "{kind}: {said}");
-        assert_eq!((dead_offsets(&cluster), admin::committed_records(&cluster, LENGTHS.name()).len()), (vec![0], 1));
+        admin::wait_caught_up(&cluster, GROUP, NOTES.name());
+        let log = scribe.stop();
+        assert!(log.contains("dead-lettered without its value"), "{kind}: {log}");
+        assert_eq!(
+            (dead_letter_offsets(&cluster), admin::committed_values(&cluster, LENGTHS.name()).len()),
+            (vec![0], 1)
+        );
         delete_topics(&cluster);
     }
 }
@@ -177,20 +180,20 @@ pub(crate) fn a_refusal_that_stops_a_service_names_its_record() {
         let notes = [("ada", 0), ("ada", 0), ("bob", -72 * HOUR), ("ada", 0)];
         write(&cluster, notes.map(|(key, shift)| (key.to_owned(), "note".to_owned(), shift)));
         let mut scribe = Service::start("scribe", &cluster, &[(KIND, kind)]);
-        assert_eq!(scribe.wait_end(), 1);
+        assert_eq!(scribe.wait_exit(), 1);
         scribe.wait_for(
             "error: record at scribes-notes[0] offset 2 with key `bob`: topic `scribes-lengths` did not accept the record",
             1,
         );
         scribe.wait_for("`topology offsets skip scribe scribes-notes:0:2`", 1);
-        assert_eq!(admin::committed(&cluster, GROUP, NOTES.name(), 0), Some(2), "{kind}: {}", scribe.said());
+        assert_eq!(admin::committed_offset(&cluster, GROUP, NOTES.name(), 0), Some(2), "{kind}: {}", scribe.output());
         delete_topics(&cluster);
     }
 }
 
-fn create_topics(cluster: &dyn Servers, of_sink: &[(&str, &str)]) {
+fn create_topics(cluster: &dyn Servers, sink_config: &[(&str, &str)]) {
     admin::create(cluster, NOTES.name(), 1, &[("message.timestamp.after.max.ms", "86400000")]);
-    admin::create(cluster, LENGTHS.name(), 1, of_sink);
+    admin::create(cluster, LENGTHS.name(), 1, sink_config);
     admin::create(
         cluster,
         CHANGELOG,
@@ -210,21 +213,21 @@ fn delete_topics(cluster: &dyn Servers) {
 /// Writes notes, each a key, a value, and the distance of its timestamp from now in milliseconds.
 fn write(cluster: &dyn Servers, notes: impl IntoIterator<Item = (String, String, i64)>) {
     let producer: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", cluster.servers()).create().expect("a client can be made");
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is after 1970").as_millis();
+        ClientConfig::new().set("bootstrap.servers", cluster.servers()).create().expect("a client can be created");
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("the clock is past 1970").as_millis();
     for (key, note, shift) in notes {
-        let timestamp = i64::try_from(now).expect("it fits") + shift;
+        let timestamp = i64::try_from(now).expect("the timestamp fits") + shift;
         producer
             .send(BaseRecord::to(NOTES.name()).key(&key).payload(&note).timestamp(timestamp))
-            .expect("there is room");
+            .expect("the queue has room");
     }
-    producer.flush(Duration::from_secs(30)).expect("the cluster takes them");
+    producer.flush(Duration::from_secs(30)).expect("the records are delivered");
 }
 
 /// The source offsets of the dead letters, in order.
-fn dead_offsets(cluster: &dyn Servers) -> Vec<i64> {
-    let offset = |letter: &rdkafka::message::OwnedMessage| {
-        let header = letter.headers()?.iter().find(|header| header.key == "topology-offset")?;
+fn dead_letter_offsets(cluster: &dyn Servers) -> Vec<i64> {
+    let offset = |record: &rdkafka::message::OwnedMessage| {
+        let header = record.headers()?.iter().find(|header| header.key == "topology-offset")?;
         std::str::from_utf8(header.value?).ok()?.parse().ok()
     };
     let mut offsets: Vec<i64> = admin::committed_messages(cluster, DEAD_LETTERS).iter().filter_map(offset).collect();

@@ -21,7 +21,7 @@ impl RefusingServer {
         let requests = Arc::<Mutex<String>>::default();
         let recorded = Arc::clone(&requests);
         let server = MockServer::start(move |Request { head, .. }| {
-            recorded.lock().expect("no thread panics with it").push_str(head);
+            recorded.lock().expect("the lock is not poisoned").push_str(head);
             let is_trace = head.contains("/v1/traces");
             let body = if is_trace { json!({}) } else { json!({ "error_code": status, "message": head }) };
             Some(Response::new(status, body.to_string()).header("Location", &format!("/login?token={MARKER}")))
@@ -31,7 +31,7 @@ impl RefusingServer {
 
     /// The heads of the requests since the last call.
     pub(crate) fn take(&self) -> String {
-        std::mem::take(&mut self.requests.lock().expect("no thread panics with it"))
+        std::mem::take(&mut self.requests.lock().expect("the lock is not poisoned"))
     }
 
     /// Waits for a request whose head contains all of `parts`.

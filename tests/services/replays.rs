@@ -17,29 +17,29 @@ const CHANGELOG: &str = "counters-orders-changelog";
 struct Replay {
     child: Child,
     stdin: Option<ChildStdin>,
-    answers: Lines<BufReader<ChildStdout>>,
+    replies: Lines<BufReader<ChildStdout>>,
     /// The state directory of the replay.
     _folder: TempDir,
 }
 
 impl Replay {
-    fn begin(cluster: &dyn Servers) -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    fn start(cluster: &dyn Servers) -> Self {
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
         let mut command = Command::new(std::env::current_exe().expect("this binary has a path"));
         command.env(ROLE, "counter").env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers());
         command.env("TOPOLOGY_REPLAY", json!({ "tables": ["counts"], "swap": true }).to_string());
         command.env("TOPOLOGY_STATE_FOLDER", folder.path()).env("TOPOLOGY_LOG", "warn");
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("this binary starts");
-        let (stdin, stdout) = (child.stdin.take(), child.stdout.take().expect("it is piped"));
-        let mut replay = Self { child, stdin, answers: BufReader::new(stdout).lines(), _folder: folder };
-        while replay.answer()["ready"] != true {}
+        let (stdin, stdout) = (child.stdin.take(), child.stdout.take().expect("stdout is piped"));
+        let mut replay = Self { child, stdin, replies: BufReader::new(stdout).lines(), _folder: folder };
+        while replay.next_reply()["ready"] != true {}
         replay
     }
 
     /// The next reply on the process's stdout.
-    fn answer(&mut self) -> Value {
-        let line = self.answers.next().expect("it says more").expect("it can be read");
-        serde_json::from_str(&line).expect("it is JSON")
+    fn next_reply(&mut self) -> Value {
+        let line = self.replies.next().expect("another reply follows").expect("stdout can be read");
+        serde_json::from_str(&line).expect("the output is JSON")
     }
 }
 
@@ -50,7 +50,7 @@ impl Drop for Replay {
     }
 }
 
-pub(crate) fn a_replay_that_nobody_waits_for_changes_nothing_and_another_one_does() {
+pub(crate) fn a_replay_replaces_state_only_after_confirmation() {
     let cluster = admin::cluster();
     for topic in ["orders", BY_CUSTOMER.name()] {
         admin::create(&cluster, topic, 2, &[]);
@@ -65,15 +65,15 @@ pub(crate) fn a_replay_that_nobody_waits_for_changes_nothing_and_another_one_doe
         [CHANGELOG, "counts"].map(|topic| admin::committed_pairs(&cluster, topic).into_iter().filter(is_row).count())
     };
 
-    let mut replay = Replay::begin(&cluster);
+    let mut replay = Replay::start(&cluster);
     drop(replay.stdin.take());
-    replay.child.wait().expect("it ends");
+    replay.child.wait().expect("the process exits");
     assert_eq!(rows(), [0, 0]);
 
-    let mut replay = Replay::begin(&cluster);
-    replay.stdin.as_mut().expect("it is piped").write_all(b"go\n").expect("it listens");
-    let customers = usize::try_from(CUSTOMERS).expect("there are a few");
-    assert_eq!(replay.answer()["replaced"], 2 * customers);
+    let mut replay = Replay::start(&cluster);
+    replay.stdin.as_mut().expect("stdin is piped").write_all(b"go\n").expect("the process reads its stdin");
+    let customers = usize::try_from(CUSTOMERS).expect("the count fits");
+    assert_eq!(replay.next_reply()["replaced"], 2 * customers);
     assert_eq!(rows(), [customers; 2]);
 }
 
@@ -87,7 +87,7 @@ pub(crate) fn an_admin_error_is_a_reply_only_if_the_cli_accepts_one() {
         [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
     };
     let [stdout, stderr] = run(json!({ "verify": true, "status_replies": true }));
-    let reply: Value = serde_json::from_str(&stdout).expect("it is JSON");
+    let reply: Value = serde_json::from_str(&stdout).expect("the output is JSON");
     assert!(reply["error"].as_str().is_some_and(|error| error.ends_with("is not an aggregate")), "{reply}");
     assert!(reply["help"].is_string() && !stderr.contains("is not an aggregate"), "{reply}\n{stderr}");
 

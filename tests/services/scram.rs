@@ -14,13 +14,13 @@ use crate::process::Service;
 const PASSWORD: &str = "alice-secret";
 
 pub(crate) fn services_work_over_tls_with_scram() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let (authority, keystore) = (folder.path().join("authority.pem"), folder.path().join("keystore.pem"));
-    make_certificate(&authority, &keystore);
+    create_certificate(&authority, &keystore);
     let kafka = Kafka::single(&[
         ("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL:SASL_SSL"),
         ("listener.name.sasl.ssl.keystore.type", "PEM"),
-        ("listener.name.sasl.ssl.keystore.location", keystore.to_str().expect("it is text")),
+        ("listener.name.sasl.ssl.keystore.location", keystore.to_str().expect("the path is UTF-8")),
     ]);
     add_user(&kafka);
     for topic in ["orders", "copies", "invoices"] {
@@ -33,33 +33,34 @@ pub(crate) fn services_work_over_tls_with_scram() {
             ("TOPOLOGY_SASL_MECHANISM", "SCRAM-SHA-512"),
             ("TOPOLOGY_SASL_USERNAME", "alice"),
             ("TOPOLOGY_SASL_PASSWORD", password),
-            ("TOPOLOGY_SSL_CA_FILE", authority.to_str().expect("it is text")),
+            ("TOPOLOGY_SSL_CA_FILE", authority.to_str().expect("the path is UTF-8")),
             (WRITE, "500:100"),
         ];
         Service::start(role, &servers, &environment)
     };
     let services = ["writer", "copier once", "biller"].map(|role| start(role, PASSWORD));
     services[0].wait_for("written 500, refused 0, others 0", 1);
-    admin::wait_done(&kafka, "copiers", "orders");
-    assert_eq!(admin::committed_records(&kafka, "copies").len(), 500);
+    admin::wait_caught_up(&kafka, "copiers", "orders");
+    assert_eq!(admin::committed_values(&kafka, "copies").len(), 500);
     services[2].ready_until("all invoices are written", |ready| {
-        ready["lag"] == 0 && admin::committed_records(&kafka, "invoices").len() == 500
+        ready["lag"] == 0 && admin::committed_values(&kafka, "invoices").len() == 500
     });
-    let stranger = start("biller", "guessed");
-    stranger.ready_until("who guesses the password is told", |ready| {
+    let intruder = start("biller", "guessed");
+    intruder.ready_until("the failed login is reported", |ready| {
         ready["ready"] == false && ready["last_error"].to_string().to_lowercase().contains("authentication failed")
     });
     for service in services {
-        service.end_well();
+        service.stop();
     }
 }
 
 /// Creates a self-signed certificate for the loopback address.
-fn make_certificate(authority: &Path, keystore: &Path) {
-    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("the system has randomness");
-    let certificate = made.cert.pem();
-    std::fs::write(authority, &certificate).expect("a temporary folder is writable");
-    std::fs::write(keystore, made.signing_key.serialize_pem() + &certificate).expect("a temporary folder is writable");
+fn create_certificate(authority: &Path, keystore: &Path) {
+    let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("the system has randomness");
+    let certificate = generated.cert.pem();
+    std::fs::write(authority, &certificate).expect("the temporary directory is writable");
+    std::fs::write(keystore, generated.signing_key.serialize_pem() + &certificate)
+        .expect("the temporary directory is writable");
 }
 
 fn add_user(kafka: &Kafka) {

@@ -100,13 +100,13 @@ impl Shell {
     }
 
     fn run(&mut self, line: &str) -> Outcome {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        self.lines.push(words.join(" ") + " ");
-        let outcome = binary::run_with(self.folder.path(), &words, &self.variables());
+        let arguments: Vec<&str> = line.split_whitespace().collect();
+        self.lines.push(arguments.join(" ") + " ");
+        let outcome = binary::run_with(self.folder.path(), &arguments, &self.variables());
         assert!(!outcome.stderr.contains("try '--help'"), "`{line}`: {}", outcome.stderr);
         assert_clean(line, &outcome.transcript());
         // Check the files now, because some commands remove files that others have written.
-        if ["plan", "status", "destroy"].contains(&words[0]) {
+        if ["plan", "status", "destroy"].contains(&arguments[0]) {
             assert_files_clean(self.folder.path());
         }
         outcome
@@ -118,10 +118,14 @@ impl Shell {
     }
 
     fn start(&mut self, line: &str) -> Service {
-        let words: Vec<&str> = line.split(' ').collect();
-        self.lines.push(words.join(" ") + " ");
+        let arguments: Vec<&str> = line.split(' ').collect();
+        self.lines.push(arguments.join(" ") + " ");
         let mut command = binary::command();
-        Service::start_command(command.args(&words).current_dir(self.folder.path()), &String::new(), &self.variables())
+        Service::start_command(
+            command.args(&arguments).current_dir(self.folder.path()),
+            &String::new(),
+            &self.variables(),
+        )
     }
 
     /// Also checks the help of every command for secrets, because it can show the values of variables.
@@ -142,7 +146,7 @@ impl Drop for Shell {
     }
 }
 
-pub(crate) fn a_marker_appears_nowhere() {
+pub(crate) fn no_secret_appears_in_any_output() {
     let [open, secured] = [Protocol::Plaintext, Protocol::SaslPlaintext].map(Listener::new);
     let builder = Cluster::builder().brokers(1).listener(open).listener(secured).user("ada", MARKER);
     let cluster = builder.start().expect("a cluster starts");
@@ -176,7 +180,7 @@ fn commands_print_no_secret(cluster: &Cluster) {
         shell.start(&format!("registry serve --bootstrap-servers {} --listen {registry}", cluster.bootstrap_servers()));
     poll::until("the registry is ready", 60, || {
         let response = request(&registry, "GET /health/ready", "").ok();
-        response.filter(|response| response.starts_with("200")).ok_or_else(|| server.said())
+        response.filter(|response| response.starts_with("200")).ok_or_else(|| server.output())
     });
 
     let findings = shell.run("lint").expect_code(0).stderr;
@@ -229,7 +233,7 @@ fn commands_print_no_secret(cluster: &Cluster) {
         with_login(&registry)
     ));
     shell.run_all(OTHERS, "written");
-    assert_clean("the registry's log", &server.said());
+    assert_clean("the registry's log", &server.output());
     for (old, new) in [
         ("password:", "pasword:"),
         ("password: ", "password: *"),
@@ -237,7 +241,8 @@ fn commands_print_no_secret(cluster: &Cluster) {
         ("    registry: { url", "    registry: ] url"),
         ("{ type: secret }", "{ type: secrt }"),
     ] {
-        fs::write(shell.folder.path().join("topology.yaml"), manifest.replacen(old, new, 1)).expect("it is writable");
+        fs::write(shell.folder.path().join("topology.yaml"), manifest.replacen(old, new, 1))
+            .expect("the file is writable");
         shell.run("lint").expect_code(1);
     }
 
@@ -249,8 +254,11 @@ fn console_prints_no_secret(shell: &mut Shell, environment: &str, registry: &str
     let address = ports::free_address();
     let console = shell.start(&format!("console --allow-writes --env {environment} --port {}", address.port()));
     let address = address.to_string();
-    poll::until("the console has asked the registry", 60, || {
-        request(&address, "GET /schemas", "").ok().filter(|page| page.contains(registry)).ok_or_else(|| console.said())
+    poll::until("the console has queried the registry", 60, || {
+        request(&address, "GET /schemas", "")
+            .ok()
+            .filter(|page| page.contains(registry))
+            .ok_or_else(|| console.output())
     });
     assert_routes_clean(&address, interfaces::routes("crates/console").into_iter().chain(QUERIES.map(str::to_owned)));
     assert_clean("the console's log", &console.kill());
@@ -284,11 +292,16 @@ fn services_print_no_secret(cluster: &Cluster) {
         let service = Service::start(role, &cluster.bootstrap_servers_of("SASL_PLAINTEXT"), &variables);
         match request {
             Some(request) => server.wait_for(&[request, &format!("authorization: Basic {BASIC}")]),
-            None => drop(service.ready_until("the database is missed", |ready| ready.to_string().contains("outbox"))),
+            None => drop(
+                service
+                    .ready_until("the unreachable database is reported", |ready| ready.to_string().contains("outbox")),
+            ),
         }
         match role {
             "till" => {
-                drop(service.ready_until("the registry is missed", |ready| ready.to_string().contains("answered 503")));
+                drop(service.ready_until("the unavailable registry is reported", |ready| {
+                    ready.to_string().contains("answered 503")
+                }));
             }
             "reader" => service.wait_for("cannot export spans", 1),
             _ => {}

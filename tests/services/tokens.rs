@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use topology_tests::{binary, poll};
 
-use crate::accounts::{KEY_OF_EACH_PARTITION, make_topics};
+use crate::accounts::{KEY_OF_EACH_PARTITION, create_topics};
 use crate::admin;
 use crate::process::Service;
 
@@ -15,9 +15,9 @@ const NEW: &str = "new-token-0123456789";
 /// The two instances are halfway through a token rotation, and forward requests to each other.
 pub(crate) fn state_and_commands_need_the_token() {
     let cluster = admin::cluster();
-    make_topics(&cluster);
+    create_topics(&cluster);
     let mut empty = Service::start("account", &cluster, &[(TOKEN, "")]);
-    assert_eq!(empty.wait_end(), 1);
+    assert_eq!(empty.wait_exit(), 1);
     let start = |instance, tokens: [&str; 2]| {
         Service::start("account", &cluster, &[("TOPOLOGY_INSTANCE", instance), (TOKEN, &tokens.join(","))])
     };
@@ -26,7 +26,7 @@ pub(crate) fn state_and_commands_need_the_token() {
         instance.wait_for("owns account-commands", 1);
         instance.wait_ready();
     }
-    let address = instances[0].address().expect("it listens");
+    let address = instances[0].address().expect("the service listens");
     let send = |key: &str, token: &str| {
         let request = ureq::post(format!("http://{address}/commands?key={key}&id=once"));
         request.header("Authorization", format!("Bearer {token}")).send_json("deposit 1").map(drop)
@@ -35,7 +35,7 @@ pub(crate) fn state_and_commands_need_the_token() {
     for wrong in ["", &OLD[..16], "bad-token-0123456789"] {
         assert!(matches!(send("ada", wrong), Err(ureq::Error::StatusCode(401))), "{wrong}");
     }
-    assert!(admin::committed_records(&cluster, "account-commands").is_empty());
+    assert!(admin::committed_values(&cluster, "account-commands").is_empty());
     for key in KEY_OF_EACH_PARTITION {
         poll::until("the command is accepted", 60, || send(key, NEW).map_err(|error| error.to_string()));
     }
@@ -53,5 +53,5 @@ pub(crate) fn state_and_commands_need_the_token() {
     assert!(start.elapsed().as_secs() < 25, "a refused token is not retried for 30 s");
     let metrics = instances[0].get("/metrics").expect("metrics need no token");
     assert!(metrics.contains(r#"topology_service_ready{topology="tests",name="account"} 1"#), "{metrics}");
-    assert!(instances.iter().all(|instance| !instance.said().contains("token-0123")));
+    assert!(instances.iter().all(|instance| !instance.output().contains("token-0123")));
 }

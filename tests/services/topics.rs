@@ -7,24 +7,24 @@ use topology_tests::poll;
 
 use crate::admin::{self, Servers};
 use crate::clusters;
-use crate::exactly_once::each_is_there_once;
+use crate::exactly_once::assert_exactly_once;
 use crate::fixtures::WRITE;
 use crate::process::Service;
 use crate::record_sizes;
 
 /// The time within which a service must notice a new partition. It allows for a busy machine.
-const SECONDS: Duration = Duration::from_secs(30);
+const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs the tests of changing topics on Apache Kafka, one after another.
 pub(crate) fn topics_change_under_services_on_apache_kafka() {
     let cluster = clusters::apache();
     let tests: [fn(&dyn Servers); 6] = [
-        new_partitions_are_counted_read_and_written,
-        a_topic_made_anew_is_read_whole_and_committed,
-        a_topic_made_anew_is_copied_once,
-        records_that_are_deleted_before_they_are_read_are_passed_over,
-        records_that_are_deleted_under_a_transaction_are_passed_over,
-        record_sizes::a_lower_limit_costs_only_the_records_above_it,
+        new_partitions_are_consumed_and_count_in_the_lag,
+        a_recreated_topic_is_read_in_full_and_committed,
+        a_recreated_topic_is_copied_once,
+        a_consumer_skips_records_deleted_before_it_reads_them,
+        an_exactly_once_consumer_skips_deleted_records,
+        record_sizes::a_lowered_limit_fails_only_the_records_above_it,
     ];
     for test in tests {
         test(&cluster);
@@ -34,64 +34,68 @@ pub(crate) fn topics_change_under_services_on_apache_kafka() {
     }
 }
 
-pub(crate) fn new_partitions_are_counted_read_and_written(cluster: &dyn Servers) {
+pub(crate) fn new_partitions_are_consumed_and_count_in_the_lag(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
+    let reader =
+        Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("the path is UTF-8"))]);
     reader.wait_for("owns orders[0]", 1);
-    admin::grow(cluster, "orders", 2);
+    admin::increase_partitions(cluster, "orders", 2);
     // The handler hangs at the first record, so the new partition has no committed offset when its lag is checked.
     admin::write(cluster, "orders", 1, &["wait", "second", "third"]);
-    let began = Instant::now();
-    reader.ready_until("what waits in the new partition counts", |ready| ready["lag"] == 3);
-    assert!(began.elapsed() < SECONDS, "{:?}", began.elapsed());
-    let metrics = reader.get("/metrics").expect("it answers");
+    let start_time = Instant::now();
+    reader.ready_until("the lag includes the new partition", |ready| ready["lag"] == 3);
+    assert!(start_time.elapsed() < DISCOVERY_TIMEOUT, "{:?}", start_time.elapsed());
+    let metrics = reader.get("/metrics").expect("the service responds");
     assert!(metrics.contains("topology_consumer_lag{topic=\"orders\",partition=\"1\"} 3"), "{metrics}");
-    std::fs::write(&gate, "").expect("the folder is writable");
+    std::fs::write(&gate, "").expect("the directory is writable");
     reader.wait_for("handled third at 1[2]", 1);
-    reader.ready_until("nothing waits", |ready| ready["lag"] == 0);
-    assert_eq!(reader.end(), 0);
+    reader.ready_until("the lag is 0", |ready| ready["lag"] == 0);
+    assert_eq!(reader.terminate(), 0);
 }
 
-pub(crate) fn what_waits_behind_a_full_queue_is_counted() {
+pub(crate) fn lag_includes_records_behind_a_full_fetch_queue() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", &cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
+    let reader =
+        Service::start("reader", &cluster, &[(crate::fixtures::GATE, gate.to_str().expect("the path is UTF-8"))]);
     reader.wait_ready();
     // The consumer stops fetching from a partition that has 10,000 records in its queue.
-    let mut many = vec!["next"; 12_001];
-    many[0] = "wait";
-    admin::write(&cluster, "orders", 0, &many);
-    reader.ready_until("the first records count", |ready| ready["lag"] == 12_001);
+    let mut orders = vec!["next"; 12_001];
+    orders[0] = "wait";
+    admin::write(&cluster, "orders", 0, &orders);
+    reader.ready_until("the lag includes the first records", |ready| ready["lag"] == 12_001);
     admin::write(&cluster, "orders", 0, &["last"; 500]);
-    reader.ready_until("later ones count too", |ready| ready["lag"] == 12_501);
-    std::fs::write(&gate, "").expect("the folder is writable");
-    reader.ready_until("nothing waits", |ready| ready["lag"] == 0);
-    assert_eq!(reader.end(), 0);
+    reader.ready_until("the lag includes the later records", |ready| ready["lag"] == 12_501);
+    std::fs::write(&gate, "").expect("the directory is writable");
+    reader.ready_until("the lag is 0", |ready| ready["lag"] == 0);
+    assert_eq!(reader.terminate(), 0);
 }
 
-pub(crate) fn a_topic_that_is_gone_stays_gone() {
+pub(crate) fn services_never_auto_create_a_topic() {
     let cluster = admin::cluster_with(&[("auto.create.topics.enable", "true")]);
     let writer = Service::start("writer", &cluster, &[(WRITE, "1:10")]);
     let reader = Service::start("reader", &cluster, &[]);
     for service in [&writer, &reader] {
-        service.ready_until("the topic is asked for", |ready| ready.to_string().contains("`orders` does not exist"));
+        service.ready_until("the missing topic is reported", |ready| {
+            ready.to_string().contains("`orders` does not exist")
+        });
     }
-    assert!(!admin::topics(&cluster).contains(&"orders".to_owned()), "asking for it has not made it");
+    assert!(!admin::topics(&cluster).contains(&"orders".to_owned()), "a metadata request has not created the topic");
     admin::create(&cluster, "orders", 1, &[]);
     writer.wait_for("written 1,", 1);
     reader.wait_for("handled ", 1);
     admin::delete(&cluster, "orders");
     // The reader releases the partition after a metadata refresh, so by now it has requested the topic's metadata.
     reader.wait_for("owns no partition", 1);
-    assert!(!admin::topics(&cluster).contains(&"orders".to_owned()), "it is not made anew by who used it");
-    assert_eq!((writer.end(), reader.end()), (0, 0));
+    assert!(!admin::topics(&cluster).contains(&"orders".to_owned()), "the services have not recreated the topic");
+    assert_eq!((writer.terminate(), reader.terminate()), (0, 0));
 }
 
-pub(crate) fn a_topic_made_anew_is_read_whole_and_committed(cluster: &dyn Servers) {
+pub(crate) fn a_recreated_topic_is_read_in_full_and_committed(cluster: &dyn Servers) {
     for (old, new) in [(30, 3), (3, 30)] {
         admin::create(cluster, "orders", 1, &[]);
         let reader = Service::start("reader", cluster, &[]);
@@ -102,7 +106,7 @@ pub(crate) fn a_topic_made_anew_is_read_whole_and_committed(cluster: &dyn Server
         write(&values("old", old));
         reader.wait_for(&format!("handled old-{old}."), 1);
         poll::until("the old topic is committed", 60, || {
-            let committed = admin::committed(cluster, "readers", "orders", 0);
+            let committed = admin::committed_offset(cluster, "readers", "orders", 0);
             if committed == Some(old) { Ok(()) } else { Err(format!("{committed:?}")) }
         });
         admin::delete(cluster, "orders");
@@ -113,15 +117,15 @@ pub(crate) fn a_topic_made_anew_is_read_whole_and_committed(cluster: &dyn Server
             reader.wait_for(&format!("handled {value}"), 1);
         }
         poll::until("the new topic is committed", 60, || {
-            let committed = admin::committed(cluster, "readers", "orders", 0);
-            if committed == Some(new) { Ok(()) } else { Err(format!("{committed:?}; {}", reader.said())) }
+            let committed = admin::committed_offset(cluster, "readers", "orders", 0);
+            if committed == Some(new) { Ok(()) } else { Err(format!("{committed:?}; {}", reader.output())) }
         });
-        assert_eq!(reader.end(), 0);
+        assert_eq!(reader.terminate(), 0);
         admin::delete(cluster, "orders");
     }
 }
 
-pub(crate) fn a_topic_made_anew_is_copied_once(cluster: &dyn Servers) {
+pub(crate) fn a_recreated_topic_is_copied_once(cluster: &dyn Servers) {
     admin::create(cluster, "copies", 1, &[]);
     let mut copied = Vec::new();
     for (round, old, new) in [(1, 30, 3), (2, 3, 30)] {
@@ -141,84 +145,85 @@ pub(crate) fn a_topic_made_anew_is_copied_once(cluster: &dyn Servers) {
             admin::write(cluster, "orders", 0, &values.iter().map(String::as_str).collect::<Vec<_>>());
             copied.extend(values);
             poll::until("the topic is copied and committed", 60, || {
-                let copies = admin::committed_records(cluster, "copies").len();
-                let committed = admin::committed(cluster, "copiers", "orders", 0);
+                let copies = admin::committed_values(cluster, "copies").len();
+                let committed = admin::committed_offset(cluster, "copiers", "orders", 0);
                 let is_done = copies >= copied.len() && committed == Some(count);
-                if is_done { Ok(()) } else { Err(format!("{copies}, {committed:?}; {}", copier.said())) }
+                if is_done { Ok(()) } else { Err(format!("{copies}, {committed:?}; {}", copier.output())) }
             });
         }
-        copier.end_well();
+        copier.stop();
         admin::delete(cluster, "orders");
     }
-    each_is_there_once(cluster, "copies", &copied);
+    assert_exactly_once(cluster, "copies", &copied);
 }
 
-pub(crate) fn records_that_are_deleted_under_a_transaction_are_passed_over(cluster: &dyn Servers) {
+pub(crate) fn an_exactly_once_consumer_skips_deleted_records(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
     admin::create(cluster, "copies", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
     let copier =
-        Service::start("patient once", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
+        Service::start("patient once", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("the path is UTF-8"))]);
     copier.wait_ready();
-    let mut many: Vec<String> = (0..30_000).map(|number| format!("order-{number}")).collect();
-    "wait".clone_into(&mut many[0]);
-    admin::write(cluster, "orders", 0, &many.iter().map(String::as_str).collect::<Vec<_>>());
-    copier.ready_until("what waits counts", |ready| ready["lag"] == 30_000);
+    let mut orders: Vec<String> = (0..30_000).map(|number| format!("order-{number}")).collect();
+    "wait".clone_into(&mut orders[0]);
+    admin::write(cluster, "orders", 0, &orders.iter().map(String::as_str).collect::<Vec<_>>());
+    copier.ready_until("the lag includes the whole backlog", |ready| ready["lag"] == 30_000);
     admin::truncate(cluster, "orders", 0, Offset::Offset(29_990));
-    std::fs::write(&gate, "").expect("the folder is writable");
+    std::fs::write(&gate, "").expect("the directory is writable");
     copier.wait_for("handled order-29999 at", 1);
     admin::truncate(cluster, "orders", 0, Offset::End);
     admin::write(cluster, "orders", 0, &["last"]);
-    admin::wait_done(cluster, "patient", "orders");
-    copier.end_well();
-    let copies = admin::committed_records(cluster, "copies");
+    admin::wait_caught_up(cluster, "patient", "orders");
+    copier.stop();
+    let copies = admin::committed_values(cluster, "copies");
     // The prefetched records are copied too, so compare only the last ones.
-    let left = many[29_990..].iter().map(String::as_str).chain(["last"]);
-    assert!(copies[copies.len() - 11..].iter().map(String::as_str).eq(left), "{:?}", &copies[copies.len() - 11..]);
-    each_is_there_once(cluster, "copies", &copies);
+    let remaining = orders[29_990..].iter().map(String::as_str).chain(["last"]);
+    assert!(copies[copies.len() - 11..].iter().map(String::as_str).eq(remaining), "{:?}", &copies[copies.len() - 11..]);
+    assert_exactly_once(cluster, "copies", &copies);
 }
 
-pub(crate) fn records_that_are_deleted_before_they_are_read_are_passed_over(cluster: &dyn Servers) {
+pub(crate) fn a_consumer_skips_records_deleted_before_it_reads_them(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let gate = folder.path().join("open");
-    let reader = Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("it is text"))]);
+    let reader =
+        Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("the path is UTF-8"))]);
     reader.wait_ready();
     // More records than the reader prefetches, so that its next fetch is out of range.
-    let mut many = vec!["next"; 30_000];
-    many[0] = "wait";
-    admin::write(cluster, "orders", 0, &many);
-    reader.ready_until("what waits counts", |ready| ready["lag"] == 30_000);
+    let mut orders = vec!["next"; 30_000];
+    orders[0] = "wait";
+    admin::write(cluster, "orders", 0, &orders);
+    reader.ready_until("the lag includes the whole backlog", |ready| ready["lag"] == 30_000);
     admin::truncate(cluster, "orders", 0, Offset::Offset(29_990));
-    std::fs::write(&gate, "").expect("the folder is writable");
+    std::fs::write(&gate, "").expect("the directory is writable");
     reader.wait_for("handled next at 0[29999]", 1);
     // The reader also continues after all records of the partition are deleted.
     admin::truncate(cluster, "orders", 0, Offset::End);
     admin::write(cluster, "orders", 0, &["last"]);
     reader.wait_for("handled last at 0[30000]", 1);
-    admin::wait_done(cluster, "readers", "orders");
-    assert_eq!(reader.end(), 0);
+    admin::wait_caught_up(cluster, "readers", "orders");
+    assert_eq!(reader.terminate(), 0);
 }
 
-pub(crate) fn who_begins_at_the_end_says_so_and_misses_no_new_partition() {
+pub(crate) fn starting_at_latest_is_logged_and_misses_no_new_partition() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
     admin::write(&cluster, "orders", 0, &["before"]);
     let first = Service::start("late", &cluster, &[]);
     first.wait_for("no committed offset in orders: starting at the end", 1);
     first.wait_for("owns orders[0]", 1);
-    assert_eq!(first.end(), 0);
+    assert_eq!(first.terminate(), 0);
     admin::write(&cluster, "orders", 0, &["between"]);
-    admin::grow(&cluster, "orders", 2);
+    admin::increase_partitions(&cluster, "orders", 2);
     admin::write(&cluster, "orders", 1, &["into the new partition"]);
     let second = Service::start("late", &cluster, &[]);
     second.wait_for("handled between", 1);
     second.wait_for("handled into the new partition", 1);
     assert!(
-        !second.said().contains("handled before") && !second.said().contains("no committed offset"),
+        !second.output().contains("handled before") && !second.output().contains("no committed offset"),
         "{}",
-        second.said()
+        second.output()
     );
-    assert_eq!(second.end(), 0);
+    assert_eq!(second.terminate(), 0);
 }

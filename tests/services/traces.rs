@@ -55,7 +55,7 @@ pub(crate) fn spans_pass_through_jaeger() {
 pub(crate) fn one_trace_follows_a_record_through_every_service(receiver: &Receiver) {
     let cluster = admin::cluster();
     let state = tempfile::tempdir().expect("a temporary directory can be created");
-    counts::make_topics(&cluster);
+    counts::create_topics(&cluster);
     for topic in ["retry", "dead-letters"] {
         admin::create(&cluster, topic, 2, &[]);
     }
@@ -73,10 +73,10 @@ pub(crate) fn one_trace_follows_a_record_through_every_service(receiver: &Receiv
     // A record that is processed again after a rebalance would have another span.
     services[..2].iter().for_each(|counter| counter.wait_for("owns counters-by-customer-repartition", 1));
     services.iter().for_each(Service::wait_ready);
-    assert_eq!(start("traced checkout", "0").wait_end(), 0);
+    assert_eq!(start("traced checkout", "0").wait_exit(), 0);
     services[2].wait_for("shown customer-", 11);
     services[2].wait_for("dead-lettered after attempt", 1);
-    drop(services.map(Service::end_well));
+    drop(services.map(Service::stop));
 
     let expected = [
         (format!("\ncheckout: send orders{COUNTED}{SHOWN}"), 8),
@@ -87,7 +87,8 @@ pub(crate) fn one_trace_follows_a_record_through_every_service(receiver: &Receiv
     assert_eq!(receiver.trees(), BTreeMap::from(expected));
     follows_the_conventions(receiver);
     let dead_letters = admin::committed_messages(&cluster, "dead-letters");
-    let names: Vec<&str> = dead_letters[0].headers().expect("it has headers").iter().map(|header| header.key).collect();
+    let names: Vec<&str> =
+        dead_letters[0].headers().expect("the record has headers").iter().map(|header| header.key).collect();
     assert_eq!((&names[..2], names.len()), (&["traceparent", "topology-topic"][..], 10));
 }
 
@@ -113,17 +114,18 @@ fn follows_the_conventions(receiver: &Receiver) {
 /// The request sends a record to a batch handler and a flow, a command to another process, and a record through an outbox.
 pub(crate) fn an_embedded_service_joins_the_trace_of_its_application(receiver: &Receiver) {
     let cluster = admin::cluster();
-    accounts::make_topics(&cluster);
+    accounts::create_topics(&cluster);
     admin::create(&cluster, "copies", 3, &[]);
     let account = Service::start("account", &cluster, &[(ENDPOINT, &receiver.url), ("OTEL_SERVICE_NAME", "ledger")]);
     account.wait_ready();
     let mut application = Service::start("traced application", &cluster, &[(ENDPOINT, &receiver.url)]);
-    assert_eq!(application.wait_end(), 0, "{}", application.said());
-    account.end_well();
+    assert_eq!(application.wait_exit(), 0, "{}", application.output());
+    account.stop();
     assert_eq!(receiver.trees(), BTreeMap::from([REQUEST, "\nweb: process orders"].map(|tree| (tree.to_owned(), 1))));
     let spans = receiver.spans();
     let is_enricher = |span| attribute(span, "messaging.consumer.group.name") == "enricher";
-    let named = |name| spans.iter().find(|span| span.name == name && !is_enricher(span)).expect("it was exported");
+    let named =
+        |name| spans.iter().find(|span| span.name == name && !is_enricher(span)).expect("the span was exported");
     assert_eq!(named("process orders").links[0].span_id, named("send orders").span_id);
 }
 
@@ -136,15 +138,15 @@ pub(crate) fn a_failing_collector_never_blocks_records(receiver: &Receiver) {
         let variables = [(ENDPOINT, url), ("OTEL_BSP_MAX_QUEUE_SIZE", "16"), ("OTEL_EXPORTER_OTLP_TIMEOUT", "3600000")];
         let copier = Service::start("copier", &cluster, &variables);
         (0..2).for_each(|partition| admin::write(&cluster, "orders", partition, &["order"; 250]));
-        admin::wait_done(&cluster, "copiers", "orders");
-        copier.end_well()
+        admin::wait_caught_up(&cluster, "copiers", "orders");
+        copier.stop()
     };
     let silent = TcpListener::bind("127.0.0.1:0").expect("a port is free");
-    let log = copy(&format!("http://{}", silent.local_addr().expect("it is bound")));
+    let log = copy(&format!("http://{}", silent.local_addr().expect("the listener is bound")));
     assert!(log.contains("the last spans were not exported within 3s"), "{log}");
     let log = copy(&format!("{}/missing", receiver.url));
     assert!(log.matches("cannot export spans").count() == 1 && log.contains("status code: 404"), "{log}");
-    assert_eq!(admin::committed_records(&cluster, "copies").len(), 1000);
+    assert_eq!(admin::committed_values(&cluster, "copies").len(), 1000);
 
     for (name, value) in [
         (ENDPOINT, receiver.url.trim_start_matches("http://")),
@@ -154,6 +156,6 @@ pub(crate) fn a_failing_collector_never_blocks_records(receiver: &Receiver) {
         ("OTEL_EXPORTER_OTLP_CERTIFICATE", "missing.pem"),
     ] {
         let mut copier = Service::start("copier", &cluster, &[(ENDPOINT, &receiver.url), (name, value)]);
-        assert!(copier.wait_end() == 1 && copier.said().contains(name), "{}", copier.said());
+        assert!(copier.wait_exit() == 1 && copier.output().contains(name), "{}", copier.output());
     }
 }

@@ -64,8 +64,8 @@ impl Project {
         Self { program: folder.join(processor), folder }
     }
 
-    fn run(&self, words: &[&str]) -> Outcome {
-        executables::run(&self.folder, words)
+    fn run(&self, arguments: &[&str]) -> Outcome {
+        executables::run(&self.folder, arguments)
     }
 
     /// Creates the project's topics.
@@ -82,7 +82,7 @@ impl Project {
 fn producer(cluster: &dyn Servers) -> BaseProducer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2").set("enable.idempotence", "true");
-    config.set("queue.buffering.max.messages", "1000000").create().expect("a client can be made")
+    config.set("queue.buffering.max.messages", "1000000").create().expect("a client can be created")
 }
 
 fn write(producer: &BaseProducer, input: &Input) {
@@ -120,7 +120,8 @@ fn rows(cluster: &dyn Servers, topic: &str) -> Vec<Row> {
     let rows = admin::committed_messages(cluster, topic).into_iter().map(|record| {
         let customer = String::from_utf8_lossy(record.key().unwrap_or_default()).into_owned();
         let time = record.timestamp().to_millis().expect("every result has a time");
-        let number = || i64::from_be_bytes(record.payload().unwrap_or_default().try_into().expect("it is a long"));
+        let number =
+            || i64::from_be_bytes(record.payload().unwrap_or_default().try_into().expect("the value has eight bytes"));
         match topic {
             "counts" => (customer, time - time % MINUTE, number()),
             "firsts" => (customer, time, 0),

@@ -12,20 +12,20 @@ pub(super) const QUERIES: &[Query] = &[
             "rest-parts: { from: by-rest, into: ranks, aggregate: { low: sum(event), n: count() } }",
             "rest-mean: { from: rest-parts, map: low.unwrap_or(0) / n, into: long }",
         ],
-        batch: |input| by_rest(input, |rows| rows.iter().sum::<i64>() / size(rows)),
+        batch: |input| by_remainder(input, |rows| rows.iter().sum::<i64>() / size(rows)),
     },
     // None of these functions reveals the number of rows, so a result of 0 does not mean that the group is empty.
     Query {
         stages: &["rest-zero: { from: by-rest, aggregate: sum(event * 0), into: long }"],
-        batch: |input| by_rest(input, |_| 0),
+        batch: |input| by_remainder(input, |_| 0),
     },
     Query {
         stages: &["rest-many: { from: by-rest, aggregate: count(filter = event > 9), into: long }"],
-        batch: |input| by_rest(input, |rows| rows.iter().map(|row| i64::from(*row > 9)).sum()),
+        batch: |input| by_remainder(input, |rows| rows.iter().map(|row| i64::from(*row > 9)).sum()),
     },
     Query {
         stages: &["rest-kinds: { from: by-rest, aggregate: count_distinct(event * 0), into: long }"],
-        batch: |input| by_rest(input, |_| 1),
+        batch: |input| by_remainder(input, |_| 1),
     },
     Query {
         stages: &[
@@ -33,8 +33,8 @@ pub(super) const QUERIES: &[Query] = &[
             "rests: { from: all-rests, aggregate: count(), into: long }",
         ],
         batch: |input| {
-            let rests = by_rest(input, |_| 1).into_values().flatten().reduce(|all, one| all + one);
-            [("all".to_owned(), rests)].into()
+            let remainders = by_remainder(input, |_| 1).into_values().flatten().reduce(|all, one| all + one);
+            [("all".to_owned(), remainders)].into()
         },
     },
     Query {
@@ -59,10 +59,10 @@ pub(super) const QUERIES: &[Query] = &[
 ];
 
 /// Groups the stock rows by their value modulo 4.
-fn by_rest(input: &Input, result: fn(&[i64]) -> i64) -> Expected {
-    let group = |rest: i64| {
-        let rows: Vec<i64> = input.stock.values().copied().filter(|row| row % 4 == rest).collect();
-        (rest.to_string(), (!rows.is_empty()).then(|| result(&rows)))
+fn by_remainder(input: &Input, result: fn(&[i64]) -> i64) -> Expected {
+    let group = |remainder: i64| {
+        let rows: Vec<i64> = input.stock.values().copied().filter(|row| row % 4 == remainder).collect();
+        (remainder.to_string(), (!rows.is_empty()).then(|| result(&rows)))
     };
     (0..4).map(group).collect()
 }

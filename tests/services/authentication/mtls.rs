@@ -4,7 +4,7 @@ use topology_tests::kafka::Kafka;
 use topology_tests::{binary, poll};
 
 use super::pki::Authority;
-use super::{CLOSED, Counters, Project, SECRET, run_admin_commands, service_reports};
+use super::{Counters, DENY_BY_DEFAULT, Project, SECRET, assert_service_reports, run_admin_commands};
 use crate::process::Service;
 
 pub(crate) fn client_certificates_work_and_rotate() {
@@ -29,7 +29,7 @@ pub(crate) fn client_certificates_work_and_rotate() {
         ("ssl.client.auth", "required"),
         ("ssl.principal.mapping.rules", "RULE:^CN=(.*)$/$1/"),
     ];
-    let mut kafka = Kafka::single(&[&CLOSED[..], &listener].concat());
+    let mut kafka = Kafka::single(&[&DENY_BY_DEFAULT[..], &listener].concat());
     let server = kafka.sasl_addresses()[0].clone();
     unusable_certificates_are_named(&project, &server);
     doctor_prints_the_missing_acls(&project, &server);
@@ -48,7 +48,7 @@ pub(crate) fn client_certificates_work_and_rotate() {
     kafka.kill(0);
     kafka.wait();
     counters.count_each_record_once(&kafka);
-    console.is_connected(&kafka);
+    console.assert_connected(&kafka);
     counters.stop();
 }
 
@@ -65,11 +65,11 @@ fn unusable_certificates_are_named(project: &Project, server: &String) {
         ("protocol: ssl, ca_file: ca.pem".to_owned(), "a client certificate whose CA the server trusts"),
     ] {
         project.declare(server, &security, "none");
-        project.prints("plan", 3, expected);
+        project.expect_output("plan", 3, expected);
     }
-    with_variables(project, "stranger", |variables| service_reports(server, variables, "certificate"));
+    with_variables(project, "stranger", |variables| assert_service_reports(server, variables, "certificate"));
     let mut expired = with_variables(project, "old", |variables| Service::start("copier once", server, variables));
-    assert_ne!(expired.wait_end(), 0);
+    assert_ne!(expired.wait_exit(), 0);
     expired.wait_for("it expired at 2020-01-01", 1);
 }
 
@@ -93,8 +93,8 @@ fn doctor_prints_the_missing_acls(project: &Project, server: &str) {
         let report = project.run("doctor").stdout;
         if report.matches("granted").count() == 2 { Ok(()) } else { Err(report) }
     });
-    project.prints("apply --yes", 0, "notes");
-    project.prints("destroy --yes", 0, "notes");
+    project.expect_output("apply --yes", 0, "notes");
+    project.expect_output("destroy --yes", 0, "notes");
 }
 
 fn security(certificate: &str, key: &str) -> String {

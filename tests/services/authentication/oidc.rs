@@ -8,7 +8,9 @@ use topology_tests::registry::Registry;
 use topology_tests::{binary, poll, ports};
 
 use super::pki::Authority;
-use super::{CLOSED, Counters, Project, SECRET, get, run_admin_commands, service_reports, spawn_quietly};
+use super::{
+    Counters, DENY_BY_DEFAULT, Project, SECRET, assert_service_reports, get, run_admin_commands, spawn_quietly,
+};
 
 pub(crate) fn tokens_outlast_an_outage_of_the_oidc_provider() {
     let (project, authority) = (Project::new(), Authority::new("shop"));
@@ -32,24 +34,28 @@ pub(crate) fn tokens_outlast_an_outage_of_the_oidc_provider() {
             "token: {{ endpoint: '{endpoint}', client_id: deployer, client_secret: '${{SECRET}}', scope: {scope} }}"
         )
     };
-    let declare = |of_brokers: &str, of_registry: &str| {
+    let declare = |broker_login: &str, registry_login: &str| {
         let files = "ca_file: ca.pem, cert_file: deployer.pem, key_file: deployer.key, key_password: '${SECRET}'";
         let registry = format!(
-            "{{ url: 'https://127.0.0.1:{gateway}', {files}, headers: {{ target-sr-cluster: lsrc-1 }}, {of_registry} }}"
+            "{{ url: 'https://127.0.0.1:{gateway}', {files}, headers: {{ target-sr-cluster: lsrc-1 }}, {registry_login} }}"
         );
-        project.declare(server, &format!("protocol: sasl_plaintext, mechanism: oauthbearer, {of_brokers}"), &registry);
+        project.declare(
+            server,
+            &format!("protocol: sasl_plaintext, mechanism: oauthbearer, {broker_login}"),
+            &registry,
+        );
     };
     declare(&token("billing"), &token("billing"));
-    project.prints("doctor", 3, "the token is not accepted (HTTP 401)");
-    project.prints("topic tail notes", 3, "audience \"billing\"");
-    service_reports(server, &variables(&endpoint, "deployer", "billing"), "audience \\\"billing");
-    service_reports(server, &variables(&endpoint, "nobody", "kafka"), "invalid_client");
+    project.expect_output("doctor", 3, "the token is not accepted (HTTP 401)");
+    project.expect_output("topic tail notes", 3, "audience \"billing\"");
+    assert_service_reports(server, &variables(&endpoint, "deployer", "billing"), "audience \\\"billing");
+    assert_service_reports(server, &variables(&endpoint, "nobody", "kafka"), "invalid_client");
     declare(&token("kafka").replace("${SECRET}", "${SECRET}!"), &token("registry"));
-    project.prints("plan", 3, "invalid_client");
+    project.expect_output("plan", 3, "invalid_client");
     declare(&token("kafka"), &token("registry"));
     project.run_commands();
     run_admin_commands(&kafka, &variables(&endpoint, "deployer", "kafka"));
-    project.prints("topic produce scans --key a {\"id\":4711}", 0, "scans");
+    project.expect_output("topic produce scans --key a {\"id\":4711}", 0, "scans");
 
     let console = project.console();
     let mut counters = Counters::start(&kafka, &variables(&endpoint, "counter", "kafka"));
@@ -63,13 +69,13 @@ pub(crate) fn tokens_outlast_an_outage_of_the_oidc_provider() {
         counters
             .instances
             .iter()
-            .all(|it| ["invalid_token", "no response within 5 s"].iter().all(|text| it.said().contains(text)))
+            .all(|it| ["invalid_token", "no response within 5 s"].iter().all(|text| it.output().contains(text)))
     });
-    project.prints("plan", 3, "no response within 5 s");
+    project.expect_output("plan", 3, "no response within 5 s");
     control("resume");
     counters.count_each_record_once(&kafka);
-    console.is_connected(&kafka);
-    console.shows("topics/scans/records?from=earliest", "4711");
+    console.assert_connected(&kafka);
+    console.wait_for("topics/scans/records?from=earliest", "4711");
     counters.stop();
 }
 
@@ -91,7 +97,7 @@ fn kafka(issuer: &str) -> Kafka {
         ("sasl.oauthbearer.clock.skew.seconds", "0"),
         ("connections.max.reauth.ms", "3600000"),
     ];
-    Kafka::single(&[&CLOSED[..], &listener].concat())
+    Kafka::single(&[&DENY_BY_DEFAULT[..], &listener].concat())
 }
 
 fn variables<'a>(endpoint: &'a str, client: &'a str, scope: &'a str) -> [(&'a str, &'a str); 6] {

@@ -21,8 +21,11 @@ impl Authority {
             (parameters, key)
         });
         Self {
-            root: root.self_signed(&root_key).expect("it can be signed").pem(),
-            intermediate: intermediate.signed_by(&key, &Issuer::new(root, root_key)).expect("it can be signed").pem(),
+            root: root.self_signed(&root_key).expect("the certificate can be signed").pem(),
+            intermediate: intermediate
+                .signed_by(&key, &Issuer::new(root, root_key))
+                .expect("the certificate can be signed")
+                .pem(),
             issuer: Issuer::new(intermediate, key),
         }
     }
@@ -47,14 +50,14 @@ impl Authority {
         let (mut parameters, key) = subject(name);
         parameters.not_after = date_time_ymd(expires, 1, 1);
         (
-            parameters.signed_by(&key, &self.issuer).expect("it can be signed").pem() + &self.intermediate,
+            parameters.signed_by(&key, &self.issuer).expect("the certificate can be signed").pem() + &self.intermediate,
             key.serialize_pem(),
         )
     }
 }
 
 fn subject(name: &str) -> (CertificateParams, KeyPair) {
-    let mut parameters = CertificateParams::new(["127.0.0.1".to_owned()]).expect("it is an address");
+    let mut parameters = CertificateParams::new(["127.0.0.1".to_owned()]).expect("the address is valid");
     parameters.distinguished_name.push(DnType::CommonName, name);
     (parameters, KeyPair::generate().expect("the system has randomness"))
 }

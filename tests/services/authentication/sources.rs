@@ -31,19 +31,19 @@ const AWS: [(&str, &str); 7] = [
 ];
 
 pub(crate) fn tokens_come_from_files_and_commands() {
-    let (project, tap) = (Project::new(), Tap::start());
+    let (project, proxy) = (Project::new(), LoginProxy::start());
     project.write("token", "\u{feff}first\r\n");
     project.write("response.json", r#"{"access_token": "printed", "expires_in": "600"}"#);
     for (source, token) in
         [("{ file: token }", "first"), ("{ command: [cat, response.json] }", "printed"), ("'${FIXED}'", "fixed")]
     {
         project.declare(
-            &tap.address,
+            &proxy.address,
             &format!("{OAUTHBEARER}, token: {source}, extensions: {{ logicalCluster: lkc-1 }}"),
             "none",
         );
         project.run_with("plan", &[("FIXED", "fixed")]).expect_code(3);
-        assert_eq!(tap.last(), format!("{token} logicalCluster=lkc-1"));
+        assert_eq!(proxy.last(), format!("{token} logicalCluster=lkc-1"));
     }
     project.write("empty", "");
     // `{"alg":"none"}` and `{"exp":86400}`.
@@ -56,8 +56,8 @@ pub(crate) fn tokens_come_from_files_and_commands() {
         ("command: [sh, -c, 'cat expired; echo log in first >&2; exit 4']", "(exit status: 4) log in first"),
         ("command: [./absent]", "it does not start"),
     ] {
-        project.declare(&tap.address, &format!("{OAUTHBEARER}, token: {{ {source} }}"), "none");
-        project.prints("plan", 3, expected);
+        project.declare(&proxy.address, &format!("{OAUTHBEARER}, token: {{ {source} }}"), "none");
+        project.expect_output("plan", 3, expected);
     }
 
     let file = project.path("token");
@@ -67,21 +67,21 @@ pub(crate) fn tokens_come_from_files_and_commands() {
         ("TOPOLOGY_OAUTH_TOKEN_FILE", &file),
         ("TOPOLOGY_SASL_EXTENSIONS", "pool=p-1"),
     ];
-    let service = Service::start("reader", &tap.address, &variables);
-    assert_eq!(tap.last(), "first pool=p-1");
+    let service = Service::start("reader", &proxy.address, &variables);
+    assert_eq!(proxy.last(), "first pool=p-1");
     project.write("token", "eyJhbGciOiJub25lIn0.eyJleHAi");
     service.wait_for("the token is truncated", 1);
-    tap.last();
-    assert_eq!(tap.last(), "first pool=p-1", "the last complete token stays in use");
+    proxy.last();
+    assert_eq!(proxy.last(), "first pool=p-1", "the last complete token stays in use");
     project.write("token", "second");
     poll::until("the new token is sent", 30, || {
-        Some(tap.last()).filter(|sent| sent == "second pool=p-1").ok_or_else(|| service.said())
+        Some(proxy.last()).filter(|sent| sent == "second pool=p-1").ok_or_else(|| service.output())
     });
 }
 
 pub(crate) fn iam_tokens_equal_those_of_the_aws_signer() {
-    let (project, tap) = (Project::new(), Tap::start());
-    project.declare(&tap.address, "protocol: sasl_plaintext, mechanism: aws-msk-iam, region: eu-west-1", "none");
+    let (project, proxy) = (Project::new(), LoginProxy::start());
+    project.declare(&proxy.address, "protocol: sasl_plaintext, mechanism: aws-msk-iam, region: eu-west-1", "none");
     project.write("web-identity", "projected");
     let (url, file) = (credential_server(), project.path("web-identity"));
     let [no_key, no_profile] = [("AWS_ACCESS_KEY_ID", ""), ("AWS_PROFILE", "")];
@@ -101,19 +101,19 @@ pub(crate) fn iam_tokens_equal_those_of_the_aws_signer() {
             ("AWS_ROLE_ARN", "role"),
         ],
     ];
-    let of_commands = sources.map(|source| {
+    let command_tokens = sources.map(|source| {
         let transcript = project.run_with("plan", &[&AWS, source].concat()).expect_code(3).transcript();
         assert!(transcript.contains("authentication failed"), "{transcript}");
-        tap.last()
+        proxy.last()
     });
     let variables = [SASL, ("TOPOLOGY_SASL_MECHANISM", "AWS_MSK_IAM"), ("TOPOLOGY_AWS_REGION", "eu-west-1")];
-    let _service = Service::start("reader", &tap.address, &[&AWS[..], &variables].concat());
+    let _service = Service::start("reader", &proxy.address, &[&AWS[..], &variables].concat());
     let mut python = Command::new(std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets it"));
     python
         .arg(binary::repository().join("tests/peers/python/msk_token.py"))
         .arg("eu-west-1")
-        .args(of_commands)
-        .arg(tap.last());
+        .args(command_tokens)
+        .arg(proxy.last());
     let compared = python.envs(AWS).env_remove("AWS_PROFILE").output().expect("Python starts");
     assert!(compared.status.success(), "{}", String::from_utf8_lossy(&compared.stderr));
 }
@@ -122,33 +122,34 @@ pub(crate) fn iam_tokens_equal_those_of_the_aws_signer() {
 /// token.
 fn credential_server() -> String {
     let [(_, id), (_, secret), (_, token), ..] = AWS;
-    let of_container =
+    let container_response =
         json!({ "AccessKeyId": id, "SecretAccessKey": secret, "Token": token, "Expiration": "2100-01-01T00:00:00Z" });
-    let of_role = json!({ "AccessKeyId": id, "SecretAccessKey": secret, "SessionToken": token, "Expiration": 4.1e9 });
-    let of_role = json!({ "AssumeRoleWithWebIdentityResponse": { "AssumeRoleWithWebIdentityResult": { "Credentials": of_role } } });
-    let responses = Mutex::new([of_container, of_role].into_iter());
+    let sts_response =
+        json!({ "AccessKeyId": id, "SecretAccessKey": secret, "SessionToken": token, "Expiration": 4.1e9 });
+    let sts_response = json!({ "AssumeRoleWithWebIdentityResponse": { "AssumeRoleWithWebIdentityResult": { "Credentials": sts_response } } });
+    let responses = Mutex::new([container_response, sts_response].into_iter());
     let server = MockServer::start(move |Request { head, body }| {
         let has_token = head.contains("projected") || body.ends_with(b"projected");
-        let response = has_token.then(|| responses.lock().expect("no thread panics with it").next())??;
+        let response = has_token.then(|| responses.lock().expect("the lock is not poisoned").next())??;
         Some(Response::new(200, response.to_string()))
     });
     server.url + "/"
 }
 
 /// A proxy that records logins. Its cluster rejects the tokens, so clients keep logging in.
-struct Tap {
+struct LoginProxy {
     address: String,
     logins: Receiver<String>,
     _cluster: Cluster,
 }
 
-impl Tap {
+impl LoginProxy {
     fn start() -> Self {
         let cluster = Cluster::builder().brokers(1).listener(Listener::new(Protocol::SaslPlaintext));
         let cluster = cluster.config("sasl.enabled.mechanisms", "OAUTHBEARER").start().expect("a cluster starts");
         let broker = cluster.bootstrap_servers();
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
-        let address = listener.local_addr().expect("it is bound").to_string();
+        let address = listener.local_addr().expect("the listener is bound").to_string();
         let (sender, logins) = mpsc::channel();
         thread::spawn(move || {
             for client in listener.incoming().flatten() {

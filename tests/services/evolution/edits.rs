@@ -13,7 +13,7 @@ use topology_tests::{poll, project};
 
 use super::{Version, cluster, versions};
 use crate::admin::{self, Servers};
-use crate::fleet::{Fleet, SESSION};
+use crate::fleet::{Fleet, SHORT_SESSION};
 use crate::process::Service;
 
 /// The replacements in the manifest of the new version. The first leaves the fingerprint of its store unchanged, and
@@ -61,7 +61,7 @@ impl Amounts {
         };
         let expected: BTreeMap<String, String> = (0..3).map(row).collect();
         poll::until("`summaries` has the results of the batch computation", 90, || {
-            let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("it is text");
+            let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("the bytes are UTF-8");
             let rows = admin::committed_pairs(cluster, "summaries").into_iter();
             let found: BTreeMap<_, _> = rows.map(|(key, value)| (text(key), text(value))).collect();
             if found == expected { Ok(()) } else { Err(format!("{found:?} instead of {expected:?}\n{}", log())) }
@@ -69,15 +69,15 @@ impl Amounts {
     }
 }
 
-pub(crate) fn an_edited_flow_is_right_or_refused_until_a_replay() {
+pub(crate) fn an_edited_flow_stays_correct_or_is_refused_until_a_replay() {
     let ([old, new], [earlier, cluster]) = (versions(), [cluster(), cluster()]);
     let mut amounts = Amounts(BTreeMap::new(), Rng::with_seed(7));
     old.apply(&earlier);
     old.apply(&cluster);
     let fleet = Fleet::start_program(&old.program("ledger"), 1, &earlier);
     amounts.write(&earlier);
-    amounts.expect_results(&earlier, 1000, || fleet.last_words());
-    fleet.end();
+    amounts.expect_results(&earlier, 1000, || fleet.output_tails());
+    fleet.stop();
 
     // Simulate state without an identity, as an earlier release leaves it. The input is copied too, for the replay.
     let changelogs = ["amounts", "sums", "spans"].map(|stage| format!("site-ledger-{stage}-changelog"));
@@ -94,7 +94,7 @@ pub(crate) fn an_edited_flow_is_right_or_refused_until_a_replay() {
     assert!(plan.contains("no identity was found") && plan.contains("existing groups of stage sums"), "{plan}");
     let mut fleet = Fleet::start_program(&old.program("ledger"), 2, &cluster);
     amounts.write(&cluster);
-    amounts.expect_results(&cluster, 1000, || fleet.last_words());
+    amounts.expect_results(&cluster, 1000, || fleet.output_tails());
     let plan = new.plan(&cluster);
     assert!(!plan.contains("will not start") && !plan.contains("no identity was found"), "{plan}");
     for (instance, version) in [(0, new), (1, new), (0, old)] {
@@ -102,9 +102,9 @@ pub(crate) fn an_edited_flow_is_right_or_refused_until_a_replay() {
         fleet.restart(instance);
         fleet.instance(instance).wait_ready();
         amounts.write(&cluster);
-        amounts.expect_results(&cluster, 1000, || fleet.last_words());
+        amounts.expect_results(&cluster, 1000, || fleet.output_tails());
     }
-    let log = fleet.end();
+    let log = fleet.stop();
     assert!(log.contains("has no identity and cannot be checked") && log.contains("`topology replay ledger`"), "{log}");
     assert!(log.contains("adopting the state") && !log.contains("stopped standby replicas"), "{log}");
 
@@ -120,24 +120,24 @@ pub(crate) fn an_edited_flow_is_right_or_refused_until_a_replay() {
     }
 
     let state = tempfile::tempdir().expect("a temporary directory can be created");
-    let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("it is text"));
+    let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("the path is UTF-8"));
     let start = |arguments: &[&str]| {
-        let variables = [SESSION[0], SESSION[1], state, ("TOPOLOGY_SETTING_MINIMUM", "50")];
+        let variables = [SHORT_SESSION[0], SHORT_SESSION[1], state, ("TOPOLOGY_SETTING_MINIMUM", "50")];
         Service::start_command(Command::new(new.program("ledger")).args(arguments), &cluster, &variables)
     };
     let mut refused = start(&[]);
-    let (code, log) = (refused.wait_end(), refused.last_words());
+    let (code, log) = (refused.wait_exit(), refused.final_output());
     assert!(
         code == 1 && log.contains("the setting `minimum` has changed") && log.contains("`topology replay ledger`"),
         "{log}"
     );
     let mut dry_run = start(&["admin", "replay", "--dry-run"]);
-    let (code, log) = (dry_run.wait_end(), dry_run.last_words());
+    let (code, log) = (dry_run.wait_exit(), dry_run.final_output());
     assert!(code == 0 && log.contains("will not start without a replay: stage `sums` has to be rebuilt"), "{log}");
     let mut replay = start(&["admin", "replay"]);
-    assert_eq!(replay.wait_end(), 0, "{}", replay.last_words());
+    assert_eq!(replay.wait_exit(), 0, "{}", replay.final_output());
     let rebuilt = start(&[]);
     amounts.write(&cluster);
-    amounts.expect_results(&cluster, 50, || rebuilt.said());
-    rebuilt.end_well();
+    amounts.expect_results(&cluster, 50, || rebuilt.output());
+    rebuilt.stop();
 }

@@ -23,7 +23,7 @@ fn with_partitions(name: &str, count: u32) -> Version {
     // run starts at `latest`.
     let idle = if name == "live" { "  tracker:\n" } else { "  counter:\n" };
     project::edit(&version.0.join("topology.yaml"), idle, &format!("{idle}    start: latest\n"));
-    fs::hard_link(versions()[1].program("tracker"), version.program("tracker")).expect("the folder is writable");
+    fs::hard_link(versions()[1].program("tracker"), version.program("tracker")).expect("the directory is writable");
     version
 }
 
@@ -47,11 +47,11 @@ pub(crate) fn state_follows_its_keys_into_added_partitions_on_apache_kafka() {
     };
     for count in [8, 24] {
         visits.write_with_kills(&kafka, &mut fleet, kills / 3, |_| new.program("tracker"));
-        admin::wait_done(&kafka, GROUP, "visits");
+        admin::wait_caught_up(&kafka, GROUP, "visits");
         let grown = with_partitions("split", count);
         assert!(refused(&with_partitions("split", count + 1)).contains("cannot move from"));
         assert!(refused(&grown).contains("`tracker` is running"));
-        fleet.stop();
+        fleet.kill_all();
         poll::until("the plan names the command", 60, || {
             let plan = grown.run(&["plan", "--bootstrap-servers", &kafka.servers()]);
             let is_named = plan.code == 0 && plan.stdout.contains("run `topology processors repartition tracker`");
@@ -66,7 +66,7 @@ pub(crate) fn state_follows_its_keys_into_added_partitions_on_apache_kafka() {
         fleet.resume(2);
     }
     visits.write_with_kills(&kafka, &mut fleet, kills - kills / 3 * 2, |_| new.program("tracker"));
-    fleet.stop();
+    fleet.kill_all();
     let (code, output) = new.try_admin(&kafka, "tracker", &["replay", "--dry-run"]);
     assert!(code == 3 && output.contains("has records from before it got more partitions"), "{output}");
 }
@@ -82,9 +82,9 @@ pub(crate) fn the_derived_acls_suffice_to_move_state() {
     versions()[1].apply(&cluster);
     let fleet = Fleet::start_program(&grown.program("tracker"), 1, &cluster);
     visits.write(&cluster, 1000);
-    visits.expect_results(&cluster, || fleet.last_words());
-    admin::wait_done(&cluster, GROUP, "visits");
-    fleet.end();
+    visits.expect_results(&cluster, || fleet.output_tails());
+    admin::wait_caught_up(&cluster, GROUP, "visits");
+    fleet.stop();
     grown.apply(&cluster);
     let manifest = grown.0.join("topology.yaml");
     project::edit(&manifest, "standby: true", "standby: true\n    principal: User:ANONYMOUS");
@@ -101,12 +101,12 @@ pub(crate) fn nothing_is_processed_without_its_state() {
     versions()[1].apply(&cluster);
     let mut fleet = Fleet::start_program(&grown.program("tracker"), 1, &cluster);
     visits.write(&cluster, 1000);
-    visits.expect_results(&cluster, || fleet.last_words());
+    visits.expect_results(&cluster, || fleet.output_tails());
 
     // Another tool adds partitions to the source, but not to the changelogs.
-    admin::grow(&cluster, "visits", 8);
+    admin::increase_partitions(&cluster, "visits", 8);
     fleet.instance(0).wait_for("topic `visits` has 8 partitions, but its state is in 4", 1);
-    fleet.stop();
+    fleet.kill_all();
     let (code, output) = wait_until_stopped(&cluster, &grown, &["repartition"]);
     assert!(code == 3 && output.contains("run `topology apply` first"), "{output}");
 
@@ -129,12 +129,12 @@ pub(crate) fn nothing_is_processed_without_its_state() {
 
     fleet.resume(1);
     visits.write(&cluster, 1000);
-    visits.expect_results(&cluster, || fleet.last_words());
+    visits.expect_results(&cluster, || fleet.output_tails());
     admin::write_keyed(&cluster, "visits", 1, "ada", "1");
     fleet.instance(0).wait_for("the state of its key has moved to partition 5", 1);
 
     // That record stays unread, and would be stranded by more partitions.
-    fleet.stop();
+    fleet.kill_all();
     let wider = with_partitions("refusals", 16);
     poll::until("the plan refuses the backlog", 60, || {
         let plan = wider.run(&["plan", "--bootstrap-servers", &cluster.servers()]);
@@ -158,9 +158,9 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     new.apply(&cluster);
     let mut fleet = Fleet::start_program(&new.program("counter"), 2, &cluster);
     visits.write(&cluster, 2000);
-    admin::wait_done(&cluster, "site-counter", "visits");
+    admin::wait_caught_up(&cluster, "site-counter", "visits");
     // These records are partitioned by the old count, and are still unread when the partitions are added.
-    fleet.stop();
+    fleet.kill_all();
     visits.write(&cluster, 2000);
     grown.apply(&cluster);
     visits.write(&cluster, 2000);
@@ -176,8 +176,8 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
         let (code, output) = new.try_admin(&cluster, "counter", &["repartition", "--dry-run"]);
         if code == 0 { Ok(()) } else { Err(output) }
     });
-    assert_eq!(admin::committed(&cluster, "site-counter", "visits", 4), None);
-    fleet.stop();
+    assert_eq!(admin::committed_offset(&cluster, "site-counter", "visits", 4), None);
+    fleet.kill_all();
     // The first partition's commit is sent twice, so the other partitions need a new producer epoch.
     let lost = RequestFault::api("EndTxn", Mishap::LoseAnswer).times(1);
     cluster.inject(Fault::Requests(lost)).expect("a fault can be injected");
@@ -195,5 +195,5 @@ pub(crate) fn a_count_keeps_running_while_partitions_are_added() {
     run(&grown, &["processors", "reset", "counter", "--to", "latest", "--dry-run"]).expect_code(0);
     fleet.resume(2);
     visits.write(&cluster, 2000);
-    visits.expect(&cluster, ("totals", |all| Some(all.len())), || fleet.last_words());
+    visits.expect(&cluster, ("totals", |all| Some(all.len())), || fleet.output_tails());
 }

@@ -38,16 +38,16 @@ pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows_on_apache_kaf
     let server = Registry::spawn(&kafka.servers(), &["--topic", "_schemas_retractions"]);
     server.wait_for("/subjects", 60);
     let registry: &str = server.url.clone().leak();
-    let provision = |version: &Version, words: &[&str]| {
+    let provision = |version: &Version, arguments: &[&str]| {
         let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", &*kafka.servers()), (REGISTRY, registry)];
-        binary::run_with(&version.0, words, &variables).expect_code(0).stdout
+        binary::run_with(&version.0, arguments, &variables).expect_code(0).stdout
     };
     provision(&old, &["apply", "--yes"]);
     let cluster = WithRegistry(kafka.servers(), vec![(REGISTRY, registry)].leak());
     let mut fleet = Fleet::start_program(&old.program("ranker"), 2, &cluster);
     let mut write_and_compare = |fleet: &Fleet, count| {
         visits.write(&kafka, count);
-        visits.write_these(&kafka, ["link-0", "link-1", "link-1"].map(|page| (page.to_owned(), 0)).into());
+        visits.write_visits(&kafka, ["link-0", "link-1", "link-1"].map(|page| (page.to_owned(), 0)).into());
         expect_results(&visits, &kafka, fleet);
     };
     write_and_compare(&fleet, 3000);
@@ -60,7 +60,7 @@ pub(crate) fn a_rolling_upgrade_converts_retracted_and_joined_rows_on_apache_kaf
         fleet.instance(instance).wait_ready();
         write_and_compare(&fleet, 1000);
     }
-    let log = fleet.end();
+    let log = fleet.stop();
     assert!(log.contains("converting state that was written with another schema"), "{log}");
 }
 
@@ -83,7 +83,7 @@ fn expect_results(visits: &Visits, cluster: &dyn Servers, fleet: &Fleet) {
             let mut found: BTreeMap<_, _> = admin::committed_pairs(cluster, topic).into_iter().map(row).collect();
             found.retain(|_, value| *value > 0);
             let wrong = expected.iter().filter(|(key, value)| found.get(*key) != Some(value)).count();
-            if found == expected { Ok(()) } else { Err(format!("{wrong} rows differ\n{}", fleet.last_words())) }
+            if found == expected { Ok(()) } else { Err(format!("{wrong} rows differ\n{}", fleet.output_tails())) }
         });
     }
 }

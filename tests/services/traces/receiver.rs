@@ -23,15 +23,16 @@ pub(crate) struct Receiver {
 
 impl Receiver {
     pub(crate) fn start() -> Self {
-        let (runtime, spans) = (Runtime::new().expect("a runtime can be built"), Arc::<Mutex<Vec<Span>>>::default());
+        let (runtime, spans) = (Runtime::new().expect("a runtime can be created"), Arc::<Mutex<Vec<Span>>>::default());
         let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).expect("a port is free");
-        let (url, received) = (format!("http://{}", listener.local_addr().expect("it is bound")), Arc::clone(&spans));
+        let (url, received) =
+            (format!("http://{}", listener.local_addr().expect("the listener is bound")), Arc::clone(&spans));
         let receive = move |body: Bytes| async move {
-            for batch in ExportTraceServiceRequest::decode(body).expect("it is OTLP").resource_spans {
-                let resource = batch.resource.expect("it has a resource");
+            for batch in ExportTraceServiceRequest::decode(body).expect("the request is OTLP").resource_spans {
+                let resource = batch.resource.expect("the batch has a resource");
                 for mut span in batch.scope_spans.into_iter().flat_map(|scope| scope.spans) {
                     span.attributes.extend(resource.attributes.iter().cloned());
-                    received.lock().expect("no panic").push(span);
+                    received.lock().expect("the lock is not poisoned").push(span);
                 }
             }
         };
@@ -50,7 +51,7 @@ impl Receiver {
 
     /// The received spans, each with the attributes of its resource.
     pub(super) fn spans(&self) -> Vec<Span> {
-        self.spans.lock().expect("no panic").clone()
+        self.spans.lock().expect("the lock is not poisoned").clone()
     }
 
     /// Each distinct tree of spans as indented text, with the number of its occurrences.

@@ -57,7 +57,7 @@ pub(crate) fn board() -> ExitCode {
     Consumer::new(info("board"), "board")
         .on_error(OnError { retries: 1, backoff_min: BACKOFF, backoff_max: BACKOFF, then: Then::DeadLetter })
         .failure_topics(FailureTopics { retry: &[("retry", BACKOFF)], dead_letters: Some("dead-letters") })
-        .concurrency(NonZeroUsize::new(4).expect("it is not 0"))
+        .concurrency(NonZeroUsize::new(4).expect("4 is not zero"))
         .topic(COUNTS, |count, _| async move {
             tokio::task::yield_now().await;
             if count.key == "customer-0" {
@@ -74,9 +74,17 @@ pub(crate) fn application() -> ExitCode {
     let provider = SdkTracerProvider::builder().with_batch_exporter(Exporter).build();
     global::set_tracer_provider(provider.clone());
     let layer = tracing_opentelemetry::layer().with_tracer(provider.tracer("application"));
-    tracing::subscriber::set_global_default(tracing_subscriber::registry().with(layer)).expect("it is the first");
-    tokio::runtime::Runtime::new().expect("a runtime can be built").block_on(Box::pin(serve())).expect("it works");
-    assert_eq!(global::get_text_map_propagator(|propagator| propagator.fields().count()), 0, "none is installed");
+    tracing::subscriber::set_global_default(tracing_subscriber::registry().with(layer))
+        .expect("no subscriber is installed yet");
+    tokio::runtime::Runtime::new()
+        .expect("a runtime can be created")
+        .block_on(Box::pin(serve()))
+        .expect("the application succeeds");
+    assert_eq!(
+        global::get_text_map_propagator(|propagator| propagator.fields().count()),
+        0,
+        "no propagator is installed"
+    );
     provider.shutdown().expect("the services have not shut it down");
     ExitCode::SUCCESS
 }
@@ -147,11 +155,11 @@ impl SpanExporter for Exporter {
     async fn export(&self, spans: Vec<SpanData>) -> OTelSdkResult {
         let resource = Resource::builder_empty().with_service_name("web").build();
         let resource_spans = group_spans_by_resource_and_scope(spans, &(&resource).into());
-        let url = std::env::var(super::ENDPOINT).expect("the test sets it") + "/v1/traces";
+        let url = std::env::var(super::ENDPOINT).expect("the test sets the variable") + "/v1/traces";
         ureq::post(url)
             .content_type("application/x-protobuf")
             .send(ExportTraceServiceRequest { resource_spans }.encode_to_vec())
-            .expect("it listens");
+            .expect("the receiver listens");
         Ok(())
     }
 }

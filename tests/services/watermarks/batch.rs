@@ -54,7 +54,7 @@ impl Order {
 impl Input {
     /// One order every `interval` for `duration`, in six partitions. Four in five are paid within three minutes, some of them too
     /// late for the join.
-    pub(super) fn draw(duration: i64, interval: i64, customers: u32) -> Self {
+    pub(super) fn generate(duration: i64, interval: i64, customers: u32) -> Self {
         let mut random = Rng::with_seed(29);
         let mut input = Self::default();
         for number in 0..duration / interval {
@@ -143,5 +143,5 @@ fn paid(orders: &[i64], payments: &[&Payment]) -> Vec<(i64, i64)> {
 }
 
 fn count(orders: &[i64]) -> i64 {
-    i64::try_from(orders.len()).expect("there are not so many")
+    i64::try_from(orders.len()).expect("the count fits")
 }

@@ -32,53 +32,54 @@ fn build_on_disk() -> PathBuf {
     project::edit(&path, "topology: sales\n", "topology: stored\n");
     project::edit(&path, "  tally:\n", &format!("  {PROCESSOR}:\n    store: disk\n    group: {GROUP}\n"));
     let manifest = fs::read_to_string(&path).expect("the manifest can be read");
-    fs::write(&path, manifest.split_once("    tests:").expect("it has tests").0).expect("the copy is writable");
+    fs::write(&path, manifest.split_once("    tests:").expect("the manifest has tests").0)
+        .expect("the copy is writable");
     build(folder, &[PROCESSOR])
 }
 
-pub(crate) fn state_on_disk_survives_kills_and_damage_on_apache_kafka() {
-    survive(on_disk(), &Kafka::shared_exclusively(SharedCluster::Single));
+pub(crate) fn state_on_disk_survives_kills_and_corruption_on_apache_kafka() {
+    run_kill_loop(on_disk(), &Kafka::shared_exclusively(SharedCluster::Single));
 }
 
 /// Three instances share a state directory. `TOPOLOGY_TEST_KILLS` makes the run longer.
-fn survive(project: &Project, cluster: &dyn Servers) {
+fn run_kill_loop(project: &Project, cluster: &dyn Servers) {
     let kills = number("TOPOLOGY_TEST_KILLS", 4);
     project.apply(cluster);
-    let hours = 2 * i64::try_from(kills).expect("there are not so many");
-    let input = Input::draw(hours * HOUR, SECOND, 4000).closed();
+    let hours = 2 * i64::try_from(kills).expect("the count fits");
+    let input = Input::generate(hours * HOUR, SECOND, 4000).closed();
     write(&producer(cluster), &input);
 
     let mut fleet = Fleet::start_program(&project.program, 3, cluster);
     let mut random = Rng::with_seed(number("TOPOLOGY_TEST_SEED", 7) as u64);
-    let progress = || admin::end(cluster, "paid", 0);
+    let progress = || admin::end_offset(cluster, "paid", 0);
     for kill in 0..kills {
         let before = progress();
         poll::until("the join emits more results", 120, || {
-            let has_advanced = progress() > before + 200 || admin::is_done(cluster, GROUP, "payments").is_ok();
-            if has_advanced { Ok(()) } else { Err(fleet.last_words()) }
+            let has_advanced = progress() > before + 200 || admin::check_caught_up(cluster, GROUP, "payments").is_ok();
+            if has_advanced { Ok(()) } else { Err(fleet.output_tails()) }
         });
         if kill % 2 == 1 {
-            damage(&fleet, &mut random);
+            corrupt_stores(&fleet, &mut random);
         }
         fleet.kill(random.usize(..fleet.count()));
     }
 
-    expect_results(cluster, &input, || fleet.last_words());
+    expect_results(cluster, &input, || fleet.output_tails());
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
-    let log = fleet.end();
+    let log = fleet.stop();
     assert!(log.contains("restored state from a checkpoint on disk and "), "{log}");
     let repairs = ["discarding a corrupt state store", "rebuilding a state store", "the local state is unusable"];
     assert!(repairs.iter().any(|repair| log.contains(repair)), "{log}");
 }
 
 /// Flips a bit in every data file of a third of the stores, whether they are open or not.
-fn damage(fleet: &Fleet, random: &mut Rng) {
+fn corrupt_stores(fleet: &Fleet, random: &mut Rng) {
     for path in fleet.store_files().into_iter().step_by(3).flatten() {
         // A compaction may have deleted the file.
         let Ok(file) = File::options().read(true).write(true).open(path) else { continue };
-        let (at, mut byte) = (random.u64(..=file.metadata().expect("it is open").len()), [0]);
+        let (at, mut byte) = (random.u64(..=file.metadata().expect("the file has metadata").len()), [0]);
         if file.read_exact_at(&mut byte, at).is_ok() {
-            file.write_all_at(&[byte[0] ^ (1 << random.u8(..8))], at).expect("it is writable");
+            file.write_all_at(&[byte[0] ^ (1 << random.u8(..8))], at).expect("the file is writable");
         }
     }
 }
@@ -87,10 +88,10 @@ pub(crate) fn an_unusable_state_directory_stops_the_service() {
     let (project, cluster) = (on_disk(), admin::cluster());
     project.apply(&cluster);
     let file = project.folder.join("topology.yaml");
-    let not_a_directory = [("TOPOLOGY_STATE_DIR", file.to_str().expect("it is text"))];
+    let not_a_directory = [("TOPOLOGY_STATE_DIR", file.to_str().expect("the path is UTF-8"))];
     for (environment, reason) in [(&[][..], "TOPOLOGY_STATE_DIR is not set"), (&not_a_directory, "topology.yaml")] {
         let mut service = project.start(&cluster, environment);
-        let (code, log) = (service.wait_end(), service.last_words());
+        let (code, log) = (service.wait_exit(), service.final_output());
         assert!(code == 1 && log.contains("TOPOLOGY_STATE_DIR") && log.contains(reason), "{code}: {log}");
     }
 }

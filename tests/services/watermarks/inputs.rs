@@ -26,11 +26,11 @@ fn prepared() -> (Cluster, BaseProducer) {
 }
 
 /// Writes two hours of input, calls `write_bad` between the two hours, and starts the processor.
-fn start_around(bad: impl FnOnce(&BaseProducer)) -> (Cluster, Input, Service) {
+fn start_around(write_bad: impl FnOnce(&BaseProducer)) -> (Cluster, Input, Service) {
     let (cluster, producer) = prepared();
-    let input = Input::draw(2 * HOUR, 10 * SECOND, 40).closed();
+    let input = Input::generate(2 * HOUR, 10 * SECOND, 40).closed();
     write(&producer, &input.during(&(..START + HOUR)));
-    bad(&producer);
+    write_bad(&producer);
     write(&producer, &input.during(&(START + HOUR..)));
     let service = Project::shared().start(&cluster, &[]);
     (cluster, input, service)
@@ -39,21 +39,21 @@ fn start_around(bad: impl FnOnce(&BaseProducer)) -> (Cluster, Input, Service) {
 pub(crate) fn a_timestamp_from_1970_makes_only_its_record_late() {
     let ancient = Input::of([Order::new(2, SECOND, super::CLOSING_CUSTOMER)]);
     let (cluster, input, service) = start_around(|producer| write(producer, &ancient));
-    expect_results(&cluster, &input, || service.said());
-    assert_eq!(late_records(&service), [1, 1], "{}", service.said());
-    let log = service.end_well();
+    expect_results(&cluster, &input, || service.output());
+    assert_eq!(late_records(&service), [1, 1], "{}", service.output());
+    let log = service.stop();
     assert!(log.lines().any(|line| line.contains("WARN") && line.contains("minutes")), "{log}");
 }
 
 pub(crate) fn a_timestamp_from_next_year_fails_only_its_record() {
-    let now = SystemTime::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis();
-    let next_year = i64::try_from(now).expect("it is a time") + 365 * 24 * HOUR;
+    let now = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_millis();
+    let next_year = i64::try_from(now).expect("the timestamp fits") + 365 * 24 * HOUR;
     let future = Input::of([Order::new(2, next_year, "customer-0")]);
     let (cluster, input, service) = start_around(|producer| write(producer, &future));
-    expect_results(&cluster, &input, || service.said());
-    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
-    assert_eq!(metric(&service, "topology_records_skipped_total"), Some(1), "{}", service.said());
-    let log = service.end_well();
+    expect_results(&cluster, &input, || service.output());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.output());
+    assert_eq!(metric(&service, "topology_records_skipped_total"), Some(1), "{}", service.output());
+    let log = service.stop();
     assert!(log.contains("ahead"), "{log}");
 }
 
@@ -65,11 +65,11 @@ pub(crate) fn a_malformed_watermark_is_skipped_with_a_warning() {
         }
         producer.flush(WRITE_TIMEOUT).expect("the records are written");
     });
-    expect_results(&cluster, &input, || service.said());
-    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
+    expect_results(&cluster, &input, || service.output());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.output());
     // The markers bypass `on_error`, so the processor would also continue with `then: stop`.
-    assert_eq!(metric(&service, "topology_records_failed_total"), Some(0), "{}", service.said());
-    let log = service.end_well();
+    assert_eq!(metric(&service, "topology_records_failed_total"), Some(0), "{}", service.output());
+    let log = service.stop();
     for topic in REPARTITION_TOPICS {
         assert!(log.lines().any(|line| line.contains("WARN") && line.contains(topic)), "{topic}: {log}");
     }
@@ -77,26 +77,26 @@ pub(crate) fn a_malformed_watermark_is_skipped_with_a_warning() {
 
 pub(crate) fn partitions_that_never_receive_a_record_stall_nothing() {
     let (cluster, producer) = prepared();
-    let orders = Input::draw(2 * HOUR, 10 * SECOND, 40).orders.into_iter();
+    let orders = Input::generate(2 * HOUR, 10 * SECOND, 40).orders.into_iter();
     let input = Input::of(orders.filter(|order| order.partition != 4)).closed();
     write(&producer, &input);
     let service = Project::shared().start(&cluster, &[]);
-    expect_results(&cluster, &input, || service.said());
-    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
+    expect_results(&cluster, &input, || service.output());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.output());
     describe_shows_the_watermarks(&cluster, service, START + 2 * HOUR);
 }
 
 /// Asserts that `describe` shows a watermark of at least `earliest` for every partition of the window, and no
 /// watermarks once the instance has stopped.
 fn describe_shows_the_watermarks(cluster: &Cluster, service: Service, earliest: i64) {
-    let (servers, address) = (cluster.servers(), service.address().expect("it has a port"));
+    let (servers, address) = (cluster.servers(), service.address().expect("the service listens"));
     let describe = |more: &[&str]| {
         Project::shared().run(&[&["processors", "describe", "tally", "--bootstrap-servers", &servers], more].concat())
     };
     let watermarks = |more: &[&str]| {
         let described = describe(&[more, &["--format", "json"]].concat()).expect_code(0);
-        let document: Value = serde_json::from_str(&described.stdout).expect("it is JSON");
-        document["watermarks"].as_array().expect("it lists watermarks").clone()
+        let document: Value = serde_json::from_str(&described.stdout).expect("the output is JSON");
+        document["watermarks"].as_array().expect("the output lists watermarks").clone()
     };
     poll::until("`describe` shows the watermarks of the window", 60, || {
         let all = watermarks(&["--at", &address]);
@@ -107,7 +107,7 @@ fn describe_shows_the_watermarks(cluster: &Cluster, service: Service, earliest: 
     let is_row = |line: &str| line.starts_with("paid ") && line.contains(" 2026-01-01T") && line.contains(&address);
     assert!(text.contains("HELD BY") && text.lines().any(is_row), "{text}");
 
-    service.end_well();
+    service.stop();
     assert_eq!(watermarks(&[]), [] as [Value; 0]);
     let unanswered = describe(&["--at", &address]).expect_code(3);
     assert!(unanswered.stderr.contains("no instance of `tally` answers"), "{}", unanswered.transcript());
@@ -115,57 +115,57 @@ fn describe_shows_the_watermarks(cluster: &Cluster, service: Service, earliest: 
 
 pub(crate) fn a_partition_that_is_added_while_running_loses_nothing() {
     let (cluster, producer) = prepared();
-    let mut input = Input::of(Input::draw(HOUR, 10 * SECOND, 40).orders);
+    let mut input = Input::of(Input::generate(HOUR, 10 * SECOND, 40).orders);
     write(&producer, &input);
     let service = Project::shared().start(&cluster, &[]);
-    poll::until("the first windows close", 60, || rows(&cluster, "counts").pop().ok_or_else(|| service.said()));
+    poll::until("the first windows close", 60, || rows(&cluster, "counts").pop().ok_or_else(|| service.output()));
 
-    admin::grow(&cluster, "orders", 7);
+    admin::increase_partitions(&cluster, "orders", 7);
     // These orders are written before the processor can discover the partition. The old partitions then continue in the
     // same hour.
-    let orders = Input::draw(2 * HOUR, 10 * SECOND, 40).during(&(START + HOUR..)).orders.into_iter();
+    let orders = Input::generate(2 * HOUR, 10 * SECOND, 40).during(&(START + HOUR..)).orders.into_iter();
     let added = Input::of(orders.map(|order| Order { partition: 6, ..order }));
     write(&super::producer(&cluster), &added);
     let consumed = input.orders.len() + added.orders.len();
     poll::until("the new partition is read", 60, || {
         let is_read = metric(&service, "topology_records_consumed_total{topic=\"orders\"}") >= Some(consumed);
-        if is_read { Ok(()) } else { Err(service.said()) }
+        if is_read { Ok(()) } else { Err(service.output()) }
     });
     input.orders.extend(added.orders);
     let input = input.closed();
     write(&producer, &input.during(&(START + 2 * HOUR..)));
-    expect_results(&cluster, &input, || service.said());
-    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
-    service.end_well();
+    expect_results(&cluster, &input, || service.output());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.output());
+    service.stop();
 }
 
 pub(crate) fn a_short_producer_delay_closes_a_window_within_a_second() {
     let (cluster, producer) = prepared();
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("group.id", "reader").set("fetch.wait.max.ms", "10");
-    let consumer: BaseConsumer = config.create().expect("a client can be made");
+    let consumer: BaseConsumer = config.create().expect("a client can be created");
     let mut partitions = TopicPartitionList::new();
     partitions.add_partition_range("counts", 0, 5);
-    partitions.set_all_offsets(Offset::Beginning).expect("it is an offset");
-    consumer.assign(&partitions).expect("it is a topic");
+    partitions.set_all_offsets(Offset::Beginning).expect("the offset is valid");
+    consumer.assign(&partitions).expect("the partitions can be assigned");
     let service = Project::shared().start(&cluster, &[("TOPOLOGY_MAX_PRODUCER_DELAY", "300ms")]);
     service.wait_ready();
 
     // Each order closes the window of the previous order, which has another customer and another partition.
     let order = |minute: i32| Order::new(minute % 2, START + i64::from(minute) * MINUTE, &format!("customer-{minute}"));
     write(&producer, &Input::of([order(0)]));
-    poll::until("the first order is processed", 60, || rows(&cluster, "firsts").pop().ok_or_else(|| service.said()));
+    poll::until("the first order is processed", 60, || rows(&cluster, "firsts").pop().ok_or_else(|| service.output()));
     let delays = (1..=5).map(|minute| {
-        let began = Instant::now();
+        let start_time = Instant::now();
         write(&producer, &Input::of([order(minute)]));
         // A poll also returns `None` after a client event, such as an offset commit.
         let mut polls = std::iter::repeat_with(|| consumer.poll(Duration::from_secs(1)));
-        let window = polls.find(|window| window.is_some() || began.elapsed() > Duration::from_secs(30)).flatten();
-        assert!(matches!(window, Some(Ok(_))), "minute {minute}: {window:?}\n{}", service.said());
-        began.elapsed()
+        let window = polls.find(|window| window.is_some() || start_time.elapsed() > Duration::from_secs(30)).flatten();
+        assert!(matches!(window, Some(Ok(_))), "minute {minute}: {window:?}\n{}", service.output());
+        start_time.elapsed()
     });
     let delays: Vec<Duration> = delays.collect();
     // Other tests share the machine, so only the shortest delay measures the processor.
     assert!(delays.iter().any(|delay| *delay < Duration::from_millis(1200)), "{delays:?}");
-    service.end_well();
+    service.stop();
 }

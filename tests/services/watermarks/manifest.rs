@@ -5,22 +5,22 @@ use topology_tests::project;
 
 use super::Project;
 
-pub(crate) fn tests_of_the_manifest_run_on_real_partitions() {
+pub(crate) fn manifest_tests_run_on_the_declared_partitions() {
     let fixture = Project::shared();
     // `test` builds the services, and runs them from the target directory.
     let _lock = project::build_lock();
     let outcome = fixture.run(&["test", "--format", "json"]).expect_code(1);
-    let document: Value = serde_json::from_str(&outcome.stdout).expect("it is JSON");
-    let tests = document["tests"].as_array().expect("it lists tests");
-    let names = |is_meant: fn(&Value) -> bool| -> Vec<&Value> {
-        tests.iter().filter(|test| is_meant(test)).map(|test| &test["name"]).collect()
+    let document: Value = serde_json::from_str(&outcome.stdout).expect("the output is JSON");
+    let tests = document["tests"].as_array().expect("the output lists tests");
+    let names = |is_selected: fn(&Value) -> bool| -> Vec<&Value> {
+        tests.iter().filter(|test| is_selected(test)).map(|test| &test["name"]).collect()
     };
     assert_eq!(names(|test| test["passed"] == false), ["declared partitions are asked for"], "{document:#}");
     let warned = names(|test| test["warnings"][0]["code"] == "test::needs-one-partition");
     assert_eq!(warned, ["one partition is taken for granted"], "{document:#}");
 
-    let told = fixture.run(&["test", "taken for granted"]).expect_code(0).stderr;
+    let stderr = fixture.run(&["test", "taken for granted"]).expect_code(0).stderr;
     for part in ["passes only if every topic has one partition", "`partitions: declared`", "1 passed"] {
-        assert!(told.contains(part), "{part}: {told}");
+        assert!(stderr.contains(part), "{part}: {stderr}");
     }
 }

@@ -21,14 +21,15 @@ use crate::process::Service;
 pub(super) const DECLARED_DELAY: [(&str, &str); 1] = [("TOPOLOGY_MAX_PRODUCER_DELAY", "")];
 
 fn now() -> i64 {
-    i64::try_from(SystemTime::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis()).expect("it is a time")
+    i64::try_from(SystemTime::UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_millis())
+        .expect("the timestamp fits")
 }
 
 pub(super) fn producer_with(cluster: &dyn Servers, (name, value): (&str, &str)) -> BaseProducer {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2").set("enable.idempotence", "true");
     // One test leaves its transactions open while a service starts.
-    config.set("transaction.timeout.ms", "600000").set(name, value).create().expect("a client can be made")
+    config.set("transaction.timeout.ms", "600000").set(name, value).create().expect("a client can be created")
 }
 
 /// The fixture `producers`, and a cluster with its topics.
@@ -53,13 +54,18 @@ fn send(producer: &BaseProducer, (topic, partition): (&str, i32), (key, value): 
 
 /// Waits until a topic starts with these values. `before_poll` runs before each check.
 #[track_caller]
-fn expect_values(cluster: &Cluster, (topic, expected): (&str, &[i64]), service: &Service, mut meanwhile: impl FnMut()) {
+fn expect_values(
+    cluster: &Cluster,
+    (topic, expected): (&str, &[i64]),
+    service: &Service,
+    mut before_poll: impl FnMut(),
+) {
     poll::until(&format!("`{topic}` has {expected:?}"), 90, || {
-        meanwhile();
+        before_poll();
         let records = admin::committed_messages(cluster, topic);
-        let long = |bytes: &[u8]| i64::from_be_bytes(bytes.try_into().expect("it is a long"));
+        let long = |bytes: &[u8]| i64::from_be_bytes(bytes.try_into().expect("the value has eight bytes"));
         let found: Vec<i64> = records.iter().filter_map(|record| record.payload().map(long)).collect();
-        if found.starts_with(expected) { Ok(()) } else { Err(format!("{found:?}\n{}", service.said())) }
+        if found.starts_with(expected) { Ok(()) } else { Err(format!("{found:?}\n{}", service.output())) }
     });
 }
 
@@ -78,8 +84,8 @@ fn batching_and_a_fast_clock_make_no_record_late(cluster: &dyn Servers) {
     let service = fixture.start(cluster, &DECLARED_DELAY);
     service.wait_ready();
     let producers = ["5", "200", "1000"].map(|linger| producer_with(cluster, ("linger.ms", linger)));
-    let input = Input::draw(10 * MINUTE, SECOND, 40);
-    let began = Instant::now();
+    let input = Input::generate(10 * MINUTE, SECOND, 40);
+    let start_time = Instant::now();
     for second in 0..13 * 60 {
         let created = input.during(&(START + second * SECOND..START + (second + 1) * SECOND));
         for order in created.orders {
@@ -90,18 +96,18 @@ fn batching_and_a_fast_clock_make_no_record_late(cluster: &dyn Servers) {
             write(&producers[0], &Input::of([Order::new(0, now() + HOUR, CLOSING_CUSTOMER)]));
         }
         // This sleep only paces the input.
-        thread::sleep((Duration::from_secs(second.unsigned_abs()) / 60).saturating_sub(began.elapsed()));
+        thread::sleep((Duration::from_secs(second.unsigned_abs()) / 60).saturating_sub(start_time.elapsed()));
     }
     let input = input.closed();
     write(&producers[2], &input.during(&(START + HOUR..)));
-    expect_results(cluster, &input, || service.said());
-    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
-    assert_eq!(metric(&service, "topology_records_ahead_total{topic=\"orders\"}"), Some(1), "{}", service.said());
-    let log = service.end_well();
+    expect_results(cluster, &input, || service.output());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.output());
+    assert_eq!(metric(&service, "topology_records_ahead_total{topic=\"orders\"}"), Some(1), "{}", service.output());
+    let log = service.stop();
     assert!(log.lines().any(|line| line.contains("WARN") && line.contains("`max_clock_skew`")), "{log}");
 }
 
-pub(crate) fn a_quiet_partition_follows_its_peers() {
+pub(crate) fn an_idle_partition_follows_the_watermark_of_its_peers() {
     let (fixture, cluster) = meters();
     let producer = producer(&cluster);
     send(&producer, ("readings", 0), ("retired", Some(1)), START + HOUR);
@@ -110,7 +116,7 @@ pub(crate) fn a_quiet_partition_follows_its_peers() {
     }
     // An idle partition must not follow the timestamp of an aborted record, which would close the fifth day too early.
     let aborting = producer_with(&cluster, ("transactional.id", "aborting"));
-    aborting.init_transactions(WRITE_TIMEOUT).expect("it has a coordinator");
+    aborting.init_transactions(WRITE_TIMEOUT).expect("transactions can be initialized");
     aborting.begin_transaction().expect("a transaction begins");
     // There are more aborted records than the first read of a partition's tail covers.
     for _ in 0..40 {
@@ -122,8 +128,8 @@ pub(crate) fn a_quiet_partition_follows_its_peers() {
     send(&producer, ("readings", 0), ("retired", Some(5)), START + 100 * HOUR);
     send(&producer, ("readings", 1), ("active", Some(10)), START + 7 * 24 * HOUR);
     expect_values(&cluster, ("days", &[21, 20, 20, 20, 15]), &service, || {});
-    assert_eq!(metric(&service, "topology_records_late_total"), Some(0), "{}", service.said());
-    service.end_well();
+    assert_eq!(metric(&service, "topology_records_late_total"), Some(0), "{}", service.output());
+    service.stop();
 }
 
 pub(crate) fn a_tombstone_takes_effect_no_later_than_the_next_row() {
@@ -139,7 +145,7 @@ pub(crate) fn a_tombstone_takes_effect_no_later_than_the_next_row() {
     expect_values(&cluster, ("admitted", &[10, 0, 30]), &service, || {});
     send(&producer, ("visits", 0), ("bob", Some(now())), now());
     expect_values(&cluster, ("admitted", &[10, 0, 30, 0]), &service, || {});
-    service.end_well();
+    service.stop();
 }
 
 pub(crate) fn overlapping_transactions_of_a_table_delay_a_lookup_and_are_reported() {
@@ -151,7 +157,7 @@ pub(crate) fn overlapping_transactions_of_a_table_delay_a_lookup_and_are_reporte
         send(writer, ("cards", 0), (key, Some(7)), now());
     };
     for (writer, key) in writers.iter().zip(["ada", "bob"]) {
-        writer.init_transactions(WRITE_TIMEOUT).expect("it has a coordinator");
+        writer.init_transactions(WRITE_TIMEOUT).expect("transactions can be initialized");
         begin(writer, key);
     }
     send(&producer(&cluster), ("visits", 0), ("bob", Some(now())), now());
@@ -161,20 +167,20 @@ pub(crate) fn overlapping_transactions_of_a_table_delay_a_lookup_and_are_reporte
         (&ready["waits"][0]["topic"], &ready["waits"][0]["waits_for"]["topic"]),
         (&"visits".into(), &"cards".into())
     );
-    let (servers, address) = (cluster.servers(), service.address().expect("it has a port"));
-    let words = ["processors", "describe", "meters", "--bootstrap-servers", &servers, "--at", &address];
+    let (servers, address) = (cluster.servers(), service.address().expect("the service listens"));
+    let arguments = ["processors", "describe", "meters", "--bootstrap-servers", &servers, "--at", &address];
     let (described, reason) =
-        (fixture.run(&words).expect_code(0).stdout, "visits[0] waits for cards[0], which has unprocessed");
+        (fixture.run(&arguments).expect_code(0).stdout, "visits[0] waits for cards[0], which has unprocessed");
     assert!(described.contains(reason), "{described}");
     service.wait_for(reason, 1);
 
     let mut turns = writers.iter().cycle();
     expect_values(&cluster, ("admitted", &[7]), &service, || {
-        let writer = turns.next().expect("they take turns forever");
+        let writer = turns.next().expect("the iterator cycles");
         writer.commit_transaction(WRITE_TIMEOUT).expect("the transaction commits");
         begin(writer, "eve");
     });
-    service.end_well();
+    service.stop();
 }
 
 pub(crate) fn the_idle_timeout_runs_while_a_table_is_updated() {
@@ -183,5 +189,5 @@ pub(crate) fn the_idle_timeout_runs_while_a_table_is_updated() {
     send(&producer, ("quotes", 0), ("tea", Some(3)), now() - SECOND);
     send(&producer, ("trades", 0), ("tea", Some(2)), now());
     expect_values(&cluster, ("values", &[6]), &service, || send(&producer, ("quotes", 0), ("milk", Some(1)), now()));
-    service.end_well();
+    service.stop();
 }

@@ -74,7 +74,7 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
         });
     }
     for instance in group.running() {
-        assert_eq!(metric(instance, "topology_records_dropped_total"), Some(0), "{}", instance.said());
+        assert_eq!(metric(instance, "topology_records_dropped_total"), Some(0), "{}", instance.output());
     }
     group.stop(0);
     group.stop(1);
@@ -101,22 +101,22 @@ impl Group {
         let number = instance.to_string();
         let environment = [
             ("TOPOLOGY_INSTANCE", number.as_str()),
-            ("TOPOLOGY_STATE_DIR", self.directories[instance].path().to_str().expect("it is UTF-8")),
+            ("TOPOLOGY_STATE_DIR", self.directories[instance].path().to_str().expect("the path is UTF-8")),
             ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "400"),
             DECLARED_DELAY[0],
         ];
         let service = self.instances[instance].insert(Service::start_program(program, kafka, &environment));
         poll::until("the instance processes records", 60, || {
             let consumed = metric(service, "topology_records_consumed_total");
-            if consumed > Some(0) { Ok(()) } else { Err(service.said()) }
+            if consumed > Some(0) { Ok(()) } else { Err(service.output()) }
         });
     }
 
     /// Stops an instance with SIGTERM. Its counters are lost, but its log would report the first late record.
     fn stop(&mut self, instance: usize) {
-        let service = self.instances[instance].take().expect("it runs");
+        let service = self.instances[instance].take().expect("the process is running");
         assert_nothing_is_dropped(&service);
-        let log = service.end_well();
+        let log = service.stop();
         for problem in ["late record", "ignoring snapshot", "is unusable"] {
             assert!(!log.contains(problem), "{log}");
         }
@@ -127,15 +127,15 @@ impl Group {
     }
 
     fn logs(&self) -> String {
-        self.running().map(|instance| format!("\n--\n{}", instance.said())).collect()
+        self.running().map(|instance| format!("\n--\n{}", instance.output())).collect()
     }
 
     /// Waits until the instance has restored a task from both its snapshots and its changelogs.
     #[track_caller]
     fn wait_for_restore(&self, instance: usize) {
-        let service = self.instances[instance].as_ref().expect("it runs");
+        let service = self.instances[instance].as_ref().expect("the process is running");
         poll::until("state is restored from snapshots and changelogs", 60, || {
-            let log = service.said();
+            let log = service.output();
             // The earlier release logs the second wording.
             let wordings = [" keys) and ", " keys from snapshots and "];
             let mut changelog_records = wordings.iter().flat_map(|wording| log.split(*wording).skip(1));
@@ -159,7 +159,7 @@ impl Group {
 #[track_caller]
 fn assert_nothing_is_dropped(instance: &Service) {
     let dropped = metric(instance, "topology_records_dropped_total").unwrap_or_default();
-    assert_eq!((late_records(instance), dropped), ([0, 0], 0), "{}", instance.said());
+    assert_eq!((late_records(instance), dropped), ([0, 0], 0), "{}", instance.output());
 }
 
 fn create_replicated_topics(kafka: &Kafka) {
@@ -201,7 +201,9 @@ fn read_input(kafka: &Kafka) -> Input {
     let payments = payments.iter().map(|record| Payment {
         time: time(record),
         customer: text(record.key()),
-        receipt: i64::from_be_bytes(record.payload().unwrap_or_default().try_into().expect("it is a long")),
+        receipt: i64::from_be_bytes(
+            record.payload().unwrap_or_default().try_into().expect("the value has eight bytes"),
+        ),
     });
     Input { orders: orders.collect(), payments: payments.collect() }
 }

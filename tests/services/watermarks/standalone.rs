@@ -31,7 +31,7 @@ impl Image<'_> {
     #[track_caller]
     fn expect(self, arguments: &str, code: i32, text: &str) -> String {
         let mut process = self.start(&format!("admin {arguments}"));
-        let (found, output) = (process.wait_end(), process.last_words());
+        let (found, output) = (process.wait_exit(), process.final_output());
         assert!(found == code && output.contains(text), "`{arguments}` exited with {found}:\n{output}");
         output
     }
@@ -49,7 +49,7 @@ pub(crate) fn an_aggregate_is_verified_and_rebuilt(cluster: &dyn Servers) {
         3 => Ok(()),
         count => Err(count.to_string()),
     });
-    let address = instance.address().expect("it listens");
+    let address = instance.address().expect("the service listens");
     let same_container = Image { variables: &[("TOPOLOGY_HTTP_LISTEN", &address)], ..image };
     same_container.expect("verify", 0, "all 2 aggregates matches their 3 events");
     image.expect("history ada --limit=1", 0, "7 -> 14\n1 earlier events");
@@ -65,7 +65,7 @@ pub(crate) fn an_aggregate_is_verified_and_rebuilt(cluster: &dyn Servers) {
     let changed = Image { variables: &[("TOPOLOGY_SETTING_INITIAL", "100")], ..image };
     changed.expect("rebuild", 3, "has active members: points-0 on 127.0.0.1");
     changed.expect("verify", 1, r#""ada": stored 14 (version 2), replayed 114 (version 2)"#);
-    instance.end_well();
+    instance.stop();
     changed.expect("rebuild", 0, "rebuilt 2 aggregates from 3 events");
     changed.expect("verify", 0, "matches");
 }
@@ -79,7 +79,7 @@ pub(crate) fn a_processor_is_replayed(cluster: &dyn Servers) {
         let value = amount.to_be_bytes();
         producer
             .send(BaseRecord::to("amounts").partition(partition).key("ada").payload(&value))
-            .expect("there is room");
+            .expect("the queue has room");
         producer.flush(Duration::from_secs(30)).expect("the record is written");
     };
     let expect_total = |total: i64| {
@@ -104,8 +104,8 @@ pub(crate) fn a_processor_is_replayed(cluster: &dyn Servers) {
     let mut replay = changed.start("admin replay --yes");
     replay.wait_for("stop these now, and start them again when this is done: large-sales-0", 1);
     expect_total(500);
-    instance.end_well();
-    assert_eq!(replay.wait_end(), 0, "{}", replay.said());
+    instance.stop();
+    assert_eq!(replay.wait_exit(), 0, "{}", replay.output());
     expect_total(550);
     let _instance = changed.start("");
     write(2, 400);
@@ -133,9 +133,10 @@ pub(crate) fn a_denied_read_is_an_error() {
 }
 
 pub(crate) fn a_consumer_does_not_start_in_place_of_an_admin_command() {
-    let (cluster, mut command) = (admin::cluster(), Command::new(std::env::current_exe().expect("it has a path")));
+    let (cluster, mut command) =
+        (admin::cluster(), Command::new(std::env::current_exe().expect("this binary has a path")));
     let role = [(crate::process::ROLE, "reader")];
     let mut reader = Service::start_command(command.args(["admin", "replay"]), &cluster, &role);
-    assert_eq!(reader.wait_end(), 1);
+    assert_eq!(reader.wait_exit(), 1);
     reader.wait_for("does not support `admin replay`", 1);
 }

@@ -23,7 +23,7 @@ use super::batch::{HOUR, Input, MINUTE, Order, SECOND, START};
 use super::{GROUP, Project, REPARTITION_TOPICS, expect_results, late_records, metric, producer, write};
 use crate::admin;
 use crate::executables::build;
-use crate::fleet::SESSION;
+use crate::fleet::SHORT_SESSION;
 use crate::process::Service;
 
 /// The event times up to which the input is in the state files, in the changelogs, and in the repartition topics. None
@@ -39,16 +39,16 @@ pub(crate) fn released_state_is_read_in_full() {
     if std::env::var_os("TOPOLOGY_RECORD").is_some() {
         return record();
     }
-    let from_files = finish(renew_state_files);
+    let from_files = finish(refresh_state_files);
     assert!(from_files.contains(" from snapshots"), "{from_files}");
     assert!(!from_files.contains("ignoring snapshot") && !from_files.contains("is unusable"), "{from_files}");
-    let from_changelogs = finish(|state| fs::remove_dir_all(state).expect("a temporary folder is writable"));
+    let from_changelogs = finish(|state| fs::remove_dir_all(state).expect("the temporary directory is writable"));
     assert!(!from_changelogs.contains(" from snapshots"), "{from_changelogs}");
 }
 
 /// The whole input. The orders that stay in the repartition topics come from one partition, so the release wrote them in order.
 fn input() -> Input {
-    let mut input = Input::draw(HOUR, 10 * SECOND, 24).closed();
+    let mut input = Input::generate(HOUR, 10 * SECOND, 24).closed();
     for order in input.orders.iter_mut().filter(|order| (IN_CHANGELOGS..REPARTITIONED).contains(&order.time)) {
         order.partition = 3;
     }
@@ -59,9 +59,9 @@ fn input() -> Input {
 /// Returns the log.
 fn finish(prepare: impl FnOnce(&Path)) -> String {
     let project = Project::shared();
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    let file = File::open(archive()).expect("the archive is there");
-    tar::Archive::new(GzDecoder::new(file)).unpack(folder.path()).expect("a temporary folder is writable");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
+    let file = File::open(archive()).expect("the archive is in the repository");
+    tar::Archive::new(GzDecoder::new(file)).unpack(folder.path()).expect("the temporary directory is writable");
     prepare(&folder.path().join("state"));
     let cluster = cluster(folder.path());
     assert_unread_records(&cluster);
@@ -71,24 +71,24 @@ fn finish(prepare: impl FnOnce(&Path)) -> String {
     let orders = input.during(&(REPARTITIONED..)).orders;
     write(&producer(&cluster), &Input { orders, ..input.during(&(IN_CHANGELOGS..)) });
     let service = start(project, &cluster, folder.path());
-    expect_results(&cluster, &input, || service.said());
-    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
-    service.end_well()
+    expect_results(&cluster, &input, || service.output());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.output());
+    service.stop()
 }
 
 /// State files are ignored after 20 hours. This sets their timestamp to now and recomputes their checksum, without
 /// changing the state.
-fn renew_state_files(state: &Path) {
-    let now = SystemTime::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis();
+fn refresh_state_files(state: &Path) {
+    let now = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_millis();
     for entry in fs::read_dir(state).expect("the archive has state files") {
-        let path = entry.expect("the folder can be listed").path();
+        let path = entry.expect("the directory can be listed").path();
         let mut bytes = fs::read(&path).expect("a state file can be read");
-        let (body, checksum) = bytes.split_last_chunk_mut::<8>().expect("it ends with a checksum");
-        body[WRITTEN_AT].copy_from_slice(&i64::try_from(now).expect("it is a time").to_le_bytes());
+        let (body, checksum) = bytes.split_last_chunk_mut::<8>().expect("a state file ends with a checksum");
+        body[WRITTEN_AT].copy_from_slice(&i64::try_from(now).expect("the timestamp fits").to_le_bytes());
         let mut hasher = DefaultHasher::new();
         hasher.write(body);
         *checksum = hasher.finish().to_le_bytes();
-        fs::write(path, bytes).expect("a temporary folder is writable");
+        fs::write(path, bytes).expect("the temporary directory is writable");
     }
 }
 
@@ -100,24 +100,27 @@ fn record() {
     project::edit(&path, "runtime: { path: ../.. }", "");
     // Remove the tests, which come last, because the release does not know all of their keys.
     let manifest = fs::read_to_string(&path).expect("the manifest can be read");
-    fs::write(&path, manifest.split_once("    tests:").expect("it has tests").0).expect("the copy is writable");
+    fs::write(&path, manifest.split_once("    tests:").expect("the manifest has tests").0)
+        .expect("the copy is writable");
     let project = Project::at(build(copy, &["tally"]), "tally");
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory can be created");
     let cluster = cluster(folder.path());
     project.apply(&cluster);
     let input = input();
 
     let service = start(&project, &cluster, folder.path());
     write_one_by_one(&cluster, &input.during(&(..IN_FILES)), &service);
-    service.end_well();
+    service.stop();
     let service = start(&project, &cluster, folder.path());
     write_one_by_one(&cluster, &input.during(&(IN_FILES..IN_CHANGELOGS)), &service);
 
     // Delay fetches, so that the process repartitions and commits the orders, but is killed before it reads them back.
-    cluster.inject(Fault::Requests(RequestFault::api("Fetch", Mishap::Delay { millis: 5000 }))).expect("it is new");
+    cluster
+        .inject(Fault::Requests(RequestFault::api("Fetch", Mishap::Delay { millis: 5000 })))
+        .expect("a fault can be injected");
     let orders: Vec<Order> = input.during(&(IN_CHANGELOGS..REPARTITIONED)).orders;
     write(&producer(&cluster), &Input::of(orders));
-    admin::wait_done(&cluster, GROUP, "orders");
+    admin::wait_caught_up(&cluster, GROUP, "orders");
     service.kill();
     cluster.lift_all().expect("the cluster runs");
     assert_unread_records(&cluster);
@@ -125,7 +128,7 @@ fn record() {
 
     let file = File::create(archive()).expect("the repository is writable");
     let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::best()));
-    archive.append_dir_all(".", folder.path()).expect("the folder can be read");
+    archive.append_dir_all(".", folder.path()).expect("the directory can be read");
     archive.into_inner().and_then(GzEncoder::finish).expect("the repository is writable");
 }
 
@@ -152,8 +155,8 @@ fn write_one_by_one(cluster: &Cluster, input: &Input, service: &Service) {
 fn assert_unread_records(cluster: &Cluster) {
     let unread = input().during(&(IN_CHANGELOGS..REPARTITIONED)).orders.len();
     for topic in REPARTITION_TOPICS {
-        let standing = poll::until("the group is known", 60, || admin::standing(cluster, GROUP, topic));
-        assert!(usize::try_from(standing.lag).is_ok_and(|lag| lag >= unread), "{topic}: {standing:?}");
+        let progress = poll::until("the group is known", 60, || admin::group_progress(cluster, GROUP, topic));
+        assert!(usize::try_from(progress.lag).is_ok_and(|lag| lag >= unread), "{topic}: {progress:?}");
     }
 }
 
@@ -171,6 +174,6 @@ fn cluster(folder: &Path) -> Cluster {
 
 fn start(project: &Project, cluster: &Cluster, folder: &Path) -> Service {
     let state = folder.join("state");
-    let state = ("TOPOLOGY_STATE_FOLDER", state.to_str().expect("it is text"));
-    project.start(cluster, &[SESSION[0], SESSION[1], state])
+    let state = ("TOPOLOGY_STATE_FOLDER", state.to_str().expect("the path is UTF-8"));
+    project.start(cluster, &[SHORT_SESSION[0], SHORT_SESSION[1], state])
 }

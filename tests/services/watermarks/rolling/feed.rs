@@ -65,8 +65,8 @@ impl Feed {
         let mut java = java.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("a JDK is needed");
         let producers = Producers {
             librdkafka: LINGER_MS.map(|linger| producer_with(cluster, ("linger.ms", linger))),
-            to_java: java.stdin.take().expect("it is piped"),
-            from_java: BufReader::new(java.stdout.take().expect("it is piped")),
+            to_java: java.stdin.take().expect("stdin is piped"),
+            from_java: BufReader::new(java.stdout.take().expect("stdout is piped")),
         };
         let control = Arc::new(Control { time: START.into(), is_free: false.into(), is_stopped: false.into() });
         let shared = Arc::clone(&control);
@@ -86,7 +86,11 @@ impl Feed {
     /// Ends the input with an order that closes every window. Returns all records, once they are acknowledged.
     pub(super) fn finish(mut self) -> Input {
         self.control.is_stopped.store(true, Ordering::SeqCst);
-        self.thread.take().expect("it runs until now").join().expect("the producers have written every record")
+        self.thread
+            .take()
+            .expect("the thread has not been joined")
+            .join()
+            .expect("the producers have written every record")
     }
 }
 
@@ -100,14 +104,14 @@ impl Drop for Feed {
 
 impl Producers {
     fn run(mut self, control: &Control) -> Input {
-        let (input, mut sent) = (Input::draw(12 * HOUR, SECOND, 200), Input::default());
-        let (mut drawn_until, mut time) = (START, START);
+        let (input, mut sent) = (Input::generate(12 * HOUR, SECOND, 200), Input::default());
+        let (mut generated_until, mut time) = (START, START);
         while !control.is_stopped.load(Ordering::SeqCst) {
             let is_free = control.is_free.load(Ordering::SeqCst);
             // The generated input has one order for each second.
-            let drawn = drawn_until..drawn_until + if is_free { 2 * SECOND } else { LOCKSTEP_ROUND };
-            let mut round = input.during(&drawn);
-            drawn_until = drawn.end;
+            let generated = generated_until..generated_until + if is_free { 2 * SECOND } else { LOCKSTEP_ROUND };
+            let mut round = input.during(&generated);
+            generated_until = generated.end;
             round.orders.iter_mut().for_each(|order| order.time = time);
             round.payments.iter_mut().for_each(|payment| payment.time = time);
             control.time.store(time, Ordering::SeqCst);
@@ -140,7 +144,7 @@ impl Producers {
     }
 
     fn send(&mut self, (topic, partition): (&str, i32), time: i64, key: &str, value: &[u8]) {
-        let index = usize::try_from(partition).expect("it is not negative");
+        let index = usize::try_from(partition).expect("the partition is not negative");
         if let Some(producer) = self.librdkafka.get(index) {
             let record = BaseRecord::to(topic).partition(partition).timestamp(time).key(key).payload(value);
             producer.send(record).expect("the queue has room");
@@ -154,8 +158,8 @@ impl Producers {
     /// Waits without flushing, because a flush would send the batches early.
     fn wait_for_acknowledgements(&mut self) {
         writeln!(self.to_java).expect("the Java producers run");
-        let answer = self.from_java.read_line(&mut String::new()).expect("the pipe can be read");
-        assert!(answer > 0, "the Java producers have failed");
+        let bytes_read = self.from_java.read_line(&mut String::new()).expect("the pipe can be read");
+        assert!(bytes_read > 0, "the Java producers have failed");
         for producer in &self.librdkafka {
             poll::until("librdkafka has delivered its records", 60, || {
                 // Each call serves at least one delivery report.

@@ -30,7 +30,7 @@ pub(super) fn build() -> PathBuf {
     // At this depth, the relative path in the generated code leads to the extracted runtime.
     let folder = checkout.join("target/watermarks");
     let file = File::open(repository().join(format!("tests/fixtures/released/{COMMIT}/tally.tar.gz")));
-    let mut generated = tar::Archive::new(GzDecoder::new(file.expect("it is committed")));
+    let mut generated = tar::Archive::new(GzDecoder::new(file.expect("the archive is in the repository")));
     // With the archived timestamps, Cargo would not notice a new archive.
     generated.set_preserve_mtime(false);
     generated.unpack(&folder).expect("the target directory is writable");

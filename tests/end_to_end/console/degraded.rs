@@ -4,9 +4,9 @@ use rustix::process::Signal;
 use topology_tests::browser::Browser;
 use topology_tests::console::Console;
 
-use super::{COMMON_PAGES, SHOP_PAGES, are_sound, click, wait_for_text};
+use super::{COMMON_PAGES, SHOP_PAGES, assert_pages_pass, click, wait_for_text};
 use crate::audit::python;
-use crate::operations::letters_until;
+use crate::operations::wait_for_dead_letters;
 use crate::scenario::{Scenario, send};
 
 /// Suspends a process until it is dropped, so that a failed test does not leave it suspended.
@@ -21,17 +21,17 @@ impl Drop for Suspended {
     }
 }
 
-pub(crate) fn the_console_explains_a_system_in_trouble(scenario: &mut Scenario) {
+pub(crate) fn the_console_diagnoses_a_degraded_system(scenario: &mut Scenario) {
     scenario.up();
     let (console, browser) = (Console::start(&scenario.shop(), &[], &[]), &mut Browser::start());
     python(scenario, "poison.py", &["payments"]);
-    letters_until(scenario, 3);
+    wait_for_dead_letters(scenario, 3);
     browser.open(&console.address);
     let billing = Suspended(scenario.pid("billing"));
     send(billing.0, Signal::STOP);
     scenario.run(&["cluster", "fault", "stop", "3"]).expect_code(0);
     browser.wait_until("document.querySelector('.reasons')?.innerText.includes('broker 3 at 127.0.0.1:')");
-    are_sound(browser, &console.address, &[&COMMON_PAGES[..], &SHOP_PAGES].concat(), |_| Vec::new());
+    assert_pages_pass(browser, &console.address, &[&COMMON_PAGES[..], &SHOP_PAGES].concat(), |_| Vec::new());
 
     // The cause of the lag of `billing` is one click from the overview.
     browser.open(&console.address);
