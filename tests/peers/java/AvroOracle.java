@@ -1,9 +1,10 @@
-// What Apache Avro says about schemas: one JSON request on each line of the input, one JSON answer on each of the output.
+// Parses and compares schemas with Apache Avro. Each input line is a JSON request, and each output line its response.
 //
-// {"schema": text, "references": [text...]}: whether it is a schema when names and defaults are checked ("strict"), and
-// what it is when they are not: its canonical text, its Parsing Canonical Form and the fingerprints of that.
-// {"reader": text, "writer": text}: everything that does not fit, as [type, location, message]; "refused"
-// if one of them is not a schema, "error" if the comparison itself gives up.
+// - {"schema": text, "references": [text...]}: "strict" and "lenient" are the parse errors with and without validation
+//   of names and defaults, or empty. After a lenient parse, the response also has the canonical text, the Parsing
+//   Canonical Form and its fingerprints.
+// - {"reader": text, "writer": text}: "differences" lists the incompatibilities as [type, location, message]. The
+//   response has "refused" instead if a schema does not parse, and "error" if the comparison throws.
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -30,35 +31,35 @@ public class AvroOracle {
         var output = new PrintStream(System.out, false, StandardCharsets.UTF_8);
         for (String line = input.readLine(); line != null; line = input.readLine()) {
             JsonNode request = MAPPER.readTree(line);
-            ObjectNode answer = request.has("schema") ? describe(request) : compare(request);
-            output.println(MAPPER.writeValueAsString(answer));
+            ObjectNode response = request.has("schema") ? describe(request) : compare(request);
+            output.println(MAPPER.writeValueAsString(response));
         }
         output.flush();
     }
 
     private static ObjectNode describe(JsonNode request) {
-        ObjectNode answer = MAPPER.createObjectNode();
+        ObjectNode response = MAPPER.createObjectNode();
         try {
             read(request, new Schema.Parser(NameValidator.STRICT_VALIDATOR), new ArrayList<>());
-            answer.put("strict", "");
-        } catch (Exception refused) {
-            answer.put("strict", String.valueOf(refused.getMessage()));
+            response.put("strict", "");
+        } catch (Exception error) {
+            response.put("strict", String.valueOf(error.getMessage()));
         }
         try {
             List<Schema> references = new ArrayList<>();
             Schema schema = read(request, lenient(), references);
-            answer.put("lenient", "");
-            answer.put("canonical", schema.toString(references, false));
-            answer.put("resolved", schema.toString());
-            answer.put("form", SchemaNormalization.toParsingForm(schema));
+            response.put("lenient", "");
+            response.put("canonical", schema.toString(references, false));
+            response.put("resolved", schema.toString());
+            response.put("form", SchemaNormalization.toParsingForm(schema));
             for (String algorithm : ALGORITHMS) {
                 byte[] fingerprint = SchemaNormalization.parsingFingerprint(algorithm, schema);
-                answer.put(algorithm, HexFormat.of().formatHex(fingerprint));
+                response.put(algorithm, HexFormat.of().formatHex(fingerprint));
             }
-        } catch (Exception refused) {
-            answer.put("lenient", String.valueOf(refused.getMessage()));
+        } catch (Exception error) {
+            response.put("lenient", String.valueOf(error.getMessage()));
         }
-        return answer;
+        return response;
     }
 
     private static Schema read(JsonNode request, Schema.Parser parser, List<Schema> references) {
@@ -69,25 +70,25 @@ public class AvroOracle {
     }
 
     private static ObjectNode compare(JsonNode request) {
-        ObjectNode answer = MAPPER.createObjectNode();
+        ObjectNode response = MAPPER.createObjectNode();
         Schema reader;
         Schema writer;
         try {
             reader = lenient().parse(request.get("reader").textValue());
             writer = lenient().parse(request.get("writer").textValue());
-        } catch (Exception refused) {
-            return answer.put("refused", String.valueOf(refused.getMessage()));
+        } catch (Exception error) {
+            return response.put("refused", String.valueOf(error.getMessage()));
         }
         try {
             var result = SchemaCompatibility.checkReaderWriterCompatibility(reader, writer).getResult();
-            ArrayNode differences = answer.putArray("differences");
-            for (var one : result.getIncompatibilities()) {
-                differences.addArray().add(one.getType().name()).add(one.getLocation()).add(one.getMessage());
+            ArrayNode differences = response.putArray("differences");
+            for (var difference : result.getIncompatibilities()) {
+                differences.addArray().add(difference.getType().name()).add(difference.getLocation()).add(difference.getMessage());
             }
-        } catch (Exception refused) {
-            answer.put("error", String.valueOf(refused.getMessage()));
+        } catch (Exception error) {
+            response.put("error", String.valueOf(error.getMessage()));
         }
-        return answer;
+        return response;
     }
 
     private static Schema.Parser lenient() {

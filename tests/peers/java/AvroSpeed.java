@@ -1,9 +1,9 @@
-// How fast Apache Avro is, once it is warm: one schema on each line of the input, figures in nanoseconds on the output.
+// Benchmarks Apache Avro after a warm-up. Each input line is a schema. Each output line has the name of a measurement,
+// and the minimum and the median of its samples in nanoseconds.
 //
-// "print", "form": parsing a schema and writing it back as text, or as its Parsing Canonical Form.
-// "read": parsing every schema, and asking of the last one whether it reads what the others wrote.
-// "compare": the same with every schema parsed.
-// Each line has the name, the least and the median of the samples.
+// - "print", "form": parse the last schema, and format it as text or in Parsing Canonical Form.
+// - "read": parse all schemas, and check that the last can read the data of each of the others.
+// - "compare": run the same check on schemas that are already parsed.
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;

@@ -1,8 +1,8 @@
-// What Apache Avro's IdlReader makes of texts: one JSON request on each line of the input, one JSON answer on each of
-// the output.
+// Parses Avro IDL with Apache Avro's IdlReader. Each input line is a JSON request, and each output line its response.
 //
-// {"idl": text, "names": [full name...]}: "refused" with Java's words; or "main", the canonical text of the main schema,
-// if there is one, and "types" with that of each of the names that the text defines.
+// A request is {"idl": text, "names": [full name...]}. If the IDL does not parse, the response has the error in
+// "refused". Otherwise "main" is the canonical text of the main schema, if there is one, and "types" has the canonical
+// text of each requested name that the IDL defines.
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -31,27 +31,27 @@ public class IdlOracle {
     }
 
     private static ObjectNode describe(JsonNode request) {
-        ObjectNode answer = MAPPER.createObjectNode();
+        ObjectNode response = MAPPER.createObjectNode();
         try {
             var reader = new IdlReader(new ParseContext(NameValidator.STRICT_VALIDATOR));
             IdlFile file = reader.parse(URI.create("memory:main.avdl"), request.get("idl").textValue());
-            // Names are resolved when a schema is asked for: an unknown one is told then.
+            // Names are resolved lazily, so this call reports any unknown name.
             file.getNamedSchemas();
             Schema main = file.getMainSchema();
             if (main != null) {
-                answer.put("main", main.toString());
+                response.put("main", main.toString());
             }
-            ObjectNode types = answer.putObject("types");
+            ObjectNode types = response.putObject("types");
             for (JsonNode name : request.path("names")) {
                 Schema found = file.getNamedSchema(name.textValue());
                 if (found != null) {
                     types.put(name.textValue(), found.toString());
                 }
             }
-        } catch (Throwable refused) {
-            answer.removeAll();
-            answer.put("refused", String.valueOf(refused.getMessage()));
+        } catch (Throwable error) {
+            response.removeAll();
+            response.put("refused", String.valueOf(error.getMessage()));
         }
-        return answer;
+        return response;
     }
 }

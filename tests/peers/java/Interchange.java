@@ -1,7 +1,9 @@
-// The other side of a system that is half in Java: `servers, write` writes the topic `rates`, whose rows our processor puts beside
-// its records, and `servers, join, state folder` puts these rows beside the records that our processor writes to `counts`.
+// The Java half of a system whose other half is our processor.
 //
-// Both find each other only if all have chosen partitions by the same rule. The results are in `joined`.
+// - `SERVERS write` produces the table `rates`, which our processor joins with its records.
+// - `SERVERS join STATE_DIR` joins `rates` with our processor's output `counts`, and writes the results to `joined`.
+//
+// Both joins find their rows only if all producers use the same partitioner.
 
 import java.time.Duration;
 import java.util.Map;
@@ -20,15 +22,15 @@ import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Produced;
 
 public class Interchange {
-    public static void main(String[] words) throws Exception {
-        if (words[1].equals("write")) {
-            write(words[0]);
+    public static void main(String[] arguments) throws Exception {
+        if (arguments[1].equals("write")) {
+            write(arguments[0]);
         } else {
-            join(words[0], words[2]);
+            join(arguments[0], arguments[2]);
         }
     }
 
-    /** A rate for each of 40 customers, from before all orders. */
+    /** Writes a rate for each of 40 customers, with a timestamp before all orders. */
     private static void write(String servers) {
         Map<String, Object> settings = Map.of("bootstrap.servers", servers);
         try (KafkaProducer<String, Long> producer = new KafkaProducer<>(settings, new StringSerializer(), new LongSerializer())) {
@@ -38,7 +40,7 @@ public class Interchange {
         }
     }
 
-    /** Takes from each count the rate of its customer. */
+    /** Subtracts the customer's rate from each count. */
     private static void join(String servers, String folder) throws Exception {
         Properties settings = new Properties();
         settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, servers);
@@ -58,7 +60,7 @@ public class Interchange {
         });
         streams.start();
         while (System.in.read() >= 0) {
-            // Whatever is written means nothing; the end of it means stop.
+            // Ignore the input, and stop when it is closed.
         }
         streams.close(Duration.ofSeconds(20));
     }

@@ -1,7 +1,7 @@
 // Producers that batch. The arguments are the bootstrap servers, and the `linger.ms` of each producer.
 //
 // An input line is a record: `PRODUCER TOPIC PARTITION TIMESTAMP KEY VALUE`, with the index of its producer and the value in hexadecimal.
-// An empty line is answered with an empty line once all records are acknowledged. A record that fails ends the program.
+// After an empty line, the program prints an empty line once all records are acknowledged. It exits if a record fails.
 
 import java.io.BufferedReader;
 import java.io.InputStreamReader;

@@ -1,8 +1,11 @@
-// What Kafka Streams writes: one JSON request on each line of the input, one JSON answer on each of the output.
+// Runs Kafka Streams topologies in the TopologyTestDriver. Each input line is a JSON request, and each output line its
+// response.
 //
-// {"topology": name, its settings..., "records": [[topic, key, value, time]...]}: what the topology writes to `out`, as
-// [[key, value, time]...], or a text that says why it cannot run. All keys and values are texts or null; times and lengths of time are milliseconds. The key of a window
-// is `key@start..end`, with the first millisecond after it for its end.
+// A request is {"topology": name, its settings..., "records": [[topic, key, value, time]...]}. The response is the
+// output of the topic `out` as [[key, value, time]...], or a string with the reason why the topology cannot run.
+//
+// Keys and values are strings or null, and timestamps and durations are milliseconds. The key of a window is
+// `key@start..end`, with an exclusive end.
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -57,8 +60,8 @@ import org.apache.kafka.streams.state.WindowStore;
 public class StreamsOracle {
     private static final ObjectMapper MAPPER = new ObjectMapper();
     private static final Serde<String> TEXT = Serdes.String();
-    /** Longer than all that is asked for, so that no result depends on when a store deletes its segments. */
-    private static final Duration KEPT = Duration.ofDays(1);
+    /** Longer than any window of a request, so that no result depends on when a store deletes its segments. */
+    private static final Duration RETENTION = Duration.ofDays(1);
 
     public static void main(String[] arguments) throws Exception {
         var folder = Files.createTempDirectory("streams-oracle");
@@ -74,13 +77,13 @@ public class StreamsOracle {
         var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         var output = new PrintStream(System.out, false, StandardCharsets.UTF_8);
         for (String line = input.readLine(); line != null; line = input.readLine()) {
-            Object answer;
+            Object response;
             try {
-                answer = run(MAPPER.readTree(line), settings);
-            } catch (Exception refused) {
-                answer = refused.toString();
+                response = run(MAPPER.readTree(line), settings);
+            } catch (Exception error) {
+                response = error.toString();
             }
-            output.println(MAPPER.writeValueAsString(answer));
+            output.println(MAPPER.writeValueAsString(response));
             output.flush();
         }
         Files.deleteIfExists(folder);
@@ -90,7 +93,7 @@ public class StreamsOracle {
         var builder = new StreamsBuilder();
         KStream<String, String> written = new Case(builder, request).topology();
         written.to("out", Produced.with(TEXT, TEXT));
-        ArrayNode answer = MAPPER.createArrayNode();
+        ArrayNode response = MAPPER.createArrayNode();
         try (var driver = new TopologyTestDriver(builder.build(), settings, Instant.EPOCH)) {
             var topics = new HashMap<String, TestInputTopic<String, String>>();
             for (JsonNode record : request.get("records")) {
@@ -100,10 +103,10 @@ public class StreamsOracle {
             }
             var out = driver.createOutputTopic("out", TEXT.deserializer(), TEXT.deserializer());
             for (var record : out.readRecordsToList()) {
-                answer.addArray().add(record.key()).add(record.value()).add(record.timestamp());
+                response.addArray().add(record.key()).add(record.value()).add(record.timestamp());
             }
         }
-        return answer;
+        return response;
     }
 
     private static String text(JsonNode node) {
@@ -166,41 +169,41 @@ public class StreamsOracle {
             return aggregated(grouped, 1);
         }
 
-        private KStream<String, String> aggregated(TimeWindowedKStream<String, String> grouped, int beyond) {
+        private KStream<String, String> aggregated(TimeWindowedKStream<String, String> grouped, int endAdjustment) {
             KTable<Windowed<String>, String> table = switch (request.get("what").asText()) {
                 case "count" -> grouped.count(
                     Materialized.<String, Long, WindowStore<Bytes, byte[]>>with(
-                        TEXT, Serdes.Long()).withRetention(KEPT)).mapValues(String::valueOf);
+                        TEXT, Serdes.Long()).withRetention(RETENTION)).mapValues(String::valueOf);
                 case "sum" -> reduced(grouped, (sum, one) -> String.valueOf(Long.parseLong(sum) + Long.parseLong(one)));
                 case "min" -> reduced(grouped, (best, one) -> one.compareTo(best) < 0 ? one : best);
                 case "max" -> reduced(grouped, (best, one) -> one.compareTo(best) > 0 ? one : best);
                 default -> grouped.aggregate(() -> "", (key, value, all) -> all + value,
                     Materialized.<String, String, WindowStore<Bytes, byte[]>>with(
-                        TEXT, TEXT).withRetention(KEPT));
+                        TEXT, TEXT).withRetention(RETENTION));
             };
-            return named(table, beyond);
+            return withWindowKeys(table, endAdjustment);
         }
 
         private KTable<Windowed<String>, String> reduced(
                 TimeWindowedKStream<String, String> grouped, Reducer<String> reducer) {
             return grouped.reduce(reducer,
                 Materialized.<String, String, WindowStore<Bytes, byte[]>>with(
-                    TEXT, TEXT).withRetention(KEPT));
+                    TEXT, TEXT).withRetention(RETENTION));
         }
 
-        /** `beyond` is 1 where Kafka Streams counts the end of a window as a part of it. */
-        private static KStream<String, String> named(KTable<Windowed<String>, String> table, int beyond) {
+        /** Formats the window keys. `endAdjustment` is 1 for the windows whose end is inclusive in Kafka Streams. */
+        private static KStream<String, String> withWindowKeys(KTable<Windowed<String>, String> table, int endAdjustment) {
             return table.toStream((key, value) ->
-                key.key() + "@" + key.window().start() + ".." + (key.window().end() + beyond));
+                key.key() + "@" + key.window().start() + ".." + (key.window().end() + endAdjustment));
         }
 
         private KStream<String, String> sessions() {
             var windows = SessionWindows.ofInactivityGapAndGrace(time("gap"), time("grace"));
-            // A session that is over can be merged while it is kept, and can be told when it is over only while it is kept.
-            var kept = is("emit", "final") ? KEPT : time("gap").plus(time("grace")).plusMillis(1);
-            return named(stream("left").groupByKey(Grouped.with(TEXT, TEXT)).windowedBy(windows).emitStrategy(emit())
+            // A closed session can still be merged while it is retained, but its final result is emitted only if it is.
+            var retention = is("emit", "final") ? RETENTION : time("gap").plus(time("grace")).plusMillis(1);
+            return withWindowKeys(stream("left").groupByKey(Grouped.with(TEXT, TEXT)).windowedBy(windows).emitStrategy(emit())
                 .aggregate(() -> "", (key, value, all) -> all + value, (key, one, other) -> one + other,
-                    Materialized.<String, String, SessionStore<Bytes, byte[]>>with(TEXT, TEXT).withRetention(kept)), 1);
+                    Materialized.<String, String, SessionStore<Bytes, byte[]>>with(TEXT, TEXT).withRetention(retention)), 1);
         }
 
         private static String joined(String left, String right) {
@@ -231,9 +234,9 @@ public class StreamsOracle {
         }
 
         private KStream<String, String> asOf() {
-            VersionedBytesStoreSupplier kept = Stores.persistentVersionedKeyValueStore("versions", time("history"));
+            VersionedBytesStoreSupplier store = Stores.persistentVersionedKeyValueStore("versions", time("history"));
             return joined(builder.table("right", Consumed.with(TEXT, TEXT),
-                Materialized.<String, String>as(kept).withKeySerde(TEXT).withValueSerde(TEXT)));
+                Materialized.<String, String>as(store).withKeySerde(TEXT).withValueSerde(TEXT)));
         }
 
         private KStream<String, String> tables() {
@@ -246,7 +249,7 @@ public class StreamsOracle {
             }).toStream();
         }
 
-        /** The first letter of a row on the left names a row on the right; `-` names none. */
+        /** The foreign key of a left row is its first character; `-` means that it has none. */
         private KStream<String, String> foreignKey() {
             ValueJoiner<String, String, String> joiner = Case::joined;
             Function<String, String> key = value -> value.startsWith("-") ? null : value.substring(0, 1);
@@ -256,7 +259,7 @@ public class StreamsOracle {
                 .toStream();
         }
 
-        /** Rows by the first letter of their value; the rest of it goes into and out of a sorted list. */
+        /** Groups rows by the first character of their value, and adds the rest to a sorted list or retracts it. */
         private KStream<String, String> group() {
             return table("left")
                 .groupBy((key, value) -> KeyValue.pair(value.substring(0, 1), value.substring(1)), Grouped.with(TEXT, TEXT))
@@ -265,7 +268,7 @@ public class StreamsOracle {
                 .toStream();
         }
 
-        /** The values of the left stream in their order, a slash, and those of the right one. */
+        /** Aggregates to the values of the left stream in order, a slash, and the values of the right stream. */
         private KStream<String, String> cogroup() {
             return stream("left").groupByKey(Grouped.with(TEXT, TEXT))
                 .<String>cogroup((key, value, all) -> all.replace("/", value + "/"))
@@ -280,9 +283,9 @@ public class StreamsOracle {
             return new String(sorted);
         }
 
-        private static String without(String letters, String gone) {
+        private static String without(String letters, String removed) {
             List<String> left = new ArrayList<>(letters.chars().mapToObj(Character::toString).toList());
-            gone.chars().mapToObj(Character::toString).forEach(left::remove);
+            removed.chars().mapToObj(Character::toString).forEach(left::remove);
             return left.stream().collect(Collectors.joining());
         }
     }

@@ -1,6 +1,7 @@
-// The word count of Kafka Streams under exactly-once: `servers, application id, state folder, input, output`.
+// A word count on Kafka Streams with exactly-once processing. Arguments: `SERVERS APPLICATION_ID STATE_DIR INPUT
+// OUTPUT`.
 //
-// It runs until its standard input ends, and says on standard output when it is running and when it is done.
+// It runs until its standard input is closed. It prints each state change, and `done` after it has shut down.
 
 import java.util.Arrays;
 import java.util.Locale;
@@ -16,11 +17,11 @@ import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Produced;
 
 public class WordCount {
-    public static void main(String[] words) throws Exception {
+    public static void main(String[] arguments) throws Exception {
         Properties settings = new Properties();
-        settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, words[0]);
-        settings.put(StreamsConfig.APPLICATION_ID_CONFIG, words[1]);
-        settings.put(StreamsConfig.STATE_DIR_CONFIG, words[2]);
+        settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, arguments[0]);
+        settings.put(StreamsConfig.APPLICATION_ID_CONFIG, arguments[1]);
+        settings.put(StreamsConfig.STATE_DIR_CONFIG, arguments[2]);
         settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
         settings.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 100);
         settings.put(StreamsConfig.REPLICATION_FACTOR_CONFIG, 3);
@@ -30,18 +31,18 @@ public class WordCount {
         settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0);
 
         StreamsBuilder builder = new StreamsBuilder();
-        builder.stream(words[3], Consumed.with(Serdes.String(), Serdes.String()))
+        builder.stream(arguments[3], Consumed.with(Serdes.String(), Serdes.String()))
             .flatMapValues(line -> Arrays.asList(line.toLowerCase(Locale.ROOT).split("\\W+")))
             .groupBy((key, word) -> word, Grouped.with(Serdes.String(), Serdes.String()))
             .count()
             .toStream()
-            .to(words[4], Produced.with(Serdes.String(), Serdes.Long()));
+            .to(arguments[4], Produced.with(Serdes.String(), Serdes.Long()));
 
         KafkaStreams streams = new KafkaStreams(builder.build(), settings);
         streams.setStateListener((now, before) -> System.out.println("state " + now));
         streams.start();
         while (System.in.read() >= 0) {
-            // Whatever is written means nothing; the end of it means stop.
+            // Ignore the input, and stop when it is closed.
         }
         streams.close(Duration.ofSeconds(20));
         System.out.println("done");

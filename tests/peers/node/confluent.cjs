@@ -1,4 +1,4 @@
-// Confluent's client: references of references, evolution, rules and metadata, in all three formats.
+// Test cases for Confluent's client: nested references, evolution, rules and metadata, in all three formats.
 
 const confluent = require("@confluentinc/schemaregistry");
 const protobuf = require("@bufbuild/protobuf");
@@ -9,15 +9,15 @@ const { id, note, received, record, refusal, send, url, user } = require("./harn
 const { SerdeType } = confluent;
 const fixed = { autoRegisterSchemas: false, useLatestVersion: true };
 
-// A client that has seen nothing yet, as that of another process.
-function another() {
+// A client with an empty cache, as another process would have.
+function freshClient() {
   const basicAuthCredentials = user && { credentialsSource: "USER_INFO", userInfo: user };
   return confluent.SchemaRegistryClient.newClient({ baseURLs: [url], basicAuthCredentials, cacheLatestTtlSecs: 60 });
 }
 
-const client = another();
+const client = freshClient();
 
-async function written(name, serializer, ...values) {
+async function writeAll(name, serializer, ...values) {
   for (const value of values) await send(name, await serializer.serialize(name, value));
 }
 
@@ -33,7 +33,7 @@ async function avro() {
   const price = record("Price", { name: "in", type: "shop.Currency" });
   const inner = [{ name: "shop.Currency", subject: "node-currency", version: 1 }];
   await client.register("node-price", { schemaType: "AVRO", schema: price, references: inner });
-  // This client resolves references in the order in which they are listed, before those of what is listed.
+  // This client resolves references in the listed order, before their own references, so list the nested one first.
   const references = [...inner, { name: "shop.Price", subject: "node-price", version: 1 }];
   const at = { name: "price", type: "shop.Price" };
   const order = (...fields) => ({ schemaType: "AVRO", schema: record("Order", id, at, ...fields), references });
@@ -42,15 +42,15 @@ async function avro() {
   const subject = `${name}-value`;
   const value = { id: "a", price: { in: "EUR" } };
   await client.register(subject, order());
-  await written(name, new confluent.AvroSerializer(another(), SerdeType.VALUE, fixed), value);
+  await writeAll(name, new confluent.AvroSerializer(freshClient(), SerdeType.VALUE, fixed), value);
   await client.register(subject, order(note));
-  const newer = new confluent.AvroSerializer(another(), SerdeType.VALUE, fixed);
-  await written(name, newer, { ...value, id: "b", note: "x" });
-  const asWritten = new confluent.AvroDeserializer(another(), SerdeType.VALUE, {});
+  const newer = new confluent.AvroSerializer(freshClient(), SerdeType.VALUE, fixed);
+  await writeAll(name, newer, { ...value, id: "b", note: "x" });
+  const asWritten = new confluent.AvroDeserializer(freshClient(), SerdeType.VALUE, {});
   console.log("avro: as written:", await read(name, 2, asWritten));
-  const evolved = new confluent.AvroDeserializer(another(), SerdeType.VALUE, { useLatestVersion: true });
+  const evolved = new confluent.AvroDeserializer(freshClient(), SerdeType.VALUE, { useLatestVersion: true });
   const { id: useSchemaId } = await client.getSchemaMetadata(subject, 1);
-  const byId = new confluent.AvroSerializer(another(), SerdeType.VALUE, { autoRegisterSchemas: false, useSchemaId });
+  const byId = new confluent.AvroSerializer(freshClient(), SerdeType.VALUE, { autoRegisterSchemas: false, useSchemaId });
   const first = await byId.serialize(name, value);
   console.log("avro: a newer reader takes the default:", JSON.stringify(await evolved.deserialize(name, first)));
   const broken = order({ name: "n", type: "int" });
@@ -77,13 +77,13 @@ async function json() {
 
   const name = "node-clicks";
   const subject = `${name}-value`;
-  const serializer = () => new confluent.JsonSerializer(another(), SerdeType.VALUE, { ...fixed, validate: true });
+  const serializer = () => new confluent.JsonSerializer(freshClient(), SerdeType.VALUE, { ...fixed, validate: true });
   const value = { id: "k", at: { in: { code: "DE" } } };
   await client.register(subject, click({}, ["id"]));
-  await written(name, serializer(), value);
+  await writeAll(name, serializer(), value);
   await client.register(subject, click({ n: { type: "integer" } }, ["id"]));
-  await written(name, serializer(), { ...value, n: 3 });
-  const deserializer = new confluent.JsonDeserializer(another(), SerdeType.VALUE, { validate: true });
+  await writeAll(name, serializer(), { ...value, n: 3 });
+  const deserializer = new confluent.JsonDeserializer(freshClient(), SerdeType.VALUE, { validate: true });
   console.log("json: as written:", await read(name, 2, deserializer));
   const wrong = { id: "k", at: { in: { code: 5 } } };
   const refused = await refusal(() => serializer().serialize(name, wrong));
@@ -108,7 +108,7 @@ async function proto() {
     const fields = { name, package: "shop", syntax: "proto3", dependency, messageType };
     return protobuf.create(wkt.FileDescriptorProtoSchema, fields);
   };
-  // One level only: this client asks for imports of imports as text, where it needs them serialised.
+  // Only one level of imports: this client requests nested imports as text, although it needs them serialized.
   const money = file("node/money.proto", { Money: [["cents", "INT64"], ["unit", "STRING"]] });
   const customer = (idType, ...more) => {
     const fields = [["id", idType], ["limit", "MESSAGE", ".shop.Money"], ...more];
@@ -123,24 +123,24 @@ async function proto() {
     [customer("STRING"), { id: "a", limit }],
     [customer("STRING", ["note", "STRING"]), { id: "b", limit, note: "n" }],
   ]) {
-    const serializer = new confluent.ProtobufSerializer(another(), SerdeType.VALUE, conf(of.registry));
-    await written(name, serializer, protobuf.fromJson(of.kind, JSON.parse(JSON.stringify(value, bigint))));
+    const serializer = new confluent.ProtobufSerializer(freshClient(), SerdeType.VALUE, conf(of.registry));
+    await writeAll(name, serializer, protobuf.fromJson(of.kind, JSON.parse(JSON.stringify(value, bigint))));
   }
-  const deserializer = new confluent.ProtobufDeserializer(another(), SerdeType.VALUE, {});
+  const deserializer = new confluent.ProtobufDeserializer(freshClient(), SerdeType.VALUE, {});
   const values = [];
   for (const message of await received(name, 2)) values.push(await deserializer.deserialize(name, message.value));
   console.log("protobuf: as written:", JSON.stringify(values, bigint));
   const imports = (await client.getLatestSchemaMetadata(`${name}-value`)).references;
   console.log("protobuf: imports:", imports.map((one) => one.name).join());
   const broken = customer("INT64");
-  const serializer = new confluent.ProtobufSerializer(another(), SerdeType.VALUE, conf(broken.registry));
+  const serializer = new confluent.ProtobufSerializer(freshClient(), SerdeType.VALUE, conf(broken.registry));
   const value = protobuf.create(broken.kind, { id: 1n });
   console.log("protobuf: a broken contract:", await refusal(() => serializer.serialize(name, value)));
 }
 
 const bigint = (_, value) => (typeof value === "bigint" ? String(value) : value);
 
-// A rule of our own, so that what the registry keeps is seen to be carried out.
+// A custom rule, which shows that clients execute the rules that the registry stores.
 class Shout {
   configure() {}
   type() {
@@ -163,12 +163,12 @@ async function contracts() {
   const rules = new confluent.RuleRegistry();
   rules.registerExecutor(new Shout());
   const conf = { autoRegisterSchemas: false, useLatestWithMetadata: { major: "1" } };
-  const serializer = new confluent.AvroSerializer(another(), SerdeType.VALUE, conf, rules);
+  const serializer = new confluent.AvroSerializer(freshClient(), SerdeType.VALUE, conf, rules);
   const framed = await serializer.serialize("node-ruled", { id: "a", n: "text" });
-  const deserializer = new confluent.AvroDeserializer(another(), SerdeType.VALUE, {}, rules);
+  const deserializer = new confluent.AvroDeserializer(freshClient(), SerdeType.VALUE, {}, rules);
   console.log("rules and metadata:", JSON.stringify(await deserializer.deserialize("node-ruled", framed)));
-  const kept = await another().getLatestWithMetadata("node-ruled-value", { major: "2" });
-  console.log("kept:", JSON.stringify({ version: kept.version, metadata: kept.metadata, ruleSet: kept.ruleSet }));
+  const stored = await freshClient().getLatestWithMetadata("node-ruled-value", { major: "2" });
+  console.log("kept:", JSON.stringify({ version: stored.version, metadata: stored.metadata, ruleSet: stored.ruleSet }));
 }
 
 async function administration() {
@@ -176,12 +176,12 @@ async function administration() {
   console.log("config:", await client.updateCompatibility(subject, confluent.Compatibility.FULL));
   console.log("config:", await client.getCompatibility(subject));
   const { guid, schema } = await client.getLatestSchemaMetadata(subject);
-  console.log("a GUID finds it:", (await another().getByGuid(guid)).schema === schema);
+  console.log("a GUID finds it:", (await freshClient().getByGuid(guid)).schema === schema);
   console.log("a reference holds it:", await refusal(() => client.deleteSubject("node-price")));
   console.log("what is not there:", await refusal(() => client.getLatestSchemaMetadata("node-none")));
   console.log("deleted:", await client.deleteSubjectVersion(subject, 1), await client.getAllVersions(subject));
 }
 
 module.exports = async () => {
-  for (const claims of [avro, json, proto, contracts, administration]) await claims();
+  for (const cases of [avro, json, proto, contracts, administration]) await cases();
 };

@@ -1,7 +1,7 @@
-// Where the cluster and the registry are, and how records get there and back.
+// Connects to the cluster, and produces and consumes the records of the test cases.
 //
-// BOOTSTRAP_SERVERS and SCHEMA_REGISTRY_URL say where, USER_INFO (name:password) how the registry is guarded; the
-// certificates that are trusted are Node's own setting, NODE_EXTRA_CA_CERTS.
+// BOOTSTRAP_SERVERS and SCHEMA_REGISTRY_URL are the addresses, and USER_INFO (name:password) is the login for the
+// registry. Node's own NODE_EXTRA_CA_CERTS sets the trusted certificates.
 
 const { Kafka, logLevel } = require("kafkajs");
 
@@ -11,7 +11,7 @@ const user = process.env.USER_INFO;
 const kafka = new Kafka({ brokers: process.env.BOOTSTRAP_SERVERS.split(","), logLevel: logLevel.ERROR });
 const admin = kafka.admin();
 const producer = kafka.producer();
-// One consumer for all topics: each would wait for others of its group to come.
+// One consumer for all topics, because each new group would wait for the initial rebalance delay.
 const consumer = kafka.consumer({ groupId: "node-reader" });
 const messages = {};
 

@@ -55,8 +55,8 @@ https
   .createServer({ cert, key, ca, requestCert: true }, (request, response) => {
     if (!accepts(request.headers)) return response.writeHead(401).end(`{"message":"${request.headers.authorization}: the token is not accepted"}`);
     const { method, url: path, headers } = request;
-    const forwarded = http.request({ host: "127.0.0.1", port: registryPort, method, path, headers }, (answer) =>
-      answer.pipe(response.writeHead(answer.statusCode, answer.headers)),
+    const forwarded = http.request({ host: "127.0.0.1", port: registryPort, method, path, headers }, (upstream) =>
+      upstream.pipe(response.writeHead(upstream.statusCode, upstream.headers)),
     );
     request.pipe(forwarded.on("error", () => response.writeHead(503).end()));
   })

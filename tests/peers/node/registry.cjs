@@ -1,13 +1,13 @@
-// Node's registry clients against a registry and a cluster: every claim prints a line.
+// Runs Node's registry clients against a registry and a cluster. Every test case prints a line.
 
 const { start } = require("./harness.cjs");
-const confluents = require("./confluent.cjs");
+const confluent = require("./confluent.cjs");
 const kafkaJs = require("./kafkajs.cjs");
 
 async function run() {
-  const ofConfluents = ["node-orders", "node-clicks", "node-customers"];
-  await start([...ofConfluents, "kafkajs-avro", "kafkajs-protobuf", "kafkajs-json"]);
-  await confluents();
+  const confluentTopics = ["node-orders", "node-clicks", "node-customers"];
+  await start([...confluentTopics, "kafkajs-avro", "kafkajs-protobuf", "kafkajs-json"]);
+  await confluent();
   await kafkaJs();
 }
 

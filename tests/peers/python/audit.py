@@ -1,7 +1,7 @@
-"""Reads `orders` and `payments` from beginning to end and prints what does not match.
+"""Reads all of `orders` and `payments`, and prints the paid orders that have no payment.
 
-Payments are read up to an end taken after that of the orders, so that an order still on its way shows as missing only
-until the processor has caught up; the caller asks again.
+The end offsets of the payments are fetched after the orders are read. An order that is still in flight therefore counts
+as missing only until the processor has caught up, and the caller retries.
 """
 
 import json
@@ -17,7 +17,7 @@ decode = AvroDeserializer(SchemaRegistryClient({"url": os.environ["REGISTRY_URL"
 
 
 def read(topic):
-    """Yields every decodable value of a topic; what is no framed Avro is somebody's poison and left out."""
+    """Yields every decodable value of a topic, and skips poison records."""
     consumer = Consumer({"bootstrap.servers": SERVERS, "group.id": "audit", "enable.auto.commit": False})
     partitions = consumer.list_topics(topic, timeout=20).topics[topic].partitions
     ends = {p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=20) for p in partitions}

@@ -1,6 +1,6 @@
-"""Holds exported files to the schemas of Kubernetes and of Compose.
+"""Validates exported files against the schemas of Kubernetes and Compose.
 
-Resources of others than Kubernetes are printed as one JSON list, for those who know them.
+Custom resources of Strimzi and KEDA are printed as one JSON list, which other programs validate.
 """
 
 import json
@@ -15,14 +15,14 @@ import yaml
 KUBERNETES = "1.37"
 COMPOSE = json.loads(files("check_jsonschema").joinpath("builtin_schemas/vendor/compose-spec.json").read_text())
 
-others = []
+custom_resources = []
 for path in sorted(Path(sys.argv[1]).rglob("*.yaml")):
     for document in filter(None, yaml.safe_load_all(path.read_text())):
         print(path, document.get("kind", "compose"), file=sys.stderr)
         if "apiVersion" not in document:
             jsonschema.validate(document, COMPOSE)
         elif document["apiVersion"].startswith(("kafka.strimzi.io/", "keda.sh/")):
-            others.append(document)
+            custom_resources.append(document)
         else:
             kubernetes_validate.validate(document, KUBERNETES, strict=True)
-json.dump(others, sys.stdout)
+json.dump(custom_resources, sys.stdout)

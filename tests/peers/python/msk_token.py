@@ -1,4 +1,4 @@
-"""Checks that an MSK IAM token equals the one that AWS's signer makes from the same credentials at the same time."""
+"""Checks that an MSK IAM token equals the one that AWS's signer creates from the same credentials at the same time."""
 
 import base64
 import sys

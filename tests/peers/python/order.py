@@ -1,4 +1,4 @@
-"""Writes one paid order with the unmodified Avro serializer, under the schema that the registry has."""
+"""Writes one paid order with the unmodified Avro serializer and the latest registered schema."""
 
 import json
 import os

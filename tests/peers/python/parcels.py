@@ -1,10 +1,10 @@
-"""confluent-kafka as the other side of the parcel service: it writes what the services read, and reads what they write.
+"""The peer of the `parcels` example: confluent-kafka produces the services' input, and consumes their output.
 
-    parcels.py send NUMBER [VERSION]   a dispatch and a complaint, of the latest or of that version of their schemas
-    parcels.py evolve                  registers a second version of what the services read
-    parcels.py read NUMBER             what the topics hold of a parcel, by the deserializer of each format
-    parcels.py poison                  records of the right schema that are cut off, one for each topic
-    parcels.py refused                 records of a wrong schema, one for each validated topic
+    parcels.py send NUMBER [VERSION]   produces a dispatch, a complaint and a tracking event, in the latest or given version
+    parcels.py evolve                  registers a second version of the input schemas
+    parcels.py read NUMBER             prints a parcel's records, decoded with the deserializer of each format
+    parcels.py poison                  produces an undecodable record with a valid schema id to each topic
+    parcels.py refused                 produces records with a wrong schema id or none to the validated topics
 """
 
 import json
@@ -31,16 +31,16 @@ STRING, INT64, INT32, BOOL, MESSAGE = 9, 3, 5, 8, 11
 
 
 def registry():
-    """A client of its own: the cache of one does not tell the formats of a schema apart."""
+    """A new client each time, because a client's cache does not distinguish the formats of a schema."""
     return SchemaRegistryClient({"url": URL})
 
 
-def of(topic, field=MessageField.VALUE):
+def serde_context(topic, field=MessageField.VALUE):
     return SerializationContext(topic, field)
 
 
 def file(name, message, fields, imports=(), one_of=None):
-    """A file with one message; a field is a name, a number, a kind, a type and whether it is in the `oneof`."""
+    """A file descriptor with one message. A field is a name, a number, a type, a type name, and whether it is in the `oneof`."""
     proto = descriptor_pb2.FileDescriptorProto(
         name=name, package="parcels.v1", syntax="proto3", dependency=list(imports)
     )
@@ -65,7 +65,7 @@ def classes(version):
         ("customer", 1, STRING, None, False),
         ("from", 2, MESSAGE, ".parcels.v1.Place", False),
         ("to", 3, MESSAGE, ".parcels.v1.Place", False),
-        # The number of the enum: what is written is the same.
+        # An enum has the same encoding as its number.
         ("speed", 4, INT32, None, False),
         ("at", 5, MESSAGE, ".google.protobuf.Timestamp", False),
         ("mail", 6, STRING, None, True),
@@ -92,7 +92,7 @@ def pinned(subject, version):
     known = registry().get_version(subject, version) if version else registry().get_latest_version(subject)
 
     def header(payload, context, schema_id):
-        # The client finds the schema by its id and forgets the id on the way.
+        # The client looks the schema up by its id, but then loses the id.
         schema_id.id = known.schema_id
         return prefix_schema_id_serializer(payload, context, schema_id)
 
@@ -108,7 +108,7 @@ def protobuf(kind, subject, version=None):
 
 
 def write(records):
-    """Writes topics, keys and values; gives the errors of the brokers in this order."""
+    """Produces (topic, key, value) tuples, and returns the delivery error of each, in order."""
     errors = [None] * len(records)
     producer = Producer({"bootstrap.servers": SERVERS, "partitioner": "murmur2_random"})
     for number, (topic, key, value) in enumerate(records):
@@ -122,7 +122,7 @@ def write(records):
 
 def key(topic, number):
     kind = classes(1)["Parcel"]
-    return protobuf(kind, f"{topic}-key")(kind(number=number), of(topic, MessageField.KEY))
+    return protobuf(kind, f"{topic}-key")(kind(number=number), serde_context(topic, MessageField.KEY))
 
 
 def send(number, version=None):
@@ -142,12 +142,12 @@ def send(number, version=None):
             (
                 "dispatches",
                 key("dispatches", number),
-                protobuf(known["Dispatch"], "dispatches-value", version)(dispatch, of("dispatches")),
+                protobuf(known["Dispatch"], "dispatches-value", version)(dispatch, serde_context("dispatches")),
             ),
-            ("complaints", key("complaints", number), encode(complaint, of("complaints"))),
+            ("complaints", key("complaints", number), encode(complaint, serde_context("complaints"))),
         ]
     )
-    # Of the topic with several types, what nobody else writes so.
+    # A record for the topic with several types, with values that no service writes.
     sent = {"parcel": number, "city": "Linz", "express": True, "at": 1_700_000_000_000}
     if version == 2:
         sent["weight"] = 1.5
@@ -155,15 +155,15 @@ def send(number, version=None):
     client = registry()
     known = client.get_version("parcels.Sent", version) if version else client.get_latest_version("parcels.Sent")
     encode = AvroSerializer(client, known.schema.schema_str, conf=by_record)
-    errors += write([("tracking", key("tracking", number), encode(sent, of("tracking")))])
+    errors += write([("tracking", key("tracking", number), encode(sent, serde_context("tracking")))])
     return {"errors": [error for error in errors if error]}
 
 
 def evolve():
     client = registry()
     dispatch = client.get_latest_version("dispatches-value").schema
-    grown = dispatch.schema_str.replace("  oneof contact {", "  bool insured = 8;\n  oneof contact {")
-    ids = [client.register_schema("dispatches-value", Schema(grown, "PROTOBUF", dispatch.references))]
+    evolved = dispatch.schema_str.replace("  oneof contact {", "  bool insured = 8;\n  oneof contact {")
+    ids = [client.register_schema("dispatches-value", Schema(evolved, "PROTOBUF", dispatch.references))]
     complaint = json.loads(client.get_latest_version("complaints-value").schema.schema_str)
     complaint["properties"]["photo"] = {"type": "string"}
     ids.append(client.register_schema("complaints-value", Schema(json.dumps(complaint), "JSON")))
@@ -171,7 +171,7 @@ def evolve():
     sent["fields"].append({"name": "weight", "type": "double", "default": 0.0})
     ids.append(client.register_schema("parcels.Sent", Schema(json.dumps(sent), "AVRO")))
     subjects = ("dispatches-value", "complaints-value", "parcels.Sent")
-    # Another client: one remembers what was the latest.
+    # Use a new client, because a client caches the latest version.
     versions = [registry().get_latest_version(name).version for name in subjects]
     return {"ids": ids, "versions": versions}
 
@@ -220,9 +220,9 @@ def read(number):
         found[topic] = []
         for message in records(topic):
             try:
-                if number_of(message.key(), of(topic, MessageField.KEY)).number != number:
+                if number_of(message.key(), serde_context(topic, MessageField.KEY)).number != number:
                     continue
-                value = decode(message.value(), of(topic))
+                value = decode(message.value(), serde_context(topic))
             except Exception as error:
                 found.setdefault("undecodable", []).append(f"{topic}: {error}"[:200])
                 continue
@@ -246,7 +246,7 @@ def poison():
 
 
 def refused():
-    """Good records of another topic's schema; of an id that nobody has, where subjects go by the names of records."""
+    """Produces records with another topic's schema id, an unknown id where subjects are named by record, or no framing."""
     unknown = b"\x00" + struct.pack(">I", 999_999)
     return {
         "errors": write(

@@ -1,4 +1,4 @@
-"""Writes records that no reader can decode to a topic: not framed, of an unknown schema id, and cut off."""
+"""Writes undecodable records to a topic: one without framing, one with an unknown schema id, and a truncated one."""
 
 import json
 import os

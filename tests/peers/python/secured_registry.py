@@ -18,11 +18,11 @@ class Handler(BaseHTTPRequestHandler):
         if self.path == "/token":
             login = base64.b64decode(self.headers["Authorization"].split()[1]).decode().split(":")
             allowed = list(map(unquote_plus, login)) == ["schemas", os.environ["SECRET"]] and dict(parse_qsl(body)) == GRANT
-            answer = {"access_token": "a.b.c", "expires_in": 60}
+            response = {"access_token": "a.b.c", "expires_in": 60}
         else:
             allowed = self.connection.getpeercert() and all(self.headers[name] == value for name, value in HEADERS.items())
-            answer = {"id": 1}
-        text = json.dumps(answer if allowed else {}, indent=2).encode()
+            response = {"id": 1}
+        text = json.dumps(response if allowed else {}, indent=2).encode()
         self.send_response(200 if allowed else 401)
         self.send_header("Content-Length", str(len(text)))
         self.end_headers()

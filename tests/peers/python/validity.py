@@ -1,8 +1,8 @@
-"""What protoc and jsonschema take for a schema: one JSON request on each line of the input, one JSON answer on each of the output.
+"""Validates schemas with protoc and jsonschema. Each input line is a JSON request, and each output line its response.
 
-{"proto": text, "known": folder of imports}: "refused" with protoc's words, or "descriptor", the file's descriptor in base64,
-with the fields of each message in the order of their numbers: the order of the text is nobody's business.
-{"schema": value}: "refused" with what breaks the meta-schema of its draft, or nothing.
+- {"proto": text, "known": directory of imports}: the response has protoc's error in "refused", or the file descriptor in
+  Base64 in "descriptor". The fields of each message are sorted by number, because their order in the source is irrelevant.
+- {"schema": value}: the response has the violation of the draft's meta-schema in "refused", or is empty.
 """
 
 import base64
@@ -24,17 +24,17 @@ def protoc(request, folder):
     source, output = os.path.join(folder, "main.proto"), os.path.join(folder, "descriptor")
     with open(source, "w", encoding="utf-8", newline="") as file:
         file.write(request["proto"])
-    words = ["protoc", f"-I{folder}", f"-I{INCLUDED}", f"-I{request['known']}", f"--descriptor_set_out={output}", "main.proto"]
-    with tempfile.TemporaryFile() as said:
+    arguments = ["protoc", f"-I{folder}", f"-I{INCLUDED}", f"-I{request['known']}", f"--descriptor_set_out={output}", "main.proto"]
+    with tempfile.TemporaryFile() as diagnostics:
         stderr = os.dup(2)
-        os.dup2(said.fileno(), 2)
+        os.dup2(diagnostics.fileno(), 2)
         try:
-            status = _protoc_compiler.run_main([word.encode() for word in words])
+            status = _protoc_compiler.run_main([argument.encode() for argument in arguments])
         finally:
             os.dup2(stderr, 2)
             os.close(stderr)
-        said.seek(0)
-        refusal = said.read().decode(errors="replace")
+        diagnostics.seek(0)
+        refusal = diagnostics.read().decode(errors="replace")
     if status != 0:
         return {"refused": refusal}
     with open(output, "rb") as file:
@@ -42,7 +42,7 @@ def protoc(request, folder):
     for message in found.message_type:
         sort_fields(message)
     for method in (method for service in found.service for method in service.method):
-        # `{}` after a method says as much as `;`.
+        # `{}` after a method is equivalent to `;`.
         if method.HasField("options") and not method.options.ByteSize():
             method.ClearField("options")
     return {"descriptor": base64.b64encode(found.SerializeToString(deterministic=True)).decode()}
@@ -67,8 +67,8 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         for line in sys.stdin:
             request = json.loads(line)
-            answer = protoc(request, folder) if "proto" in request else meta_schema(request["schema"])
-            print(json.dumps(answer))
+            response = protoc(request, folder) if "proto" in request else meta_schema(request["schema"])
+            print(json.dumps(response))
 
 
 main()

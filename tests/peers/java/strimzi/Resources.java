@@ -1,6 +1,7 @@
-// Reads the resources of Strimzi in a JSON list into the classes of its operators, and prints the kind of each.
+// Deserializes the Strimzi resources of a JSON list into the classes of Strimzi's operators, and prints the kind of
+// each.
 //
-// Those classes keep what they do not know, and drop words that they do not know: here both are errors.
+// Those classes retain unknown fields and drop unknown enum values. This program reports both as errors.
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
@@ -22,7 +23,7 @@ public class Resources {
         "KafkaUser", "user.KafkaUserSpec");
 
     public static void main(String[] arguments) throws Exception {
-        // What has its default is written too.
+        // Serialize fields with default values too.
         var mapper = new ObjectMapper().setAnnotationIntrospector(new JacksonAnnotationIntrospector() {
             @Override
             public JsonInclude.Value findPropertyInclusion(Annotated annotated) {
@@ -34,14 +35,14 @@ public class Resources {
             var kind = resource.get("kind").asText();
             var type = Class.forName("io.strimzi.api.kafka.model." + SPECIFICATIONS.get(kind));
             Object specification = mapper.treeToValue(resource.get("spec"), type);
-            isKnown(specification, kind);
-            isKept(resource.get("spec"), mapper.valueToTree(specification), kind);
+            assertKnown(specification, kind);
+            assertPreserved(resource.get("spec"), mapper.valueToTree(specification), kind);
             System.out.println(kind);
         }
     }
 
-    static void isKnown(Object value, String path) throws Exception {
-        if (value instanceof List<?> list) for (Object item : list) isKnown(item, path);
+    static void assertKnown(Object value, String path) throws Exception {
+        if (value instanceof List<?> list) for (Object item : list) assertKnown(item, path);
         if (!(value instanceof UnknownPropertyPreserving part)) return;
         if (!part.getAdditionalProperties().isEmpty()) throw new Error(path + " has no " + part.getAdditionalProperties());
         for (Method getter : part.getClass().getMethods()) {
@@ -49,15 +50,15 @@ public class Resources {
             var property = getter.getAnnotation(JsonProperty.class);
             Object inner = getter.invoke(part);
             if (inner == null && property != null && property.required()) throw new Error(path + " lacks " + getter.getName());
-            isKnown(inner, path + "." + getter.getName());
+            assertKnown(inner, path + "." + getter.getName());
         }
     }
 
-    static void isKept(JsonNode written, JsonNode read, String path) {
+    static void assertPreserved(JsonNode written, JsonNode read, String path) {
         if (written.isValueNode() && !written.asText().equals(read.asText()) && !(read.isNumber() && read.asDouble() == written.asDouble())) {
             throw new Error(path + " cannot be " + written);
         }
-        written.fieldNames().forEachRemaining(name -> isKept(written.get(name), read.path(name), path + "." + name));
-        for (int index = 0; written.isArray() && index < written.size(); index++) isKept(written.get(index), read.path(index), path);
+        written.fieldNames().forEachRemaining(name -> assertPreserved(written.get(name), read.path(name), path + "." + name));
+        for (int index = 0; written.isArray() && index < written.size(); index++) assertPreserved(written.get(index), read.path(index), path);
     }
 }

@@ -1,6 +1,7 @@
-"""confluent-kafka's serialisers and its registry client against a registry and a cluster: every test case prints a line.
+"""Runs confluent-kafka's serializers and registry client against a registry and a cluster. Every test case prints a line.
 
-The argument says which cases: `all` that hold everywhere, or `held`, which the embedded cluster alone can show.
+The argument selects the cases: `all` for those that run on any cluster, or `held` for broker-side schema validation,
+which only the embedded cluster has.
 """
 
 import sys

@@ -1,4 +1,4 @@
-"""Avro: nested references, evolution, subject names, which version a serialiser takes, GUIDs in headers."""
+"""Avro: nested references, evolution, subject name strategies, version selection, and GUIDs in headers."""
 
 import asyncio
 import json
@@ -17,7 +17,7 @@ from confluent_kafka.schema_registry import (
 )
 from confluent_kafka.schema_registry.avro import AsyncAvroSerializer, AvroDeserializer, AvroSerializer
 
-from harness import another, client, id_of, messages, received, refusal, send, sent, settings, topic, value_of
+from harness import client, fresh_client, id_of, messages, received, refusal, send, send_all, settings, topic, value_of
 
 
 def record(name, *fields, **more):
@@ -44,14 +44,14 @@ def evolution(line):
     name = topic("orders")
     old, new = (Schema(record("Order", *fields), "AVRO", line) for fields in ([ID, LINE], [ID, LINE, NOTE]))
     order = {"id": "a", "line": {"price": {"cents": 7, "currency": "EUR"}}}
-    sent(name, AvroSerializer(client, old)(order, value_of(name)))
-    sent(name, AvroSerializer(client, new)({**order, "id": "b", "note": "x"}, value_of(name)))
+    send_all(name, AvroSerializer(client, old)(order, value_of(name)))
+    send_all(name, AvroSerializer(client, new)({**order, "id": "b", "note": "x"}, value_of(name)))
     both = received(name, 2)
     for age, schema in (("newer", new), ("older", old)):
-        deserialize = AvroDeserializer(another(), schema)
+        deserialize = AvroDeserializer(fresh_client(), schema)
         for value in both:
             print(f"avro: the {age} reader gets", deserialize(value, value_of(name)))
-    print("avro: whoever has no schema gets", AvroDeserializer(another())(both[1], value_of(name))["note"])
+    print("avro: whoever has no schema gets", AvroDeserializer(fresh_client())(both[1], value_of(name))["note"])
     broken = Schema(record("Order", ID, LINE, {"name": "n", "type": "int"}), "AVRO", line)
     bad = {**order, "n": 1}
     print("avro: a broken contract:", refusal(lambda: AvroSerializer(client, broken)(bad, value_of(name))))
@@ -61,19 +61,19 @@ def evolution(line):
 
 
 def identity(old):
-    spread = Schema(json.dumps(json.loads(old.schema_str), indent=4), "AVRO", old.references)
-    found = client.lookup_schema("orders-value", spread, normalize_schemas=True)
+    indented = Schema(json.dumps(json.loads(old.schema_str), indent=4), "AVRO", old.references)
+    found = client.lookup_schema("orders-value", indented, normalize_schemas=True)
     print("avro: white space is no version:", found.version)
-    stranger = Schema(record("Stranger", ID), "AVRO")
-    print("avro: what is not there is not found:", refusal(lambda: client.lookup_schema("orders-value", stranger)))
+    unregistered = Schema(record("Stranger", ID), "AVRO")
+    print("avro: what is not there is not found:", refusal(lambda: client.lookup_schema("orders-value", unregistered)))
     ordered = [{**ID, "doc": "d"}, {"name": "n", "type": "int"}]
-    turned = [{"doc": "d", "type": "string", "name": "id"}, {"type": {"type": "int"}, "name": "n"}]
-    first, second = (Schema(record("shop.Same", *fields), "AVRO") for fields in (ordered, turned))
+    reordered = [{"doc": "d", "type": "string", "name": "id"}, {"type": {"type": "int"}, "name": "n"}]
+    first, second = (Schema(record("shop.Same", *fields), "AVRO") for fields in (ordered, reordered))
     ids = [client.register_schema("same", one, normalize_schemas=True) for one in (first, second)]
     print("avro: normalised texts are one:", ids[0] == ids[1], client.get_versions("same"))
-    resolved = json.loads(another().get_latest_version("orders-value", fmt="resolved").schema.schema_str)
+    resolved = json.loads(fresh_client().get_latest_version("orders-value", fmt="resolved").schema.schema_str)
     print("avro: references can be resolved:", resolved["fields"][1]["type"]["name"])
-    by_guid = another().get_schema_by_guid(client.get_latest_version("same").guid)
+    by_guid = fresh_client().get_schema_by_guid(client.get_latest_version("same").guid)
     print("avro: a GUID finds it:", json.loads(by_guid.schema_str)["name"])
 
 
@@ -87,7 +87,7 @@ def subjects():
 
 
 def latest():
-    """One subject, two majors that cannot read each other: the group parts them."""
+    """One subject has two incompatible major versions, which a compatibility group separates."""
     name = topic("majors")
     client.set_config("majors-value", ServerConfig(compatibility_group="major"))
     for major, kind in (("1", "string"), ("2", "int")):
@@ -97,8 +97,8 @@ def latest():
     fixed = {"auto.register.schemas": False}
     first = AvroSerializer(client, conf={**fixed, "use.latest.with.metadata": {"major": "1"}})
     second = AvroSerializer(client, conf={**fixed, "use.latest.version": True})
-    sent(name, first({"id": "text", "note": None}, value_of(name)), second({"id": 5, "note": "x"}, value_of(name)))
-    read = AvroDeserializer(another())
+    send_all(name, first({"id": "text", "note": None}, value_of(name)), second({"id": 5, "note": "x"}, value_of(name)))
+    read = AvroDeserializer(fresh_client())
     print("avro: by metadata and the latest:", [read(value, value_of(name))["id"] for value in received(name, 2)])
     found = client.get_latest_with_metadata("majors-value", {"major": "1"})
     print("avro: metadata finds version", found.version, dict(found.schema.metadata.properties.properties))
@@ -116,15 +116,15 @@ def headers():
     assert send(name, value, written) is None
     [message] = messages(name)
     conf = {"schema.id.deserializer": dual_schema_id_deserializer}
-    read = AvroDeserializer(another(), conf=conf)(message.value(), value_of(name, message.headers()))
+    read = AvroDeserializer(fresh_client(), conf=conf)(message.value(), value_of(name, message.headers()))
     print("avro: a GUID in a header:", [key for key, _ in message.headers()], len(message.value()), read)
 
 
-async def side_by_side():
+async def async_client():
     clients = AsyncSchemaRegistryClient(settings())
     serialize = await AsyncAvroSerializer(clients, record("Async", ID))
     framed = await serialize({"id": "x"}, value_of("async"))
-    print("avro: without waiting:", AvroDeserializer(another())(framed, value_of("async")))
+    print("avro: without waiting:", AvroDeserializer(fresh_client())(framed, value_of("async")))
 
 
 def run():
@@ -133,4 +133,4 @@ def run():
     subjects()
     latest()
     headers()
-    asyncio.run(side_by_side())
+    asyncio.run(async_client())

@@ -1,4 +1,4 @@
-"""A topic that holds its records to their schema: only the embedded cluster has such."""
+"""A topic with broker-side schema validation, which only the embedded cluster supports."""
 
 from confluent_kafka import KafkaError
 from confluent_kafka.schema_registry.avro import AvroSerializer

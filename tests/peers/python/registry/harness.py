@@ -1,6 +1,6 @@
-"""Where the cluster and the registry are, and how records get there and back.
+"""Connects to the cluster and the registry, and produces and consumes the records of the test cases.
 
-BOOTSTRAP_SERVERS and SCHEMA_REGISTRY_URL say where; USER_INFO (name:password) and CA_FILE how the registry is guarded.
+BOOTSTRAP_SERVERS and SCHEMA_REGISTRY_URL are the addresses. USER_INFO (name:password) and CA_FILE are for a secured registry.
 """
 
 import os
@@ -14,14 +14,14 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 
 SERVERS = os.environ["BOOTSTRAP_SERVERS"]
 URL = os.environ["SCHEMA_REGISTRY_URL"]
-# The registry itself, where the URL is that of a context.
+# The root URL of the registry, even if URL names a context.
 BASE = URL.split("/contexts/")[0]
 admin = AdminClient({"bootstrap.servers": SERVERS})
 producer = Producer({"bootstrap.servers": SERVERS})
 
 
 def settings(url=URL):
-    """What a client of the registry is given."""
+    """The configuration of a registry client."""
     conf = {"url": url}
     if user := os.environ.get("USER_INFO"):
         conf["basic.auth.user.info"] = user
@@ -30,12 +30,12 @@ def settings(url=URL):
     return conf
 
 
-def another():
-    """A client that has seen nothing yet, as that of another process."""
+def fresh_client():
+    """A client with an empty cache, as another process would have."""
     return SchemaRegistryClient(settings())
 
 
-client = another()
+client = fresh_client()
 
 
 def topic(name, **config):
@@ -45,14 +45,14 @@ def topic(name, **config):
 
 
 def send(name, value, headers=None):
-    """The error of the delivery, if there is one."""
+    """Produces a record, and returns its delivery error or None."""
     outcome = []
     producer.produce(name, value=value, headers=headers, on_delivery=lambda error, _: outcome.append(error))
     producer.flush(30)
     return outcome[0]
 
 
-def sent(name, *values):
+def send_all(name, *values):
     for value in values:
         assert send(name, value) is None
 
@@ -76,7 +76,7 @@ def value_of(name, headers=None):
 
 
 def refusal(call):
-    """How the registry refuses, in the client's own exception."""
+    """The HTTP status and the error code with which the registry refuses a call."""
     try:
         call()
     except SchemaRegistryError as error:
@@ -85,6 +85,6 @@ def refusal(call):
 
 
 def id_of(framed):
-    """The id in front of a value."""
+    """The schema id in the prefix of a serialized value."""
     assert framed[0] == 0, framed
     return int.from_bytes(framed[1:5], "big")

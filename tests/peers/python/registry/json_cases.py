@@ -1,4 +1,4 @@
-"""JSON Schema: references to references, evolution, which version a serialiser takes."""
+"""JSON Schema: nested references, evolution, and version selection."""
 
 import json
 
@@ -6,11 +6,11 @@ from confluent_kafka.schema_registry import Schema, SchemaReference, record_subj
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.serialization import SerializationError
 
-from harness import another, client, id_of, received, refusal, sent, topic, value_of
+from harness import client, fresh_client, id_of, received, refusal, send_all, topic, value_of
 
 
 def closed(title, required=(), **properties):
-    """An object that takes no other properties, so that optional ones may be added."""
+    """An object schema without additional properties, so that adding an optional property is compatible."""
     head = {"$schema": "http://json-schema.org/draft-07/schema#", "title": title, "type": "object"}
     body = {"properties": properties, "required": list(required), "additionalProperties": False}
     return {**head, **body}
@@ -34,13 +34,13 @@ def evolution(name, place):
     old = Schema(json.dumps(closed("Click", ["id"], id=TEXT, at=at)), "JSON", place)
     new = Schema(json.dumps(closed("Click", ["id"], id=TEXT, at=at, n=NUMBER)), "JSON", place)
     click = {"id": "k", "at": {"city": "Bonn", "country": {"code": "DE"}}}
-    sent(name, JSONSerializer(old, client)(click, value_of(name)))
-    sent(name, JSONSerializer(new, client)({**click, "n": 3}, value_of(name)))
+    send_all(name, JSONSerializer(old, client)(click, value_of(name)))
+    send_all(name, JSONSerializer(new, client)({**click, "n": 3}, value_of(name)))
     both = received(name, 2)
-    deserialize = JSONDeserializer(new, schema_registry_client=another())
+    deserialize = JSONDeserializer(new, schema_registry_client=fresh_client())
     print("json: the newer reader gets", [deserialize(value, value_of(name)) for value in both])
-    # A reader's own schema checks what it gets: the old one is closed.
-    deserialize = JSONDeserializer(old, schema_registry_client=another())
+    # A reader validates values against its own schema, and the old schema allows no additional properties.
+    deserialize = JSONDeserializer(old, schema_registry_client=fresh_client())
     print("json: the older reader gets", deserialize(both[0], value_of(name)))
     try:
         deserialize(both[1], value_of(name))
@@ -61,7 +61,7 @@ def evolution(name, place):
 def latest(name, old):
     conf = {"auto.register.schemas": False, "use.latest.version": True}
     framed = JSONSerializer(None, client, conf=conf)({"id": "k", "n": 1}, value_of(name))
-    newest = another().get_latest_version(f"{name}-value")
+    newest = fresh_client().get_latest_version(f"{name}-value")
     print("json: use.latest.version:", id_of(framed) == newest.schema_id, newest.version)
     conf = {"subject.name.strategy": record_subject_name_strategy}
     JSONSerializer(old, client, conf=conf)({"id": "k"}, value_of(name))
@@ -70,10 +70,10 @@ def latest(name, old):
 
 def normalised(old):
     """The same keys in another order."""
-    turned = Schema(json.dumps(dict(reversed(json.loads(old.schema_str).items())), indent=2), "JSON", old.references)
-    ids = [client.register_schema("same-json", one, normalize_schemas=True) for one in (old, turned)]
+    reordered = Schema(json.dumps(dict(reversed(json.loads(old.schema_str).items())), indent=2), "JSON", old.references)
+    ids = [client.register_schema("same-json", one, normalize_schemas=True) for one in (old, reordered)]
     print("json: normalised texts are one:", ids[0] == ids[1], client.get_versions("same-json"))
-    print("json: and found:", client.lookup_schema("same-json", turned, normalize_schemas=True).version)
+    print("json: and found:", client.lookup_schema("same-json", reordered, normalize_schemas=True).version)
 
 
 def run():

@@ -1,10 +1,10 @@
-"""Protobuf: imports of imports, evolution, which version a serialiser takes."""
+"""Protobuf: nested imports, evolution, and version selection."""
 
 from confluent_kafka.schema_registry import Schema, topic_record_subject_name_strategy
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, timestamp_pb2
 
-from harness import another, client, id_of, received, refusal, sent, topic, value_of
+from harness import client, fresh_client, id_of, received, refusal, send_all, topic, value_of
 
 STRING, INT64 = descriptor_pb2.FieldDescriptorProto.TYPE_STRING, descriptor_pb2.FieldDescriptorProto.TYPE_INT64
 MESSAGE = descriptor_pb2.FieldDescriptorProto.TYPE_MESSAGE
@@ -42,46 +42,46 @@ def filled(kind, **more):
     return value
 
 
-def told(value):
+def summary(value):
     return value.id, value.limit.cents, value.limit.unit.name, value.since.seconds, getattr(value, "note", "-")
 
 
 def evolution(name):
     old, new = customer(), customer(("note", STRING, None))
-    # A client's cache does not tell apart what one subject's texts were sent as and read as.
-    sent(name, ProtobufSerializer(old, another(), PLAIN)(filled(old), value_of(name)))
-    sent(name, ProtobufSerializer(new, another(), PLAIN)(filled(new, note="n"), value_of(name)))
+    # Use fresh clients, because a client's cache does not distinguish the formats in which a schema was sent and read.
+    send_all(name, ProtobufSerializer(old, fresh_client(), PLAIN)(filled(old), value_of(name)))
+    send_all(name, ProtobufSerializer(new, fresh_client(), PLAIN)(filled(new, note="n"), value_of(name)))
     both = received(name, 2)
     print("protobuf: message index", [value[5:7].hex() for value in both])
     for age, kind in (("newer", new), ("older", old)):
-        deserialize = ProtobufDeserializer(kind, PLAIN, another())
-        print(f"protobuf: the {age} reader gets", [told(deserialize(value, value_of(name))) for value in both])
+        deserialize = ProtobufDeserializer(kind, PLAIN, fresh_client())
+        print(f"protobuf: the {age} reader gets", [summary(deserialize(value, value_of(name))) for value in both])
     broken = customer(id_kind=INT64)
-    write = ProtobufSerializer(broken, another(), PLAIN)
+    write = ProtobufSerializer(broken, fresh_client(), PLAIN)
     print("protobuf: a broken contract:", refusal(lambda: write(broken(id=1), value_of(name))))
-    print("protobuf: nothing was kept of it:", another().get_versions(f"{name}-value"))
+    print("protobuf: nothing was kept of it:", fresh_client().get_versions(f"{name}-value"))
 
 
 def references(name):
-    latest = another().get_latest_version(f"{name}-value")
+    latest = fresh_client().get_latest_version(f"{name}-value")
     print("protobuf: imports:", [(one.name, one.version) for one in latest.schema.references])
-    money = another().get_latest_version("shop/money.proto")
+    money = fresh_client().get_latest_version("shop/money.proto")
     print("protobuf: imports of imports:", [(one.name, one.version) for one in money.schema.references])
-    users = another().get_referenced_by("shop/money.proto", 1)
+    users = fresh_client().get_referenced_by("shop/money.proto", 1)
     print("protobuf: who imports it:", len(users), latest.schema_id in users)
-    found = another().lookup_schema(f"{name}-value", latest.schema)
+    found = fresh_client().lookup_schema(f"{name}-value", latest.schema)
     print("protobuf: a text is found again:", found.version)
 
 
 def latest(name):
     kind = customer()
     conf = {**PLAIN, "auto.register.schemas": False, "use.latest.version": True}
-    framed = ProtobufSerializer(kind, another(), conf)(filled(kind), value_of(name))
-    newest = another().get_latest_version(f"{name}-value")
+    framed = ProtobufSerializer(kind, fresh_client(), conf)(filled(kind), value_of(name))
+    newest = fresh_client().get_latest_version(f"{name}-value")
     print("protobuf: use.latest.version:", id_of(framed) == newest.schema_id, newest.version)
     conf = {**PLAIN, "subject.name.strategy": topic_record_subject_name_strategy}
-    ProtobufSerializer(kind, another(), conf)(filled(kind), value_of(name))
-    print("protobuf: by topic and record:", another().get_versions(f"{name}-shop.Customer"))
+    ProtobufSerializer(kind, fresh_client(), conf)(filled(kind), value_of(name))
+    print("protobuf: by topic and record:", fresh_client().get_versions(f"{name}-shop.Customer"))
 
 
 def normalised():
@@ -90,8 +90,8 @@ def normalised():
         'syntax = "proto3"; package shop; message N { string a = 1; int32 b = 2; }',
         'syntax = "proto3";\npackage shop;\n\n// A comment.\nmessage N {\n  int32 b = 2;\n  string a = 1;\n}\n',
     )
-    ids = [another().register_schema("n", Schema(text, "PROTOBUF"), normalize_schemas=True) for text in texts]
-    print("protobuf: normalised texts are one:", ids[0] == ids[1], another().get_versions("n"))
+    ids = [fresh_client().register_schema("n", Schema(text, "PROTOBUF"), normalize_schemas=True) for text in texts]
+    print("protobuf: normalised texts are one:", ids[0] == ids[1], fresh_client().get_versions("n"))
 
 
 def run():

@@ -1,4 +1,4 @@
-"""Settings and administration: levels, modes, contexts, rules, deletions."""
+"""Settings and administration: compatibility levels, modes, contexts, rules and deletions."""
 
 import json
 
@@ -20,7 +20,7 @@ from confluent_kafka.schema_registry.rule_registry import RuleRegistry
 from confluent_kafka.schema_registry.serde import RuleExecutor
 
 from avro_cases import ID, record
-from harness import BASE, another, client, refusal, settings, value_of
+from harness import BASE, client, fresh_client, refusal, settings, value_of
 
 
 def levels():
@@ -46,7 +46,7 @@ def modes():
 
 
 def imports():
-    """The client has no words for an id, so its own connection carries it."""
+    """The client cannot register a schema with a given id, so this uses its REST client directly."""
     body = {"schema": record("Imported", ID), "id": 100_000, "version": 7}
     post = lambda: client._rest_client.post("subjects/imported/versions", body)
     print("import: in another mode:", refusal(post))
@@ -55,7 +55,7 @@ def imports():
     other = {**body, "schema": record("Else", ID), "version": 8}
     print("import: an id that is taken:", refusal(lambda: client._rest_client.post("subjects/imported/versions", other)))
     client.delete_mode("imported")
-    print("import: read by its id:", json.loads(another().get_schema(100_000).schema_str)["name"])
+    print("import: read by its id:", json.loads(fresh_client().get_schema(100_000).schema_str)["name"])
     print("import: ids go on after it:", client.register_schema("after", Schema(record("After", ID), "AVRO")))
 
 
@@ -74,7 +74,7 @@ def contexts():
 
 
 class Shout(RuleExecutor):
-    """A rule of our own, so that what the registry keeps is seen to be carried out."""
+    """A custom rule, which shows that clients execute the rules that the registry stores."""
 
     def configure(self, client_conf, rule_conf):
         pass
@@ -95,10 +95,10 @@ def rules():
     registry = RuleRegistry()
     registry.register_executor(Shout())
     conf = {"auto.register.schemas": False, "use.latest.version": True}
-    framed = AvroSerializer(another(), conf=conf, rule_registry=registry)({"id": "a"}, value_of("ruled"))
-    print("rules: carried out by the client:", AvroDeserializer(another())(framed, value_of("ruled")))
-    kept = another().get_latest_version("ruled-value").schema.rule_set.domain_rules
-    print("rules: kept:", [(one.name, one.type, one.mode.value, one.params.params) for one in kept])
+    framed = AvroSerializer(fresh_client(), conf=conf, rule_registry=registry)({"id": "a"}, value_of("ruled"))
+    print("rules: carried out by the client:", AvroDeserializer(fresh_client())(framed, value_of("ruled")))
+    stored = fresh_client().get_latest_version("ruled-value").schema.rule_set.domain_rules
+    print("rules: kept:", [(one.name, one.type, one.mode.value, one.params.params) for one in stored])
 
 
 def deletions():
@@ -111,7 +111,7 @@ def deletions():
     print("deleted: for good:", client.delete_version("orders-value", 1, permanent=True))
     print("deleted: the subject:", client.delete_subject("after"), client.delete_subject("after", permanent=True))
     print("deleted: every subject:", "after" in client.get_subjects())
-    versions = another().get_schema_versions(client.get_latest_version("orders-value").schema_id)
+    versions = fresh_client().get_schema_versions(client.get_latest_version("orders-value").schema_id)
     print("deleted: versions of an id:", [one.version for one in versions])
 
 
