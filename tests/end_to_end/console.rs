@@ -56,7 +56,7 @@ const VIOLATIONS: &str = "axe.run({ resultTypes: ['violations'] }).then(({ viola
   violations.flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => [id, ...target, failureSummary].join(': '))))";
 
 /// A script that counts the mutations of a diagram: `drawn` for replaced elements, and `changed` for updates in place.
-/// A lag label that appears or disappears is only a text change.
+/// A lag label that appears or disappears changes only text.
 const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
   const draws = ({ addedNodes, removedNodes }) => [...addedNodes, ...removedNodes].some((node) => node instanceof Element);
   new MutationObserver((records) => records.forEach((record) => seen[draws(record) ? 'drawn' : 'changed']++))
@@ -128,8 +128,7 @@ fn address(scenario: &mut Scenario) -> String {
     status["endpoints"]["console"].as_str().expect("the field is a string").to_owned()
 }
 
-/// Asserts that no page has an accessibility violation, logs an error or loads from another origin, and that
-/// `extra_checks` reports nothing.
+/// Asserts that no page violates an accessibility rule, logs an error, loads from elsewhere or fails `extra_checks`.
 fn assert_pages_pass(
     browser: &mut Browser,
     console: &str,

@@ -58,8 +58,7 @@ pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Scenario) {
     binary::run(&shop, &["down", "--purge", "--env", "legacy"]).expect_code(0);
 }
 
-/// Covers the operations that brokers implement differently with `ZooKeeper` than with `KRaft`: users, quotas, ACLs and
-/// reassignments.
+/// Covers what brokers implement differently with `ZooKeeper`: users, quotas, ACLs and reassignments.
 fn access_and_replica_changes_are_applied_and_undone(shop: &Path) {
     let run = |arguments: &[&str]| {
         let password = [("ANALYST_PASSWORD", "first-of-them")];
@@ -87,8 +86,8 @@ topics:
         let listed = run(&["runs"]);
         runs.push(listed.lines().nth(1).and_then(|line| line.split(' ').next()).expect("a run is listed").to_owned());
     }
-    let who = run(&["access", "who-can", "read", "note-words"]);
-    assert!(who.contains("User:analyst") && who.contains("allowed"), "{who}");
+    let principals = run(&["access", "who-can", "read", "note-words"]);
+    assert!(principals.contains("User:analyst") && principals.contains("allowed"), "{principals}");
     let reverted = run(&["undo", &runs[1], "--yes"]);
     assert!(reverted.contains("3 -> 1"), "{reverted}");
     let removed = run(&["undo", &runs[0], "--yes"]);

@@ -82,8 +82,7 @@ impl Scenario {
         binary::run_with(&shop, arguments, &[("CARGO_TARGET_DIR", &target), ("TOPOLOGY_ANY_PORT", "1")])
     }
 
-    /// Runs a command that builds the services, and sends it SIGINT once the build is done. Returns its stderr from
-    /// then on.
+    /// Runs a command that builds the services, and sends SIGINT after the build. Returns its stderr from then on.
     pub(crate) fn interrupt(&mut self, arguments: &[&str]) -> String {
         let mut command = binary::command();
         command.args(arguments).current_dir(self.shop()).env("CARGO_TARGET_DIR", binary::target());
@@ -189,8 +188,7 @@ impl Identity {
     /// The process that now has this id. `None` if there is no such process, or if it is a zombie.
     fn of(pid: u32) -> Option<Self> {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The name, in parentheses, may contain any character, so count the fields after it. Field 3 is the state, and
-        // field 22 the start time.
+        // The name, in parentheses, may contain any character. Field 3, after it, is the state, and 22 the start time.
         let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
         let is_stopped = fields.first().is_none_or(|state| *state == "Z" || *state == "X");
         (!is_stopped).then_some(Self { pid, start_time: fields.get(19)?.parse().ok()? })

@@ -26,8 +26,7 @@ pub(crate) fn up_on_kafka_without_java_lists_where_it_searched(_: &mut Scenario)
     let empty = tempfile::tempdir().expect("a temporary directory can be created");
     let path = empty.path().to_string_lossy().into_owned();
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned());
-    // A build starts while `up` searches for Java. In the shared target directory, it could clean the packages of a
-    // running shop.
+    // `up` also starts a build, which in the shared target directory could clean the packages of a running shop.
     let target = format!("{path}/target");
     let environment = [("PATH", &*path), ("JAVA_HOME", &path), ("CARGO", &cargo), ("CARGO_TARGET_DIR", &target)];
     let outcome = binary::run_with(&shop, &["up", "--any-port", "--env", "kafka"], &environment).expect_code(3);

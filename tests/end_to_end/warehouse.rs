@@ -6,8 +6,7 @@ use topology_tests::project::example;
 
 use crate::scenario::{Scenario, start_up};
 
-/// The manifest's tests pass. On a cluster, an updated row reaches the rows that refer to it, even after the processor
-/// was killed.
+/// The manifest's tests pass. An updated row reaches the rows that refer to it, even after the processor was killed.
 pub(crate) fn joins_follow_updates_of_referenced_rows(_: &mut Scenario) {
     let folder = example("warehouse", "live-warehouse");
     let mut warehouse = Scenario::new(folder.clone(), start_up(&folder, &[]));
@@ -49,8 +48,7 @@ pub(crate) fn joins_follow_updates_of_referenced_rows(_: &mut Scenario) {
     warehouse.take_up().stop();
 }
 
-/// The event time comes from a field of the value. The window closes even in a restarted process that has not received
-/// any record.
+/// Event time comes from the value. The window closes even in a restarted process that has received no record.
 fn a_window_closes_without_further_input(warehouse: &mut Scenario) {
     let delivery = r#"{"town": "Kiel", "pieces": 3, "left_at": "2026-01-01T00:00:07Z"}"#;
     warehouse

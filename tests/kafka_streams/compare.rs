@@ -1,5 +1,4 @@
-//! Runs the same random records through one of our flows and through a Kafka Streams topology, and compares the
-//! outputs.
+//! Runs the same random records through one of our flows and a Kafka Streams topology, and compares the outputs.
 
 use std::collections::BTreeMap;
 
@@ -30,18 +29,18 @@ pub(crate) enum Equivalence {
 
 /// Asserts that a flow has the same output as Kafka Streams. A failure shows the input, shrunk to a minimal one.
 #[track_caller]
-pub(crate) fn assert_agrees<S: State>(
+pub(crate) fn assert_same<S: State>(
     part: fn() -> SubTopology<S>,
     topology: &Value,
     random: InputSpec,
     equivalence: Equivalence,
 ) {
-    assert_flow_agrees(|processor| processor.part(part()), topology, random, equivalence);
+    assert_same_flow(|processor| processor.part(part()), topology, random, equivalence);
 }
 
-/// Like [`assert_agrees`], for a flow with several sub-topologies.
+/// Like [`assert_same`], for a flow with several sub-topologies.
 #[track_caller]
-pub(crate) fn assert_flow_agrees(
+pub(crate) fn assert_same_flow(
     flow: impl Fn(Processor) -> Processor,
     topology: &Value,
     random: InputSpec,
@@ -52,7 +51,7 @@ pub(crate) fn assert_flow_agrees(
         let records = &equivalence.input(records);
         let theirs = equivalence.view(oracle.output(topology, records));
         // The number of records in a commit must not change the output either.
-        let mut ours = random.together.iter().map(|together| equivalence.view(run(&flow, records, *together)));
+        let mut ours = random.batch_sizes.iter().map(|size| equivalence.view(run(&flow, records, *size)));
         let other = ours.find(|ours| *ours != theirs);
         (!theirs.is_empty(), other.map(|ours| (ours, theirs)))
     };
@@ -81,9 +80,9 @@ pub(crate) fn assert_flow_agrees(
 }
 
 /// The output of a flow that processes up to `batch_size` consecutive records of a topic in one batch.
-fn run(flow: &impl Fn(Processor) -> Processor, records: &[InputRecord], together: usize) -> Vec<OutputRecord> {
+fn run(flow: &impl Fn(Processor) -> Processor, records: &[InputRecord], batch_size: usize) -> Vec<OutputRecord> {
     let mut harness = Harness::from(flow(Processor::new(INFO, "streams")).sink(OUT));
-    for batch in records.chunk_by(|one, next| one.topic == next.topic).flat_map(|batch| batch.chunks(together)) {
+    for batch in records.chunk_by(|one, next| one.topic == next.topic).flat_map(|batch| batch.chunks(batch_size)) {
         let messages: Vec<_> = batch.iter().map(message).collect();
         assert_eq!(harness.send_messages(&StringTopic::new(batch[0].topic), &messages), Outcome::Done);
     }
@@ -127,9 +126,9 @@ impl Equivalence {
                 Self::AsTables | Self::AsSessions => {
                     let mut exists = false;
                     records.retain(|record| {
-                        let (is, was) = (record.value.is_some(), exists);
-                        exists = is;
-                        is || was
+                        let (has_value, existed) = (record.value.is_some(), exists);
+                        exists = has_value;
+                        has_value || existed
                     });
                     records.dedup();
                     let exists = |at: usize| records.get(at).is_some_and(|record| record.value.is_some());

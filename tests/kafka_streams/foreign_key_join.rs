@@ -6,7 +6,8 @@ use runtime::stream::{Join, State, Store, SubTopology, Table};
 use runtime::{HandlerError, Output, Topic};
 use serde_json::json;
 
-use crate::compare::{Equivalence, assert_flow_agrees};
+use crate::compare::Equivalence::AsTables;
+use crate::compare::assert_same_flow;
 use crate::records::{InputSpec, LEFT, OUT, RIGHT};
 
 const SUBSCRIPTIONS: Topic<Utf8, Plain<Subscription>> = Topic::new("questions");
@@ -79,8 +80,8 @@ fn subscription(
 
 fn right(key: &str, value: &Option<String>, right: &mut Right, output: &mut Output) -> Result<(), HandlerError> {
     right.rows.change(key, output.time(), value.clone());
-    let mut answers = right.references.answers(key, value.as_ref()).into_iter();
-    answers.try_for_each(|(left, response)| output.send(&RESPONSES, &left, &response))
+    let mut responses = right.references.answers(key, value.as_ref()).into_iter();
+    responses.try_for_each(|(left, response)| output.send(&RESPONSES, &left, &response))
 }
 
 fn response<const IS_LEFT: bool>(
@@ -102,14 +103,20 @@ fn foreign_key_joins_match_kafka_streams() {
         };
         // The oracle completes each subscription before it takes the next record. In a larger batch, stale responses
         // are discarded, so the outputs would differ.
-        let random =
-            InputSpec { topics: &["left", "right"], nulls: 2, late: 0, together: &[1], value, ..InputSpec::default() };
-        let flow = |processor: runtime::Processor| {
-            let lefts = SubTopology::new().input(LEFT, left::<IS_LEFT>).input(RESPONSES, response::<IS_LEFT>);
-            let rights = SubTopology::new().input(RIGHT, right).input(SUBSCRIPTIONS, subscription);
-            processor.part(lefts).part(rights).sink(SUBSCRIPTIONS).sink(RESPONSES)
+        let random = InputSpec {
+            topics: &["left", "right"],
+            nulls: 2,
+            late: 0,
+            batch_sizes: &[1],
+            value,
+            ..InputSpec::default()
         };
-        assert_flow_agrees(flow, &topology, random, Equivalence::AsTables);
+        let flow = |processor: runtime::Processor| {
+            let left_side = SubTopology::new().input(LEFT, left::<IS_LEFT>).input(RESPONSES, response::<IS_LEFT>);
+            let right_side = SubTopology::new().input(RIGHT, right).input(SUBSCRIPTIONS, subscription);
+            processor.part(left_side).part(right_side).sink(SUBSCRIPTIONS).sink(RESPONSES)
+        };
+        assert_same_flow(flow, &topology, random, AsTables);
     }
     compare::<false>();
     compare::<true>();

@@ -53,7 +53,7 @@ pub(crate) struct InputSpec {
     /// How many records in ten have a null value.
     pub(crate) nulls: u8,
     /// The numbers of records that are processed and committed together. The flow runs once for each.
-    pub(crate) together: &'static [usize],
+    pub(crate) batch_sizes: &'static [usize],
     pub(crate) value: fn(&mut fastrand::Rng, usize) -> String,
 }
 
@@ -65,7 +65,7 @@ impl Default for InputSpec {
             late: 15,
             step: 8,
             nulls: 0,
-            together: &[1, 7],
+            batch_sizes: &[1, 7],
             value: letter,
         }
     }

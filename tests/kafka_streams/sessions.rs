@@ -7,7 +7,8 @@ use runtime::{HandlerError, Output};
 use serde_json::json;
 
 use crate::aggregates::StringAggregate;
-use crate::compare::{Equivalence, assert_agrees};
+use crate::compare::Equivalence::{AsSessions, InOrder};
+use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT};
 use crate::windows::windowed_key;
 
@@ -23,7 +24,7 @@ impl<const GAP: i64, const GRACE: i64> State for Stores<GAP, GRACE> {
     }
 }
 
-fn emit_eagerly<const GAP: i64, const GRACE: i64>(
+fn eager<const GAP: i64, const GRACE: i64>(
     key: &str,
     value: &Option<String>,
     Stores(sessions): &mut Stores<GAP, GRACE>,
@@ -41,7 +42,7 @@ fn emit_eagerly<const GAP: i64, const GRACE: i64>(
     Ok(())
 }
 
-fn emit_final<const GAP: i64, const GRACE: i64>(
+fn on_close<const GAP: i64, const GRACE: i64>(
     key: &str,
     value: &Option<String>,
     Stores(sessions): &mut Stores<GAP, GRACE>,
@@ -60,19 +61,9 @@ fn emit_final<const GAP: i64, const GRACE: i64>(
 
 fn compare<const GAP: i64, const GRACE: i64>(random: InputSpec) {
     let topology = |emit| json!({"topology": "sessions", "gap": GAP, "grace": GRACE, "emit": emit});
-    assert_agrees(
-        || SubTopology::new().input(LEFT, emit_eagerly::<GAP, GRACE>),
-        &topology("eager"),
-        random,
-        Equivalence::AsSessions,
-    );
+    assert_same(|| SubTopology::new().input(LEFT, eager::<GAP, GRACE>), &topology("eager"), random, AsSessions);
     let random = InputSpec { late: random.late.min(GRACE), ..random };
-    assert_agrees(
-        || SubTopology::new().input(LEFT, emit_final::<GAP, GRACE>),
-        &topology("final"),
-        random,
-        Equivalence::InOrder,
-    );
+    assert_same(|| SubTopology::new().input(LEFT, on_close::<GAP, GRACE>), &topology("final"), random, InOrder);
 }
 
 #[test]

@@ -7,7 +7,8 @@ use runtime::{HandlerError, Output};
 use serde_json::json;
 
 use crate::aggregates::StringAggregate;
-use crate::compare::{Equivalence, assert_agrees};
+use crate::compare::Equivalence::{AsTables, InOrder};
+use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT};
 use crate::windows::windowed_key;
 
@@ -23,7 +24,7 @@ impl<const SIZE: i64, const GRACE: i64> State for Stores<SIZE, GRACE> {
     }
 }
 
-fn emit_eagerly<const SIZE: i64, const GRACE: i64>(
+fn eager<const SIZE: i64, const GRACE: i64>(
     key: &str,
     value: &Option<String>,
     Stores(windows): &mut Stores<SIZE, GRACE>,
@@ -37,7 +38,7 @@ fn emit_eagerly<const SIZE: i64, const GRACE: i64>(
     Ok(())
 }
 
-fn emit_final<const SIZE: i64, const GRACE: i64>(
+fn on_close<const SIZE: i64, const GRACE: i64>(
     key: &str,
     value: &Option<String>,
     Stores(windows): &mut Stores<SIZE, GRACE>,
@@ -57,18 +58,8 @@ fn emit_final<const SIZE: i64, const GRACE: i64>(
 fn compare<const SIZE: i64, const GRACE: i64>(random: InputSpec) {
     let topology =
         |emit| json!({"topology": "sliding", "difference": SIZE, "grace": GRACE, "emit": emit, "what": "collect"});
-    assert_agrees(
-        || SubTopology::new().input(LEFT, emit_eagerly::<SIZE, GRACE>),
-        &topology("eager"),
-        random,
-        Equivalence::AsTables,
-    );
-    assert_agrees(
-        || SubTopology::new().input(LEFT, emit_final::<SIZE, GRACE>),
-        &topology("final"),
-        random,
-        Equivalence::InOrder,
-    );
+    assert_same(|| SubTopology::new().input(LEFT, eager::<SIZE, GRACE>), &topology("eager"), random, AsTables);
+    assert_same(|| SubTopology::new().input(LEFT, on_close::<SIZE, GRACE>), &topology("final"), random, InOrder);
 }
 
 #[test]

@@ -5,7 +5,8 @@ use runtime::stream::{Join, JoinWindow, Joined, State, Store, StreamJoin, SubTop
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
-use crate::compare::{Equivalence, assert_agrees};
+use crate::compare::Equivalence::AfterClose;
+use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT, RIGHT};
 
 /// `JOIN` is 0 for an inner join, 1 for a left join and 2 for an outer join.
@@ -58,7 +59,7 @@ fn compare<const JOIN: usize, const BEFORE: i64, const AFTER: i64, const GRACE: 
     let late = if JOIN == 0 { GRACE } else { GRACE.min(BEFORE).min(AFTER) };
     let random = InputSpec { topics: &["left", "right"], late, nulls: 1, step: 6, ..InputSpec::default() };
     let part = || SubTopology::new().input(LEFT, left::<JOIN, BEFORE, AFTER, GRACE>).input(RIGHT, right);
-    assert_agrees(part, &topology, random, Equivalence::AfterClose);
+    assert_same(part, &topology, random, AfterClose);
 }
 
 #[test]

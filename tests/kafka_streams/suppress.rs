@@ -5,7 +5,8 @@ use runtime::stream::{State, Store, SubTopology, SuppressBuffer, SuppressConfig}
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
-use crate::compare::{Equivalence, assert_agrees};
+use crate::compare::Equivalence::InOrder;
+use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT};
 
 const WAIT: i64 = 20;
@@ -38,10 +39,10 @@ fn row(
 #[test]
 fn suppress_matches_kafka_streams() {
     let topology = json!({"topology": "suppress", "wait": WAIT});
-    assert_agrees(
+    assert_same(
         || SubTopology::new().input(LEFT, row),
         &topology,
         InputSpec { nulls: 2, ..InputSpec::default() },
-        Equivalence::InOrder,
+        InOrder,
     );
 }

@@ -6,7 +6,8 @@ use runtime::stream::{Change, State, Store, SubTopology, Table};
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
-use crate::compare::{Equivalence, assert_agrees};
+use crate::compare::Equivalence::{AsTables, InOrder};
+use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT, RIGHT};
 
 struct Stores {
@@ -35,7 +36,7 @@ const SPEC: InputSpec = InputSpec {
     late: 15,
     step: 8,
     nulls: 2,
-    together: &[1, 7],
+    batch_sizes: &[1, 7],
     value: crate::records::letter,
 };
 
@@ -134,35 +135,25 @@ fn cogroup<const IS_LEFT: bool>(
 #[test]
 fn cogroups_match_kafka_streams() {
     let part = || SubTopology::new().input(LEFT, cogroup::<true>).input(RIGHT, cogroup::<false>);
-    assert_agrees(part, &json!({"topology": "cogroup"}), SPEC, Equivalence::InOrder);
+    assert_same(part, &json!({"topology": "cogroup"}), SPEC, InOrder);
 }
 
 #[test]
 fn stream_table_joins_match_kafka_streams() {
     let topology = |kind| json!({"topology": "stream-table", "kind": kind});
-    assert_agrees(
-        || SubTopology::new().input(LEFT, record::<0>).input(RIGHT, row),
-        &topology("inner"),
-        SPEC,
-        Equivalence::InOrder,
-    );
-    assert_agrees(
-        || SubTopology::new().input(LEFT, record::<1>).input(RIGHT, row),
-        &topology("left"),
-        SPEC,
-        Equivalence::InOrder,
-    );
+    assert_same(|| SubTopology::new().input(LEFT, record::<0>).input(RIGHT, row), &topology("inner"), SPEC, InOrder);
+    assert_same(|| SubTopology::new().input(LEFT, record::<1>).input(RIGHT, row), &topology("left"), SPEC, InOrder);
 }
 
 #[test]
 fn table_table_joins_match_kafka_streams() {
     fn compare<const JOIN: usize>() {
         let topology = json!({"topology": "table-table", "kind": JOINERS[JOIN].0});
-        assert_agrees(
+        assert_same(
             || SubTopology::new().input(LEFT, left::<JOIN>).input(RIGHT, right::<JOIN>),
             &topology,
             SPEC,
-            Equivalence::AsTables,
+            AsTables,
         );
     }
     compare::<0>();
@@ -175,12 +166,7 @@ fn table_filters_match_kafka_streams() {
     let random = InputSpec { topics: &["left"], value: crate::records::digit, ..SPEC };
     // A table from `to_table` is stored like a table that is read from a topic.
     for topology in ["filter", "to-table"] {
-        assert_agrees(
-            || SubTopology::new().input(LEFT, filter),
-            &json!({"topology": topology}),
-            random,
-            Equivalence::AsTables,
-        );
+        assert_same(|| SubTopology::new().input(LEFT, filter), &json!({"topology": topology}), random, AsTables);
     }
 }
 
@@ -190,10 +176,5 @@ fn table_aggregations_match_kafka_streams() {
         format!("{}{}", random.choice(["x", "y"]).unwrap_or("z"), random.u8(0..10))
     };
     let random = InputSpec { topics: &["left"], value, ..SPEC };
-    assert_agrees(
-        || SubTopology::new().input(LEFT, group),
-        &json!({"topology": "group"}),
-        random,
-        Equivalence::AsTables,
-    );
+    assert_same(|| SubTopology::new().input(LEFT, group), &json!({"topology": "group"}), random, AsTables);
 }

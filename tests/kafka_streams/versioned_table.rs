@@ -5,7 +5,8 @@ use runtime::stream::{State, Store, SubTopology, VersionedTable};
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
-use crate::compare::{Equivalence, assert_agrees};
+use crate::compare::Equivalence::InOrder;
+use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT, RIGHT};
 
 struct Stores<const HISTORY: i64>(VersionedTable<Utf8, String>);
@@ -47,7 +48,7 @@ fn versioned_table_joins_match_kafka_streams() {
         let topology = json!({"topology": "as-of", "kind": "left", "history": HISTORY});
         let random = InputSpec { topics: &["left", "right"], nulls: 2, late: HISTORY.min(40), ..InputSpec::default() };
         let part = || SubTopology::new().input(LEFT, record::<HISTORY>).input(RIGHT, row::<HISTORY>);
-        assert_agrees(part, &topology, random, Equivalence::InOrder);
+        assert_same(part, &topology, random, InOrder);
     }
     compare::<1000>();
     compare::<20>();

@@ -7,7 +7,8 @@ use runtime::{HandlerError, Output};
 use serde_json::json;
 
 use crate::aggregates::StringAggregate;
-use crate::compare::{Equivalence, assert_agrees};
+use crate::compare::Equivalence::InOrder;
+use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT, digit};
 
 struct Stores<T, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(Windows<Utf8, T>);
@@ -29,7 +30,7 @@ pub(crate) fn windowed_key(key: &str, window: Window) -> String {
     format!("{key}@{}..{}", window.start.0, window.end.0)
 }
 
-fn emit_eagerly<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(
+fn eager<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(
     key: &str,
     value: &Option<String>,
     Stores(windows): &mut Stores<T, SIZE, ADVANCE, GRACE>,
@@ -43,7 +44,7 @@ fn emit_eagerly<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const G
     Ok(())
 }
 
-fn emit_final<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(
+fn on_close<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(
     key: &str,
     value: &Option<String>,
     Stores(windows): &mut Stores<T, SIZE, ADVANCE, GRACE>,
@@ -66,17 +67,17 @@ fn compare<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE:
     random: InputSpec,
 ) {
     let topology = |emit| json!({"topology": "windows", "size": SIZE, "every": ADVANCE, "grace": GRACE, "emit": emit, "what": function});
-    assert_agrees(
-        || SubTopology::new().input(LEFT, emit_eagerly::<T, SIZE, ADVANCE, GRACE>),
+    assert_same(
+        || SubTopology::new().input(LEFT, eager::<T, SIZE, ADVANCE, GRACE>),
         &topology("eager"),
         random,
-        Equivalence::InOrder,
+        InOrder,
     );
-    assert_agrees(
-        || SubTopology::new().input(LEFT, emit_final::<T, SIZE, ADVANCE, GRACE>),
+    assert_same(
+        || SubTopology::new().input(LEFT, on_close::<T, SIZE, ADVANCE, GRACE>),
         &topology("final"),
         random,
-        Equivalence::InOrder,
+        InOrder,
     );
 }
 

@@ -213,9 +213,8 @@ pub(crate) fn commands_in_any_partition_reach_the_aggregate_of_their_key() {
     account.stop();
 }
 
-/// An instance commits the offsets of newly assigned partitions, so that other instances find its address in the
-/// metadata. This test delays that commit until another instance owns some of the partitions, and has processed
-/// commands in them.
+/// An instance commits the offsets of newly assigned partitions, so that others find its address in the metadata. The
+/// test delays that commit until another instance owns some of the partitions and has processed commands in them.
 pub(crate) fn a_delayed_commit_does_not_rewind_revoked_partitions() {
     let cluster = admin::cluster();
     create_topics(&cluster);
@@ -243,9 +242,7 @@ pub(crate) fn create_topics(cluster: &dyn admin::Servers) {
 }
 
 pub(crate) fn create_aggregate_topics(cluster: &dyn admin::Servers) {
-    for topic in [COMMANDS.name(), EVENTS.name()] {
-        admin::create(cluster, topic, PARTITIONS, &[]);
-    }
+    admin::create_all(cluster, &[COMMANDS.name(), EVENTS.name()], PARTITIONS, &[]);
     admin::create(cluster, CHANGELOG, PARTITIONS, &[("cleanup.policy", "compact")]);
 }
 

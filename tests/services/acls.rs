@@ -89,8 +89,7 @@ const AUTHORIZER: [(&str, &str); 2] = [
     ("super.users", "User:ANONYMOUS"),
 ];
 
-/// The bootstrap servers of a cluster with an authorizer: a listener for the super user, and a SASL listener for
-/// services.
+/// The two listeners of a cluster with an authorizer: one for the super user, and one with SASL for services.
 struct Listeners {
     superuser: String,
     sasl: String,

@@ -44,9 +44,7 @@ fn count(meter: &str, _: &str, counts: &mut Counts, output: &mut Output) -> Resu
 
 pub(crate) fn the_old_partitions_keep_running() {
     let cluster = admin::cluster();
-    for topic in [READINGS.name(), COUNTS.name(), RETRY, DEAD_LETTERS] {
-        admin::create(&cluster, topic, 2, &[]);
-    }
+    admin::create_all(&cluster, &[READINGS.name(), COUNTS.name(), RETRY, DEAD_LETTERS], 2, &[]);
     admin::create(&cluster, CHANGELOG, 2, &[("cleanup.policy", "compact")]);
     let environment =
         [("TOPOLOGY_KAFKA_TOPIC_METADATA_REFRESH_INTERVAL_MS", "300"), ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200")];

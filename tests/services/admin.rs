@@ -8,7 +8,7 @@ use rdkafka::admin::{
     AdminClient, AdminOptions, AlterConfig, NewPartitions, NewTopic, ResourceSpecifier, TopicReplication,
 };
 use rdkafka::client::DefaultClientContext;
-use rdkafka::config::ClientConfig;
+use rdkafka::config::{ClientConfig, FromClientConfig};
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::message::{Message, OwnedMessage};
@@ -63,17 +63,22 @@ pub(crate) fn cluster_with(settings: &[(&str, &str)]) -> Cluster {
     builder.start().expect("a cluster starts")
 }
 
-fn client(cluster: &dyn Servers) -> ClientConfig {
+/// A librdkafka client for the cluster, with additional settings.
+pub(crate) fn client<T: FromClientConfig>(cluster: &dyn Servers, settings: &[(&str, &str)]) -> T {
     let mut config = ClientConfig::new();
     config.set("bootstrap.servers", cluster.servers());
-    config
+    settings
+        .iter()
+        .fold(&mut config, |config, (key, value)| config.set(*key, *value))
+        .create()
+        .expect("the settings are valid")
 }
 
-fn administer<T>(
+pub(crate) fn administer<T>(
     cluster: &dyn Servers,
     work: impl AsyncFnOnce(AdminClient<DefaultClientContext>, AdminOptions) -> T,
 ) -> T {
-    let admin = client(cluster).create().expect("a client can be created");
+    let admin = client(cluster, &[]);
     let options = AdminOptions::new().operation_timeout(Some(TIMEOUT));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
     runtime.block_on(work(admin, options))
@@ -86,6 +91,12 @@ pub(crate) fn create(cluster: &dyn Servers, topic: &str, partitions: i32, config
         let created = admin.create_topics([&topic], &options).await.expect("the cluster responds");
         assert!(created.iter().all(Result::is_ok), "{created:?}");
     });
+}
+
+pub(crate) fn create_all(cluster: &dyn Servers, topics: &[&str], partitions: i32, config: &[(&str, &str)]) {
+    for topic in topics {
+        create(cluster, topic, partitions, config);
+    }
 }
 
 pub(crate) fn delete(cluster: &dyn Servers, topic: &str) {
@@ -123,11 +134,10 @@ pub(crate) fn truncate(cluster: &dyn Servers, topic: &str, partition: i32, offse
 }
 
 /// Writes values to a partition.
-pub(crate) fn write(cluster: &dyn Servers, topic: &str, partition: i32, values: &[&str]) {
-    let producer: BaseProducer =
-        client(cluster).set("message.max.bytes", "5000000").create().expect("a client can be created");
+pub(crate) fn write(cluster: &dyn Servers, topic: &str, partition: i32, values: &[impl AsRef<str>]) {
+    let producer: BaseProducer = client(cluster, &[("message.max.bytes", "5000000")]);
     for value in values {
-        let record: BaseRecord<'_, [u8], str> = BaseRecord::to(topic).partition(partition).payload(value);
+        let record: BaseRecord<'_, [u8], str> = BaseRecord::to(topic).partition(partition).payload(value.as_ref());
         producer.send(record).expect("the queue has room");
     }
     producer.flush(TIMEOUT).expect("the records are written");
@@ -135,21 +145,21 @@ pub(crate) fn write(cluster: &dyn Servers, topic: &str, partition: i32, values: 
 
 /// Writes one record with a key to a partition.
 pub(crate) fn write_keyed(cluster: &dyn Servers, topic: &str, partition: i32, key: &str, value: &str) {
-    let producer: BaseProducer = client(cluster).create().expect("a client can be created");
+    let producer: BaseProducer = client(cluster, &[]);
     producer.send(BaseRecord::to(topic).partition(partition).key(key).payload(value)).expect("the queue has room");
     producer.flush(TIMEOUT).expect("the record is written");
 }
 
 /// The names of all topics.
 pub(crate) fn topics(cluster: &dyn Servers) -> Vec<String> {
-    let consumer: BaseConsumer = client(cluster).create().expect("a client can be created");
+    let consumer: BaseConsumer = client(cluster, &[]);
     let metadata = consumer.fetch_metadata(None, TIMEOUT).expect("the cluster responds");
     metadata.topics().iter().map(|topic| topic.name().to_owned()).collect()
 }
 
 /// The end offset of a partition.
 pub(crate) fn end_offset(cluster: &dyn Servers, topic: &str, partition: i32) -> i64 {
-    let consumer: BaseConsumer = client(cluster).create().expect("a client can be created");
+    let consumer: BaseConsumer = client(cluster, &[]);
     consumer.fetch_watermarks(topic, partition, TIMEOUT).expect("the cluster responds").1
 }
 
@@ -164,7 +174,7 @@ pub(crate) struct GroupProgress {
 
 /// The progress of a group. Fails if the cluster does not respond at the moment.
 pub(crate) fn group_progress(cluster: &dyn Servers, group: &str, topic: &str) -> Result<GroupProgress, String> {
-    let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be created");
+    let consumer: BaseConsumer = client(cluster, &[("group.id", group)]);
     let text = |error: KafkaError| error.to_string();
     let metadata = consumer.fetch_metadata(Some(topic), ATTEMPT_TIMEOUT).map_err(text)?;
     let mut requested = TopicPartitionList::new();
@@ -196,7 +206,7 @@ pub(crate) fn wait_caught_up(cluster: &dyn Servers, group: &str, topic: &str) {
 
 /// The committed offset of a group in a partition.
 pub(crate) fn committed_offset(cluster: &dyn Servers, group: &str, topic: &str, partition: i32) -> Option<i64> {
-    let consumer: BaseConsumer = client(cluster).set("group.id", group).create().expect("a client can be created");
+    let consumer: BaseConsumer = client(cluster, &[("group.id", group)]);
     let mut requested = TopicPartitionList::new();
     requested.add_partition(topic, partition);
     let committed = consumer.committed_offsets(requested, TIMEOUT).expect("the cluster responds");
@@ -213,8 +223,7 @@ pub(crate) fn read(cluster: &dyn Servers, topic: &str) -> Vec<OwnedMessage> {
 
 /// One attempt of [`read`], which fails if a broker goes down meanwhile.
 fn try_read(cluster: &dyn Servers, topic: &str) -> Result<Vec<OwnedMessage>, String> {
-    let consumer: BaseConsumer =
-        client(cluster).set("group.id", "readers-of-all").create().expect("a client can be created");
+    let consumer: BaseConsumer = client(cluster, &[("group.id", "readers-of-all")]);
     let text = |error: KafkaError| error.to_string();
     let (_, end) = consumer.fetch_watermarks(topic, 0, ATTEMPT_TIMEOUT).map_err(text)?;
     let mut all = TopicPartitionList::new();
@@ -230,7 +239,7 @@ fn try_read(cluster: &dyn Servers, topic: &str) -> Result<Vec<OwnedMessage>, Str
 
 /// Writes records to `topic`, with their original partitions, keys, values and headers.
 pub(crate) fn copy(cluster: &dyn Servers, records: &[OwnedMessage], topic: &str) {
-    let producer: BaseProducer = client(cluster).create().expect("a client can be created");
+    let producer: BaseProducer = client(cluster, &[]);
     for record in records {
         let mut copy = BaseRecord::<[u8], [u8]>::to(topic).partition(record.partition());
         (copy.key, copy.payload, copy.headers) = (record.key(), record.payload(), record.headers().cloned());
@@ -253,12 +262,9 @@ pub(crate) fn committed_pairs(cluster: &dyn Servers, topic: &str) -> Vec<(Vec<u8
 
 /// All records of a topic, except those of open or aborted transactions.
 pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<OwnedMessage> {
-    let mut config = client(cluster);
-    config
-        .set("group.id", "readers-of-committed")
-        .set("enable.auto.commit", "false")
-        .set("enable.partition.eof", "true");
-    let consumer: BaseConsumer = config.create().expect("a client can be created");
+    let settings =
+        [("group.id", "readers-of-committed"), ("enable.auto.commit", "false"), ("enable.partition.eof", "true")];
+    let consumer: BaseConsumer = client(cluster, &settings);
     let metadata = retry(|| consumer.fetch_metadata(Some(topic), ATTEMPT_TIMEOUT));
     let partitions = metadata.topics()[0].partitions().len();
     let mut all = TopicPartitionList::new();

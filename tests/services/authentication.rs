@@ -180,7 +180,7 @@ impl Counters {
         self.assert_running();
         let orders: Vec<String> = (self.written..self.written + 25).map(|number| number.to_string()).collect();
         let partition = i32::try_from(self.written % 6).expect("the partition fits");
-        admin::write(kafka, "orders", partition, &orders.iter().map(String::as_str).collect::<Vec<_>>());
+        admin::write(kafka, "orders", partition, &orders);
         self.written += orders.len();
     }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::process::Command;
 use std::time::Duration;
 
-use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use runtime::format::{Long, Nothing, Utf8};
 use runtime::stream::{Deduplicate, State, Store, SubTopology, TimeWindows, Watermark, Windows};
@@ -103,8 +102,7 @@ fn write(cluster: &dyn Servers, numbers: std::ops::Range<i64>, minute: i64) {
         let now = std::time::UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_secs();
         (i64::try_from(now).expect("the timestamp fits") / 60 - 60) * MINUTE
     });
-    let producer: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", cluster.servers()).create().expect("a client can be created");
+    let producer: BaseProducer = admin::client(cluster, &[]);
     for value in numbers.map(i64::to_be_bytes) {
         let record: BaseRecord<'_, [u8], _> = BaseRecord::to(BATCHES.name()).payload(&value);
         producer.send(record.timestamp(*START + minute * MINUTE)).expect("the queue has room");

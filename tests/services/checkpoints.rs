@@ -5,9 +5,7 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use rdkafka::admin::{AdminClient, AdminOptions, AlterConfig, ResourceSpecifier};
-use rdkafka::client::DefaultClientContext;
-use rdkafka::config::ClientConfig;
+use rdkafka::admin::{AdminOptions, AlterConfig, ResourceSpecifier};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
 use rdkafka::message::Message as _;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
@@ -17,7 +15,7 @@ use tempfile::TempDir;
 use topology_tests::kafka::{Kafka, SharedCluster};
 use topology_tests::{binary, poll};
 
-use crate::admin::{self, Servers};
+use crate::admin::{self, Servers, administer};
 use crate::counts::{BY_CUSTOMER, CUSTOMERS};
 use crate::gaps;
 use crate::process::{ROLE, Service};
@@ -39,12 +37,8 @@ struct Counter<'c> {
 impl<'c> Counter<'c> {
     /// Creates the topics, counts one order of each customer, and stops the processor.
     fn stopped(cluster: &'c dyn Servers) -> Self {
-        for topic in ["orders", "counts", "rates", BY_CUSTOMER.name()] {
-            admin::create(cluster, topic, PARTITIONS, &[]);
-        }
-        for topic in ["counters-rates-changelog", CHANGELOG] {
-            admin::create(cluster, topic, PARTITIONS, COMPACT);
-        }
+        admin::create_all(cluster, &["orders", "counts", "rates", BY_CUSTOMER.name()], PARTITIONS, &[]);
+        admin::create_all(cluster, &["counters-rates-changelog", CHANGELOG], PARTITIONS, COMPACT);
         let mut counter =
             Self { cluster, state: tempfile::tempdir().expect("a temporary directory can be created"), rounds: 0 };
         counter.count_round("counter").stop();
@@ -59,14 +53,13 @@ impl<'c> Counter<'c> {
         Service::start(role, self.cluster, &self.environment())
     }
 
-    /// Writes one more order for each customer, starts the processor, and asserts that every order has been counted
-    /// once.
+    /// Writes one more order for each customer, starts the processor, and asserts that each order is counted once.
     #[track_caller]
     fn count_round(&mut self, role: &str) -> Service {
         self.rounds += 1;
         for partition in 0..PARTITIONS {
             let orders: Vec<String> = (partition.into()..CUSTOMERS).step_by(2).map(|order| order.to_string()).collect();
-            admin::write(self.cluster, "orders", partition, &orders.iter().map(String::as_str).collect::<Vec<_>>());
+            admin::write(self.cluster, "orders", partition, &orders);
         }
         let service = self.start(role);
         let counts = poll::until("the orders are counted", 60, || {
@@ -94,7 +87,7 @@ impl<'c> Counter<'c> {
 
     /// Rewrites the changelogs and the offsets as a release without checkpoints would have left them.
     fn remove_checkpoints(&self, offsets: &[(&str, i32, i64)]) {
-        let producer: BaseProducer = config(self.cluster).create().expect("a client can be created");
+        let producer: BaseProducer = admin::client(self.cluster, &[]);
         for changelog in ["counters-rates-changelog", CHANGELOG] {
             let records = admin::committed_messages(self.cluster, changelog);
             recreate(self.cluster, changelog);
@@ -188,8 +181,7 @@ pub(crate) fn inputs_recreated_during_downtime_are_read_from_the_beginning() {
 
 pub(crate) fn a_truncated_changelog_stops_the_service_until_a_replay(cluster: &dyn Servers) {
     let mut counter = Counter::stopped(cluster);
-    // The state files are complete. The first truncation leaves the last checkpoint in the changelog, and the second
-    // does not.
+    // The state files are complete. Only the first truncation leaves the last checkpoint in the changelog.
     for start in [Offset::Offset(5), Offset::End] {
         truncate(cluster, start);
         expect_stop(counter.start("counter"), "has lost its records before offset", "`topology replay counter`");
@@ -358,9 +350,7 @@ pub(crate) fn a_removed_stage_is_detected_after_the_offsets_have_expired() {
 
 pub(crate) fn an_aggregate_survives_a_deleted_group_and_stops_on_a_lost_changelog() {
     let cluster = admin::cluster();
-    for topic in ["account-commands", "account-events"] {
-        admin::create(&cluster, topic, 1, &[]);
-    }
+    admin::create_all(&cluster, &["account-commands", "account-events"], 1, &[]);
     admin::create(&cluster, ACCOUNTS, 1, COMPACT);
     let deposit = |keys: &[&str], version: i64| {
         let account = Service::start("account", &cluster, &[]);
@@ -377,8 +367,7 @@ pub(crate) fn an_aggregate_survives_a_deleted_group_and_stops_on_a_lost_changelo
     delete_group(&cluster, "accounts");
     deposit(&["ada", "bob"], 3).stop();
 
-    // Simulate a changelog that was recreated under a running instance, which then wrote one account and its
-    // checkpoint.
+    // Simulate a changelog recreated under a running instance, which then wrote one account and its checkpoint.
     let records = admin::committed_messages(&cluster, ACCOUNTS);
     admin::delete(&cluster, ACCOUNTS);
     admin::create(&cluster, ACCOUNTS, 1, COMPACT);
@@ -397,9 +386,7 @@ pub(crate) fn an_aggregate_survives_a_deleted_group_and_stops_on_a_lost_changelo
 
 pub(crate) fn a_rebuild_includes_events_that_follow_an_open_transaction() {
     let cluster = admin::cluster_with(&[("transaction.abort.timed.out.transaction.cleanup.interval.ms", "200")]);
-    for topic in ["account-commands", "account-events"] {
-        admin::create(&cluster, topic, 1, &[]);
-    }
+    admin::create_all(&cluster, &["account-commands", "account-events"], 1, &[]);
     admin::create(&cluster, ACCOUNTS, 1, COMPACT);
     let account = Service::start("account", &cluster, &[]);
     account.wait_ready();
@@ -408,9 +395,10 @@ pub(crate) fn a_rebuild_includes_events_that_follow_an_open_transaction() {
 
     // The transaction of a dead producer, which stays open until the broker aborts it.
     let timeout = Duration::from_secs(10);
-    let mut config = config(&cluster);
-    config.set("transactional.id", "dead").set("transaction.timeout.ms", timeout.as_millis().to_string());
-    let dead: BaseProducer = config.create().expect("a client can be created");
+    let dead: BaseProducer = admin::client(
+        &cluster,
+        &[("transactional.id", "dead"), ("transaction.timeout.ms", &timeout.as_millis().to_string())],
+    );
     dead.init_transactions(timeout).and_then(|()| dead.begin_transaction()).expect("a transaction begins");
     dead.send(BaseRecord::to("account-events").key("eve").payload("aborted")).expect("the queue has room");
     dead.flush(timeout).expect("the record is written");
@@ -449,21 +437,10 @@ fn run_admin(cluster: &dyn Servers, role: &str, (variable, request): (&str, &Val
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-fn config(cluster: &dyn Servers) -> ClientConfig {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", cluster.servers());
-    config
-}
-
-fn administer<T>(cluster: &dyn Servers, work: impl AsyncFnOnce(AdminClient<DefaultClientContext>) -> T) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
-    runtime.block_on(work(config(cluster).create().expect("a client can be created")))
-}
-
 /// Deletes the group, as the broker does after `offsets.retention.minutes`.
 fn delete_group(cluster: &dyn Servers, group: &str) {
     poll::until("the group is deleted", 60, || {
-        let deleted = administer(cluster, async |admin| admin.delete_groups(&[group], &AdminOptions::new()).await);
+        let deleted = administer(cluster, async |admin, _| admin.delete_groups(&[group], &AdminOptions::new()).await);
         match deleted.map_err(|error| error.to_string())?.remove(0) {
             Ok(_) | Err((_, rdkafka::types::RDKafkaErrorCode::GroupIdNotFound)) => Ok(()),
             Err((_, code)) => Err(code.to_string()),
@@ -472,7 +449,7 @@ fn delete_group(cluster: &dyn Servers, group: &str) {
 }
 
 fn commit(cluster: &dyn Servers, offsets: &[(&str, i32, i64)], metadata: &str) {
-    let consumer: BaseConsumer = config(cluster).set("group.id", GROUP).create().expect("a client can be created");
+    let consumer: BaseConsumer = admin::client(cluster, &[("group.id", GROUP)]);
     for (topic, partition, offset) in offsets {
         let mut list = TopicPartitionList::new();
         let mut element = list.add_partition(topic, *partition);
@@ -490,12 +467,12 @@ fn recreate(cluster: &dyn Servers, changelog: &str) {
 /// Deletes records of the changelog's first partition, as a wrong `cleanup.policy` does.
 fn truncate(cluster: &dyn Servers, start: Offset) {
     let policy = AlterConfig::new(ResourceSpecifier::Topic(CHANGELOG)).set("cleanup.policy", "delete");
-    let altered = administer(cluster, async |admin| admin.alter_configs([&policy], &AdminOptions::new()).await);
+    let altered = administer(cluster, async |admin, _| admin.alter_configs([&policy], &AdminOptions::new()).await);
     assert!(altered.is_ok_and(|altered| altered[0].is_ok()));
     let mut first = TopicPartitionList::new();
     first.add_partition_offset(CHANGELOG, 0, start).expect("the offset is valid");
     poll::until("the leader knows the new policy", 60, || {
-        let deleted = administer(cluster, async |admin| admin.delete_records(&first, &AdminOptions::new()).await);
+        let deleted = administer(cluster, async |admin, _| admin.delete_records(&first, &AdminOptions::new()).await);
         deleted.and_then(|deleted| deleted.elements()[0].error()).map_err(|error| error.to_string())
     });
 }

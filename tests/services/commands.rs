@@ -157,9 +157,7 @@ pub(crate) fn till(info: ServiceInfo) -> ExitCode {
 pub(crate) fn protobuf_commands_are_accepted_as_json() {
     let (cluster, registry) = (admin::cluster(), MockRegistry::start());
     registry.set_up(true);
-    for topic in [COMMANDS.name(), EVENTS.name()] {
-        admin::create(&cluster, topic, 1, &[]);
-    }
+    admin::create_all(&cluster, &[COMMANDS.name(), EVENTS.name()], 1, &[]);
     admin::create(&cluster, CHANGELOG, 1, &[("cleanup.policy", "compact")]);
     let till = Service::start("till", &cluster, &[("TOPOLOGY_SCHEMA_REGISTRY_URL", registry.url())]);
     till.wait_ready();

@@ -7,7 +7,6 @@ use std::thread;
 use std::time::Duration;
 
 use fastrand::Rng;
-use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use runtime::format::{Long, Nothing, Nullable, Utf8};
 use runtime::stream::aggregate::Count;
@@ -109,8 +108,7 @@ pub(crate) fn counts_survive_kills_on_the_embedded_cluster() {
     assert!(log.contains(" keys) and "), "no instance has restored from another's snapshot: {log}");
 }
 
-/// Responses are lost and coordinators lose their state during transactions, in an order that `TOPOLOGY_TEST_SEED`
-/// determines.
+/// Responses are lost and coordinators lose their state during transactions. `TOPOLOGY_TEST_SEED` sets the order.
 pub(crate) fn counts_survive_cluster_faults() {
     let mut cluster = Embedded::start();
     create_topics(&cluster);
@@ -180,12 +178,13 @@ fn run_kill_loop_with_java(kafka: &mut Kafka, disrupt: impl Fn(usize, &mut Kafka
 }
 
 pub(crate) fn create_topics(cluster: &dyn Servers) {
-    for topic in ["orders", "counts", BY_CUSTOMER.name()] {
-        admin::create(cluster, topic, PARTITIONS, &[]);
-    }
-    for topic in ["rates", "counters-rates-changelog", "counters-orders-changelog"] {
-        admin::create(cluster, topic, PARTITIONS, &[("cleanup.policy", "compact")]);
-    }
+    admin::create_all(cluster, &["orders", "counts", BY_CUSTOMER.name()], PARTITIONS, &[]);
+    admin::create_all(
+        cluster,
+        &["rates", "counters-rates-changelog", "counters-orders-changelog"],
+        PARTITIONS,
+        &[("cleanup.policy", "compact")],
+    );
 }
 
 /// Kills a broker or an instance, or restarts an instance.
@@ -278,9 +277,7 @@ fn mismatch(emitted: &[i64], rate: i64, orders: i64) -> Option<String> {
 
 /// Writes a rate for each customer, with a timestamp before all orders.
 pub(crate) fn write_rates(cluster: &dyn Servers) {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2_random");
-    let producer: BaseProducer = config.create().expect("a client can be created");
+    let producer: BaseProducer = admin::client(cluster, &[("partitioner", "murmur2_random")]);
     for number in 0..CUSTOMERS {
         let (key, value) = (customer(number), number.to_be_bytes());
         let record = BaseRecord::to("rates").key(&key).payload(&value[..]).timestamp(1);

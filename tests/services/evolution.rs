@@ -1,5 +1,4 @@
-//! Changes the state schema, the source's partition count and a flow of `tests/fixtures/evolution` while its services
-//! run.
+//! Changes the state schema, the partition count and a flow of `tests/fixtures/evolution` while its services run.
 
 pub(crate) mod edits;
 pub(crate) mod partitions;
@@ -12,7 +11,6 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use fastrand::Rng;
-use rdkafka::config::ClientConfig;
 use rdkafka::message::{Message as _, OwnedMessage};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::binary::Outcome;
@@ -115,12 +113,8 @@ impl Visits {
 
     /// Writes visits, each a page and a visitor.
     fn write_visits(&mut self, cluster: &dyn Servers, visits: Vec<(String, u32)>) {
-        let mut config = ClientConfig::new();
-        config
-            .set("bootstrap.servers", cluster.servers())
-            .set("partitioner", "murmur2")
-            .set("enable.idempotence", "true");
-        let producer: BaseProducer = config.create().expect("a client can be created");
+        let producer: BaseProducer =
+            admin::client(cluster, &[("partitioner", "murmur2"), ("enable.idempotence", "true")]);
         for (page, visitor) in visits {
             producer
                 .send(BaseRecord::to("visits").key(&page).payload(&visitor.to_string()))
@@ -130,8 +124,7 @@ impl Visits {
         producer.flush(Duration::from_mins(1)).expect("the records are written");
     }
 
-    /// Kills one instance after another while they process visits. `program` chooses the executable that restarts after
-    /// each kill.
+    /// Kills one instance after another under load. `program` chooses the executable to start after each kill.
     fn write_with_kills(
         &mut self,
         cluster: &dyn Servers,
@@ -230,8 +223,7 @@ pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
     assert_eq!(compared.matches(r#""changed":0,"added":0,"removed":0"#).count(), 6, "{compared}");
 }
 
-/// Values precede their schema in a changelog that a release without recorded schemas has written, once a later release
-/// has started on it.
+/// This order arises when a release that records schemas starts on a changelog from a release that recorded none.
 pub(crate) fn values_that_precede_their_schema_are_converted() {
     let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
     old.apply(&first);
@@ -273,8 +265,7 @@ pub(crate) fn values_that_precede_their_schema_are_converted() {
     assert!(log.contains("from a standby replica") && !log.contains("stopped standby replicas"), "{log}");
 }
 
-/// The first version that finds chunks of format 1 assumes that they have its own schema, and records this for later
-/// versions.
+/// The first version that finds chunks of format 1 assumes its own schema for them, and records that schema.
 pub(crate) fn chunks_without_a_fingerprint_have_the_initial_schema() {
     let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
     old.apply(&first);

@@ -6,12 +6,12 @@ use std::time::Duration;
 use broker::{Action, Fault, Mishap, RequestFault};
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::producer::{BaseProducer, Producer as _};
-use rdkafka::{ClientConfig, Offset, TopicPartitionList};
+use rdkafka::{Offset, TopicPartitionList};
 use rustix::process::Signal;
 use topology_tests::poll;
 
 use crate::admin::{self, Servers};
-use crate::fixtures::GATE;
+use crate::fixtures::Gate;
 use crate::fleet::SHORT_SESSION;
 use crate::load::Load;
 use crate::process::Service;
@@ -24,11 +24,9 @@ const FREEZES: usize = 4;
 
 pub(crate) fn output_is_committed_while_the_next_record_is_in_flight() {
     let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 1, &[]);
-    admin::create(&cluster, "copies", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
-    let service = Service::start("patient once", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
+    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
+    let gate = Gate::closed();
+    let service = Service::start("patient once", &cluster, &[gate.variable()]);
     admin::write(&cluster, "orders", 0, &["quick", "wait"]);
     let copies_are = |expected: &[&str]| {
         poll::until("the copies are committed", 30, || {
@@ -37,7 +35,7 @@ pub(crate) fn output_is_committed_while_the_next_record_is_in_flight() {
         });
     };
     copies_are(&["quick"]);
-    std::fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     copies_are(&["quick", "wait"]);
     assert_eq!(service.terminate(), 0);
 }
@@ -45,11 +43,10 @@ pub(crate) fn output_is_committed_while_the_next_record_is_in_flight() {
 pub(crate) fn a_repeatedly_killed_copier_copies_each_record_once() {
     // Each start waits until the session of the killed copier has expired.
     let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "1000")]);
-    admin::create(&cluster, "orders", 4, &[]);
-    admin::create(&cluster, "copies", 4, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 4, &[]);
     let values: Vec<String> = (0..RECORDS).map(|number| format!("order-{number}")).collect();
     for (partition, part) in (0..4).zip(values.chunks(RECORDS / 4)) {
-        admin::write(&cluster, "orders", partition, &part.iter().map(String::as_str).collect::<Vec<_>>());
+        admin::write(&cluster, "orders", partition, part);
     }
     let mut copied = 0;
     for kill in 0..KILLS {
@@ -73,8 +70,7 @@ pub(crate) fn a_repeatedly_killed_copier_copies_each_record_once() {
 
 pub(crate) fn a_zombie_copier_writes_no_duplicates() {
     let cluster = admin::cluster_with(&[("group.min.session.timeout.ms", "500")]);
-    admin::create(&cluster, "orders", 4, &[]);
-    admin::create(&cluster, "copies", 4, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 4, &[]);
     let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
     let short = [("TOPOLOGY_KAFKA_SESSION_TIMEOUT_MS", "1000"), ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200")];
     let start = |instance| {
@@ -104,15 +100,13 @@ pub(crate) fn a_zombie_copier_writes_no_duplicates() {
 
 pub(crate) fn a_copier_recovers_from_a_transaction_timeout() {
     let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 4, &[]);
-    admin::create(&cluster, "copies", 4, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 4, &[]);
     let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
     let copier = Service::start("copier once", &cluster, &[]);
     copier.wait_for("owns orders", 1);
     let copied = || admin::committed_values(&cluster, "copies").len();
     poll::until("the copier makes progress", 30, || if copied() > 0 { Ok(()) } else { Err(copier.output()) });
-    // Simulate brokers that return after half a minute: the coordinator has aborted the open transaction, and fenced
-    // its producer.
+    // Simulate a long broker outage: the coordinator has aborted the open transaction and fenced its producer.
     let slow = RequestFault::api("EndTxn", Mishap::Delay { millis: 3_000 }).times(1);
     cluster.inject(Fault::Requests(slow)).expect("a fault can be injected");
     std::thread::sleep(Duration::from_secs(1));
@@ -131,8 +125,7 @@ pub(crate) fn a_copier_recovers_from_a_transaction_timeout() {
 
 pub(crate) fn a_copier_recovers_promptly_after_losing_its_partitions() {
     let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 4, &[]);
-    admin::create(&cluster, "copies", 4, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 4, &[]);
     let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
     let copier = Service::start("copier once", &cluster, &[("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200")]);
     let copied = || admin::committed_values(&cluster, "copies").len();
@@ -158,8 +151,7 @@ pub(crate) fn a_copier_recovers_promptly_after_losing_its_partitions() {
 /// A process has died during a commit, and the group rebalances before its transaction times out.
 pub(crate) fn copiers_wait_for_pending_offsets_instead_of_resetting() {
     let cluster = admin::cluster_with(&[("transaction.abort.timed.out.transaction.cleanup.interval.ms", "200")]);
-    admin::create(&cluster, "orders", 4, &[]);
-    admin::create(&cluster, "copies", 4, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 4, &[]);
     let mut written = Vec::new();
     let mut copy_more = |prefix: &str| {
         for partition in 0..4 {
@@ -192,11 +184,10 @@ pub(crate) fn copiers_wait_for_pending_offsets_instead_of_resetting() {
 
 /// Adds the copiers' current offsets to a transaction that stays open until the broker aborts it after `timeout`.
 fn leave_offsets_pending(cluster: &dyn Servers, timeout: Duration) -> BaseProducer {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", cluster.servers());
-    let outsider: BaseConsumer = config.clone().set("group.id", "copiers").create().expect("a client can be created");
-    config.set("transactional.id", "dead").set("transaction.timeout.ms", timeout.as_millis().to_string());
-    let producer: BaseProducer = config.create().expect("a client can be created");
+    let outsider: BaseConsumer = admin::client(cluster, &[("group.id", "copiers")]);
+    let timeout_ms = timeout.as_millis().to_string();
+    let producer: BaseProducer =
+        admin::client(cluster, &[("transactional.id", "dead"), ("transaction.timeout.ms", &timeout_ms)]);
     let mut offsets = TopicPartitionList::new();
     offsets.add_partition_range("orders", 0, 3);
     offsets.set_all_offsets(Offset::Offset(1)).expect("the offset is valid");
@@ -208,8 +199,7 @@ fn leave_offsets_pending(cluster: &dyn Servers, timeout: Duration) -> BaseProduc
 
 pub(crate) fn a_newer_copier_with_the_same_instance_id_fences_the_older() {
     let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 4, &[]);
-    admin::create(&cluster, "copies", 4, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 4, &[]);
     let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
     let mut first = Service::start("copier once", &cluster, &[]);
     first.wait_for("owns orders", 1);

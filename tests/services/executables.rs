@@ -24,8 +24,7 @@ pub(crate) fn run(folder: &Path, arguments: &[&str]) -> Outcome {
     binary::run_with(folder, arguments, &[("CARGO_TARGET_DIR", &artifacts), ("CARGO_BUILD_BUILD_DIR", &shared)])
 }
 
-/// The target directory of these fixtures. It is separate because the examples run concurrently, and have services with
-/// the same names.
+/// A separate target directory, because the examples run concurrently and have services with the same names.
 fn artifacts() -> PathBuf {
     Path::new(&binary::target()).join("service-fixtures")
 }

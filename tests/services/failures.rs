@@ -1,16 +1,14 @@
 //! Records that fail are retried later, or dead-lettered with their origin and error, and are never lost.
 
-use std::fs;
 use std::time::Duration;
 
-use rdkafka::config::ClientConfig;
 use rdkafka::message::{Headers, Message, OwnedMessage};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::json;
 use topology_tests::poll;
 
 use crate::admin;
-use crate::fixtures::GATE;
+use crate::fixtures::Gate;
 use crate::process::Service;
 
 const DEAD_LETTERS: &str = "fragile-dead-letters";
@@ -18,9 +16,7 @@ const DEAD_LETTERS: &str = "fragile-dead-letters";
 /// A cluster with the topics of the service `fragile`.
 fn cluster() -> broker::Cluster {
     let cluster = admin::cluster();
-    for topic in ["orders", "fragile-retry", "fragile-retry-1s", DEAD_LETTERS] {
-        admin::create(&cluster, topic, 1, &[]);
-    }
+    admin::create_all(&cluster, &["orders", "fragile-retry", "fragile-retry-1s", DEAD_LETTERS], 1, &[]);
     cluster
 }
 
@@ -57,12 +53,11 @@ pub(crate) fn a_dead_letter_has_its_origin_and_error_in_headers() {
 
 pub(crate) fn a_retry_topic_does_not_block_other_records() {
     let cluster = cluster();
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
-    let service = Service::start("fragile", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
+    let gate = Gate::closed();
+    let service = Service::start("fragile", &cluster, &[gate.variable()]);
     admin::write(&cluster, "orders", 0, &["when open", "last"]);
     service.wait_for("handled last at 0[1]", 1);
-    fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     // After the retry topic, the record still has its original partition and offset.
     service.wait_for("handled when open at 0[0]", 1);
     assert!(admin::read(&cluster, DEAD_LETTERS).is_empty());
@@ -71,15 +66,14 @@ pub(crate) fn a_retry_topic_does_not_block_other_records() {
 
 pub(crate) fn a_replayed_dead_letter_is_retried() {
     let cluster = cluster();
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
-    let service = Service::start("fragile", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
+    let gate = Gate::closed();
+    let service = Service::start("fragile", &cluster, &[gate.variable()]);
     admin::write(&cluster, "orders", 0, &["when open"]);
     let dead_letters = poll::until("the record is dead-lettered", 60, || {
         let dead_letters = admin::read(&cluster, DEAD_LETTERS);
         if dead_letters.is_empty() { Err(service.output()) } else { Ok(dead_letters) }
     });
-    fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     admin::copy(&cluster, &dead_letters[..1], "fragile-retry");
     service.wait_for("handled when open at 0[0]", 1);
     // A record in the retry topic without origin headers is dead-lettered.
@@ -109,10 +103,7 @@ pub(crate) fn the_circuit_breaker_trips_when_all_records_fail() {
 
 pub(crate) fn poison_records_and_retry_topics_do_not_trip_the_circuit_breaker() {
     let cluster = cluster();
-    let producer: BaseProducer = ClientConfig::new()
-        .set("bootstrap.servers", cluster.bootstrap_servers())
-        .create()
-        .expect("a client can be created");
+    let producer: BaseProducer = admin::client(&cluster, &[]);
     // The last records fail between successes, and then return from the retry topic consecutively.
     let values =
         [[&b"\xff"[..]; 40], [&b"reject"[..]; 40]].concat().into_iter().chain([&b"when open"[..], b"fine"].repeat(40));
@@ -130,16 +121,15 @@ pub(crate) fn poison_records_and_retry_topics_do_not_trip_the_circuit_breaker() 
 
 pub(crate) fn the_circuit_breaker_holds_back_concurrent_failures() {
     let cluster = cluster();
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
+    let gate = Gate::closed();
     admin::write(&cluster, "orders", 0, &["when open"; 200]);
-    let service = Service::start("hasty", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
+    let service = Service::start("hasty", &cluster, &[gate.variable()]);
     let count_dead_letters = || admin::read(&cluster, DEAD_LETTERS).len();
     // Despite the open circuit breaker, a record gets its last attempt after a pause.
     poll::until("a record is dead-lettered despite the circuit breaker", 60, || {
         if count_dead_letters() >= 20 { Ok(()) } else { Err(service.output()) }
     });
-    fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     admin::wait_caught_up(&cluster, "hasty", "orders");
     let dead_letters = count_dead_letters();
     assert!(dead_letters < 25, "{dead_letters} of 200 were dead-lettered");

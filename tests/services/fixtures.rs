@@ -15,6 +15,7 @@ use runtime::{
     Consumer, Context, FailureTopics, Handler, HandlerError, Message, OnError, Output, Processor, Producer,
     ProducerService, SendError, ServiceInfo, Start, Stream, Then, Topic,
 };
+use tempfile::TempDir;
 use tokio::task::JoinSet;
 
 use crate::{accounts, clusters, commands, counts, outbox, refusals};
@@ -28,8 +29,34 @@ const LARGE: Topic<Nothing, Utf8> = Topic::new("large").with_max_message_bytes(4
 
 /// The variable that tells a writer what to produce: `COUNT:BYTES`, comma-separated.
 pub(crate) const WRITE: &str = "WRITE";
-/// The variable with the path of a file. Handlers that hang resume once the file exists.
-pub(crate) const GATE: &str = "GATE";
+const GATE: &str = "GATE";
+
+/// A file that a test creates to release the handlers that hang or fail until it exists.
+pub(crate) struct Gate {
+    path: String,
+    _folder: TempDir,
+}
+
+impl Gate {
+    pub(crate) fn closed() -> Self {
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
+        Self { path: folder.path().join("open").display().to_string(), _folder: folder }
+    }
+
+    /// The environment variable that gives a service this gate.
+    pub(crate) fn variable(&self) -> (&str, &str) {
+        (GATE, &self.path)
+    }
+
+    pub(crate) fn open(&self) {
+        std::fs::write(&self.path, "").expect("the directory is writable");
+    }
+
+    /// Whether the gate of this service process is open.
+    fn is_open() -> bool {
+        std::env::var(GATE).is_ok_and(|path| Path::new(&path).exists())
+    }
+}
 
 pub(crate) fn run(role: &str) -> ExitCode {
     let info = |name| ServiceInfo { topology: "tests", name };
@@ -195,25 +222,22 @@ async fn handle_or_fail(message: Message<(), String>, context: Context) -> Resul
 
 /// Fails as the value requests: always, at random, or until the gate is open.
 fn fail_on_request(value: &str) -> Result<(), HandlerError> {
-    let is_open = || std::env::var(GATE).is_ok_and(|gate| Path::new(&gate).exists());
     match value {
         value if value.starts_with("reject") => Err(HandlerError::reject("no")),
         value if value.starts_with("moody") && fastrand::bool() => Err(HandlerError::reject("not today")),
         "panic" => panic!("boom"),
         value if value.starts_with("shaky") && fastrand::bool() => Err(HandlerError::retry("not this time")),
-        "when open" if !is_open() => Err(HandlerError::retry("not yet")),
+        "when open" if !Gate::is_open() => Err(HandlerError::retry("not yet")),
         _ => Ok(()),
     }
 }
 
-/// Prints each record. Two values hang until the gate is open: `wait` yields to the runtime, and `block` blocks its
-/// thread.
+/// Prints each record. Until the gate is open, `wait` hangs asynchronously, and `block` blocks its thread.
 async fn handle(message: Message<(), String>, _: Context) -> Result<(), HandlerError> {
-    let is_open = || std::env::var(GATE).is_ok_and(|gate| Path::new(&gate).exists());
-    while message.value == "wait" && !is_open() {
+    while message.value == "wait" && !Gate::is_open() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    while message.value == "block" && !is_open() {
+    while message.value == "block" && !Gate::is_open() {
         std::thread::sleep(Duration::from_millis(10));
     }
     let headers: Vec<String> = message.headers.iter().map(|(name, value)| format!("{name}={value:?}")).collect();
@@ -278,8 +302,7 @@ impl Stream for Numbers {
     }
 }
 
-/// Queues records that are too large for the topic. The three losses are reported by `flush`, by the next call, and by
-/// the exit code.
+/// Queues three oversized records. Their losses are reported by `flush`, by the next call, and by the exit code.
 async fn lose_records(producer: &Producer) -> Result<(), HandlerError> {
     let large = "x".repeat(50_000);
     let queue = |value| producer.queue(&ORDERS, Payload::Lent(&()), Payload::Lent(value));

@@ -40,8 +40,7 @@ pub(crate) fn unit_tests_use_defaults_or_given_settings() {
 
 pub(crate) fn services_on_one_thread_see_their_own_settings() {
     let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 3, &[]);
-    admin::create(&cluster, "copies", 3, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 3, &[]);
     let tokio = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let tokio = tokio.expect("a runtime can be created");
     let _entered = tokio.enter();

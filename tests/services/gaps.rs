@@ -6,7 +6,7 @@ use topology_tests::poll;
 
 use crate::admin::{self, Servers};
 use crate::exactly_once::assert_exactly_once;
-use crate::fixtures::GATE;
+use crate::fixtures::Gate;
 use crate::process::Service;
 
 const STOP: (&str, &str) = ("TOPOLOGY_ON_GAP", "stop");
@@ -14,7 +14,7 @@ const STOP: (&str, &str) = ("TOPOLOGY_ON_GAP", "stop");
 /// Writes `count` orders with the values `WORD-NUMBER`.
 fn write(cluster: &dyn Servers, partition: i32, prefix: &str, count: usize) -> Vec<String> {
     let values: Vec<String> = (0..count).map(|number| format!("{prefix}-{number}")).collect();
-    admin::write(cluster, "orders", partition, &values.iter().map(String::as_str).collect::<Vec<_>>());
+    admin::write(cluster, "orders", partition, &values);
     values
 }
 
@@ -29,8 +29,7 @@ fn expect_gap(service: &Service, offsets: &str, count: usize) {
 }
 
 pub(crate) fn deleted_records_are_reported(cluster: &dyn Servers) {
-    admin::create(cluster, "orders", 1, &[]);
-    admin::create(cluster, "copies", 1, &[]);
+    admin::create_all(cluster, &["orders", "copies"], 1, &[]);
     write(cluster, 0, "read", 5);
     let roles = [("reader", "readers"), ("copier once", "copiers")];
     for (role, group) in roles {
@@ -62,24 +61,21 @@ pub(crate) fn deleted_records_are_reported(cluster: &dyn Servers) {
 pub(crate) fn records_deleted_under_a_running_service_are_reported() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
-    let reader = Service::start("reader", &cluster, &[(GATE, gate.to_str().expect("the path is UTF-8"))]);
+    let gate = Gate::closed();
+    let reader = Service::start("reader", &cluster, &[gate.variable()]);
     admin::write(&cluster, "orders", 0, &["wait"]);
     // More records than the reader prefetches.
     write(&cluster, 0, "order", 29_999);
     reader.ready_until("the reader waits at the first record", |ready| ready["lag"] == 30_000);
     admin::truncate(&cluster, "orders", 0, Offset::Offset(29_990));
-    std::fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     reader.wait_for("at 0[29999]", 1);
     let handled = reader.output().matches("handled ").count();
     expect_gap(&reader, &format!("{} to 29989", handled - 10), 30_000 - handled);
 }
 
 pub(crate) fn deleted_transaction_markers_are_not_a_gap(cluster: &dyn Servers) {
-    for topic in ["orders", "copies", "invoices"] {
-        admin::create(cluster, topic, 1, &[]);
-    }
+    admin::create_all(cluster, &["orders", "copies", "invoices"], 1, &[]);
     write(cluster, 0, "order", 3);
     let copier = Service::start("copier once", cluster, &[]);
     admin::wait_caught_up(cluster, "copiers", "orders");
@@ -160,8 +156,7 @@ pub(crate) fn a_shutdown_commits_no_offset_of_a_deleted_topic() {
 
 pub(crate) fn the_log_start_offset_of_an_expired_partition_is_committed() {
     let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 1, &[]);
-    admin::create(&cluster, "copies", 1, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
     write(&cluster, 0, "expired", 20);
     admin::truncate(&cluster, "orders", 0, Offset::End);
     let services = ["reader", "copier once"].map(|role| Service::start(role, &cluster, &[STOP]));

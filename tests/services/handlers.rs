@@ -1,20 +1,17 @@
 //! Handlers that hang, and a header name that is not UTF-8.
 
-use std::fs;
-
 use serde_json::json;
 use topology_tests::{latin1_header, poll};
 
 use crate::admin;
-use crate::fixtures::GATE;
+use crate::fixtures::Gate;
 use crate::process::Service;
 
 pub(crate) fn a_hanging_handler_is_reported_until_it_returns() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 2, &[]);
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
-    let environment = [(GATE, gate.to_str().expect("the path is UTF-8")), ("TOPOLOGY_STUCK_AFTER", "1s")];
+    let gate = Gate::closed();
+    let environment = [gate.variable(), ("TOPOLOGY_STUCK_AFTER", "1s")];
     let service = Service::start("reader", &cluster, &environment);
     service.wait_ready();
     admin::write(&cluster, "orders", 1, &["first", "wait", "last"]);
@@ -31,7 +28,7 @@ pub(crate) fn a_hanging_handler_is_reported_until_it_returns() {
         "the record is logged once: {}",
         service.output()
     );
-    fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     service.wait_ready();
     service.wait_for("handled last", 1);
     assert_eq!(service.terminate(), 0);
@@ -55,8 +52,7 @@ pub(crate) fn handlers_that_block_every_thread_are_reported() {
 
 pub(crate) fn a_header_with_a_non_utf8_name_is_handled_and_forwarded() {
     let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 1, &[]);
-    admin::create(&cluster, "copies", 1, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
     latin1_header::write(&cluster.addresses()[&1], "orders", "odd");
     let reader = Service::start("reader", &cluster, &[]);
     reader.wait_for("handled odd at 0[0] caf\u{FFFD}=None trace=Some([49])", 1);

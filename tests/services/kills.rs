@@ -37,9 +37,7 @@ pub(crate) fn kills_lose_and_duplicate_nothing_on_apache_kafka() {
 /// duplicate no output, including dead letters.
 fn run_kill_loop(name: &str, cluster: impl Killable, kills: usize) {
     let (kills, seed) = (number("TOPOLOGY_TEST_KILLS", kills), number("TOPOLOGY_TEST_SEED", 11));
-    for topic in ["orders", "copies", "invoices"] {
-        admin::create(&cluster, topic, 6, &[]);
-    }
+    admin::create_all(&cluster, &["orders", "copies", "invoices"], 6, &[]);
     for group in [FRAGILE, BILLING] {
         admin::create(&cluster, &retry(group), 3, &[]);
         admin::create(&cluster, &format!("{}-1s", retry(group)), 3, &[]);
@@ -120,8 +118,8 @@ impl<C: Killable> System<C> {
         }
     }
 
-    /// Kills brokers in one round of five. In the other rounds, kills one instance of each service, or occasionally
-    /// freezes or restarts it.
+    /// Kills brokers in one round of five. Otherwise kills, or sometimes freezes or restarts, an instance of each
+    /// service.
     fn disrupt(&mut self, round: usize, random: &mut Rng) {
         if round % 5 == 2 {
             self.cluster.kill(random.usize(..3));
@@ -161,8 +159,7 @@ impl<C: Killable> System<C> {
                 admin::check_caught_up(cluster, group, topic)
             });
         }
-        // Transaction markers follow the records in these retry topics, so the lag does not show that all records were
-        // read.
+        // These retry topics end with transaction markers, so the lag does not show that all records were read.
         self.wait("`billing` has processed its retry topics", |cluster| {
             let lost = Balance::of(cluster, BILLING, written, admin::committed_values(cluster, "invoices")).lost;
             if lost.is_empty() {
@@ -177,10 +174,11 @@ impl<C: Killable> System<C> {
     /// Waits until all records are processed, and accounts for each of them. Returns a summary.
     fn audit(mut self, written: &[String]) -> String {
         self.settle(written);
-        let letters = [FRAGILE, BILLING].map(|group| admin::committed_values(&self.cluster, &dead_letters(group)));
+        let dead_lettered =
+            [FRAGILE, BILLING].map(|group| admin::committed_values(&self.cluster, &dead_letters(group)));
         self.replay();
-        for (group, letters) in [FRAGILE, BILLING].into_iter().zip(letters) {
-            let lost = Balance::new(admin::committed_values(&self.cluster, &retry(group)), letters).lost;
+        for (group, dead_lettered) in [FRAGILE, BILLING].into_iter().zip(dead_lettered) {
+            let lost = Balance::new(admin::committed_values(&self.cluster, &retry(group)), dead_lettered).lost;
             assert!(lost.is_empty(), "{} dead letters of `{group}` were not replayed: {:?}", lost.len(), first(&lost));
         }
         self.settle(written);
@@ -223,9 +221,9 @@ impl Balance {
     /// The balance of a group with a dead-letter topic. A record is an input when it is written and whenever it is
     /// replayed. Its outcome is an output record or a dead letter.
     fn of(cluster: &dyn Servers, group: &str, written: &[String], outputs: Vec<String>) -> Self {
-        let letters = admin::committed_values(cluster, &dead_letters(group));
+        let dead_lettered = admin::committed_values(cluster, &dead_letters(group));
         let replays = admin::committed_values(cluster, &retry(group));
-        Self::new(outputs.into_iter().chain(letters), replays.into_iter().chain(written.iter().cloned()))
+        Self::new(outputs.into_iter().chain(dead_lettered), replays.into_iter().chain(written.iter().cloned()))
     }
 
     fn new(outcomes: impl IntoIterator<Item = String>, inputs: impl IntoIterator<Item = String>) -> Self {

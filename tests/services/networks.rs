@@ -87,8 +87,7 @@ impl Identity {
         Tls::from_pem(&certificate, &key)
     }
 
-    /// Starts a TLS server. Returns its port, and a channel that receives a message for each client that sends a
-    /// request.
+    /// Starts a TLS server. Returns its port, and a channel with a message for each client that sends a request.
     fn serve(&self) -> (u16, Receiver<()>) {
         let mut acceptor = SslAcceptor::mozilla_intermediate_v5(SslMethod::tls()).expect("OpenSSL works");
         acceptor

@@ -3,7 +3,6 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
 
 use crate::admin::{self, Servers};
@@ -14,9 +13,7 @@ const TRACE: &str = "traceparent=00-0af7651916cd43dd8448eb211c80319c-b7ad6b71692
 
 pub(crate) fn kcat_reads_its_traceparent_back_after_two_services() {
     let cluster = admin::cluster();
-    for topic in ["orders", "copies", "invoices"] {
-        admin::create(&cluster, topic, 1, &[]);
-    }
+    admin::create_all(&cluster, &["orders", "copies", "invoices"], 1, &[]);
     let services = ["copier once", "biller"].map(|role| Service::start(role, &cluster, &[]));
     kcat(&cluster, &["-P", "-t", "orders", "-H", TRACE, "-H", "tracestate=congo=t61rcWkgMzE"], "o1");
     let read = ["-C", "-t", "invoices", "-c", "1", "-q", "-f", "%h %s"];
@@ -40,11 +37,8 @@ fn kcat(cluster: &dyn Servers, arguments: &[&str], input: &str) -> String {
 pub(crate) fn a_ten_megabyte_record_is_copied_and_a_keyless_one_is_skipped() {
     let cluster = admin::cluster();
     let size = [("max.message.bytes", "11000000")];
-    admin::create(&cluster, "scans", 1, &size);
-    admin::create(&cluster, "archive", 1, &size);
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", cluster.servers()).set("message.max.bytes", "11000000");
-    let producer: BaseProducer = config.create().expect("a client can be created");
+    admin::create_all(&cluster, &["scans", "archive"], 1, &size);
+    let producer: BaseProducer = admin::client(&cluster, &[("message.max.bytes", "11000000")]);
     let scan: String = (0..10_000_000_u32).map(|byte| char::from(b'a' + (byte % 23) as u8)).collect();
     let send = |record| producer.send::<str, str>(record).expect("the queue has room");
     send(BaseRecord::to("scans").payload("no key"));

@@ -1,5 +1,4 @@
-//! A repartition topic has unlimited retention, so a service reports it when it is not authorized to delete its
-//! processed records.
+//! A repartition topic has unlimited retention, so a service reports when it may not delete its processed records.
 
 use broker::{Fault, Mishap, RequestFault};
 use topology_tests::poll;
@@ -10,12 +9,13 @@ use crate::process::Service;
 
 pub(crate) fn a_refused_purge_of_a_repartition_topic_is_reported() {
     let cluster = admin::cluster();
-    for topic in ["orders", "counts", "rates", BY_CUSTOMER.name()] {
-        admin::create(&cluster, topic, 1, &[]);
-    }
-    for topic in ["counters-rates-changelog", "counters-orders-changelog"] {
-        admin::create(&cluster, topic, 1, &[("cleanup.policy", "compact")]);
-    }
+    admin::create_all(&cluster, &["orders", "counts", "rates", BY_CUSTOMER.name()], 1, &[]);
+    admin::create_all(
+        &cluster,
+        &["counters-rates-changelog", "counters-orders-changelog"],
+        1,
+        &[("cleanup.policy", "compact")],
+    );
     admin::write(&cluster, "orders", 0, &["1"]);
     let refusal = Mishap::Fail { error: "TOPIC_AUTHORIZATION_FAILED".to_owned() };
     cluster.inject(Fault::Requests(RequestFault::api("DeleteRecords", refusal))).expect("a fault can be injected");

@@ -26,8 +26,7 @@ pub(crate) fn records_may_be_as_large_as_their_topic_allows() {
 
 pub(crate) fn a_lowered_limit_fails_only_the_records_above_it(cluster: &dyn Servers) {
     for role in ["copier", "copier once"] {
-        admin::create(cluster, "orders", 1, &[]);
-        admin::create(cluster, "copies", 1, &[]);
+        admin::create_all(cluster, &["orders", "copies"], 1, &[]);
         let copier = Service::start(role, cluster, &[("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "none")]);
         admin::write(cluster, "orders", 0, &["first"]);
         admin::wait_caught_up(cluster, "copiers", "orders");
@@ -47,9 +46,7 @@ pub(crate) fn a_lowered_limit_fails_only_the_records_above_it(cluster: &dyn Serv
 
 pub(crate) fn an_oversized_record_is_dead_lettered_in_a_transaction() {
     let cluster = admin::cluster();
-    for topic in ["orders", "copies", "copiers-dead-letters"] {
-        admin::create(&cluster, topic, 1, &[]);
-    }
+    admin::create_all(&cluster, &["orders", "copies", "copiers-dead-letters"], 1, &[]);
     admin::set_max_message_bytes(&cluster, "copies", "20000");
     let large = "x".repeat(50_000);
     admin::write(&cluster, "orders", 0, &["first", &large, "second", &large, "last"]);

@@ -18,8 +18,7 @@ const REPLACED: &str = "the transactional producer has failed and is replaced";
 /// Runs a copier under load while `disrupt` injects faults, and asserts that it copies each record once.
 fn copies_once_despite(environment: &[(&str, &str)], disrupt: impl FnOnce(&Cluster, &Service)) {
     let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 2, &[]);
-    admin::create(&cluster, "copies", 2, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 2, &[]);
     let load = Load::start(&cluster, "orders", |number| format!("order-{number}"));
     let copier = Service::start("copier once", &cluster, &[&[SHORT_SESSION[1]], environment].concat());
     wait_for_commit(&cluster, &copier);
@@ -79,8 +78,7 @@ pub(crate) fn a_copier_reconnects_after_metadata_without_brokers() {
 
 pub(crate) fn services_report_a_hanging_broker_and_shut_down_in_time() {
     let cluster = admin::cluster();
-    admin::create(&cluster, "orders", 1, &[]);
-    admin::create(&cluster, "copies", 1, &[]);
+    admin::create_all(&cluster, &["orders", "copies"], 1, &[]);
     let mut services = ["reader", "copier once"].map(|role| Service::start(role, &cluster, &[]));
     services.iter().for_each(Service::wait_ready);
     let refusal = RequestFault::api("EndTxn", Mishap::Fail { error: "COORDINATOR_LOAD_IN_PROGRESS".to_owned() });

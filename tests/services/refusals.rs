@@ -5,7 +5,6 @@ use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use rdkafka::config::ClientConfig;
 use rdkafka::message::{Headers as _, Message as _};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use runtime::format::Utf8;
@@ -151,9 +150,8 @@ pub(crate) fn an_oversized_dead_letter_loses_only_its_value() {
     let cluster = admin::cluster();
     for kind in ["stateful", "at least once"] {
         create_topics(&cluster, &[]);
-        let mut config = ClientConfig::new();
-        config.set("bootstrap.servers", cluster.servers()).set("message.max.bytes", "9000000");
-        let producer: BaseProducer = config.set("compression.type", "lz4").create().expect("a client can be created");
+        let producer: BaseProducer =
+            admin::client(&cluster, &[("message.max.bytes", "9000000"), ("compression.type", "lz4")]);
         for note in ["x".repeat(3_000_000), "next".to_owned()] {
             producer
                 .send(BaseRecord::to(NOTES.name()).key("ada").payload(&note))
@@ -212,8 +210,7 @@ fn delete_topics(cluster: &dyn Servers) {
 
 /// Writes notes, each a key, a value, and the distance of its timestamp from now in milliseconds.
 fn write(cluster: &dyn Servers, notes: impl IntoIterator<Item = (String, String, i64)>) {
-    let producer: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", cluster.servers()).create().expect("a client can be created");
+    let producer: BaseProducer = admin::client(cluster, &[]);
     let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("the clock is past 1970").as_millis();
     for (key, note, shift) in notes {
         let timestamp = i64::try_from(now).expect("the timestamp fits") + shift;

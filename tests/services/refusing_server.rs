@@ -1,5 +1,4 @@
-//! An HTTP server that records each request and refuses it, echoing the request's headers in the error. It also serves
-//! as a proxy.
+//! An HTTP server or proxy that records each request and refuses it, with the request's headers in the error.
 
 use std::sync::{Arc, Mutex};
 

@@ -52,14 +52,15 @@ impl Drop for Replay {
 
 pub(crate) fn a_replay_replaces_state_only_after_confirmation() {
     let cluster = admin::cluster();
-    for topic in ["orders", BY_CUSTOMER.name()] {
-        admin::create(&cluster, topic, 2, &[]);
-    }
-    for topic in ["rates", "counts", "counters-rates-changelog", CHANGELOG] {
-        admin::create(&cluster, topic, 2, &[("cleanup.policy", "compact")]);
-    }
+    admin::create_all(&cluster, &["orders", BY_CUSTOMER.name()], 2, &[]);
+    admin::create_all(
+        &cluster,
+        &["rates", "counts", "counters-rates-changelog", CHANGELOG],
+        2,
+        &[("cleanup.policy", "compact")],
+    );
     let orders: Vec<String> = (0..10 * CUSTOMERS).map(|number| number.to_string()).collect();
-    admin::write(&cluster, "orders", 0, &orders.iter().map(String::as_str).collect::<Vec<_>>());
+    admin::write(&cluster, "orders", 0, &orders);
     let is_row = |(key, _): &(Vec<u8>, Vec<u8>)| !key.starts_with(b"\xff\xfftopology-");
     let rows = || {
         [CHANGELOG, "counts"].map(|topic| admin::committed_pairs(&cluster, topic).into_iter().filter(is_row).count())

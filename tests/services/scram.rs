@@ -23,9 +23,7 @@ pub(crate) fn services_work_over_tls_with_scram() {
         ("listener.name.sasl.ssl.keystore.location", keystore.to_str().expect("the path is UTF-8")),
     ]);
     add_user(&kafka);
-    for topic in ["orders", "copies", "invoices"] {
-        admin::create(&kafka, topic, 3, &[]);
-    }
+    admin::create_all(&kafka, &["orders", "copies", "invoices"], 3, &[]);
     let servers = kafka.sasl_addresses().join(",");
     let start = |role, password| {
         let environment = [

@@ -1,5 +1,4 @@
-//! Puts a marker in every setting that takes a secret, and asserts that it appears in no output, file, HTTP response or
-//! log.
+//! Puts a marker in every secret setting, and asserts that it appears in no output, file, HTTP response or log.
 
 mod interfaces;
 

@@ -8,7 +8,7 @@ use topology_tests::poll;
 use crate::admin::{self, Servers};
 use crate::clusters;
 use crate::exactly_once::assert_exactly_once;
-use crate::fixtures::WRITE;
+use crate::fixtures::{Gate, WRITE};
 use crate::process::Service;
 use crate::record_sizes;
 
@@ -36,10 +36,8 @@ pub(crate) fn topics_change_under_services_on_apache_kafka() {
 
 pub(crate) fn new_partitions_are_consumed_and_count_in_the_lag(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
-    let reader =
-        Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("the path is UTF-8"))]);
+    let gate = Gate::closed();
+    let reader = Service::start("reader", cluster, &[gate.variable()]);
     reader.wait_for("owns orders[0]", 1);
     admin::increase_partitions(cluster, "orders", 2);
     // The handler hangs at the first record, so the new partition has no committed offset when its lag is checked.
@@ -49,7 +47,7 @@ pub(crate) fn new_partitions_are_consumed_and_count_in_the_lag(cluster: &dyn Ser
     assert!(start_time.elapsed() < DISCOVERY_TIMEOUT, "{:?}", start_time.elapsed());
     let metrics = reader.get("/metrics").expect("the service responds");
     assert!(metrics.contains("topology_consumer_lag{topic=\"orders\",partition=\"1\"} 3"), "{metrics}");
-    std::fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     reader.wait_for("handled third at 1[2]", 1);
     reader.ready_until("the lag is 0", |ready| ready["lag"] == 0);
     assert_eq!(reader.terminate(), 0);
@@ -58,10 +56,8 @@ pub(crate) fn new_partitions_are_consumed_and_count_in_the_lag(cluster: &dyn Ser
 pub(crate) fn lag_includes_records_behind_a_full_fetch_queue() {
     let cluster = admin::cluster();
     admin::create(&cluster, "orders", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
-    let reader =
-        Service::start("reader", &cluster, &[(crate::fixtures::GATE, gate.to_str().expect("the path is UTF-8"))]);
+    let gate = Gate::closed();
+    let reader = Service::start("reader", &cluster, &[gate.variable()]);
     reader.wait_ready();
     // The consumer stops fetching from a partition that has 10,000 records in its queue.
     let mut orders = vec!["next"; 12_001];
@@ -70,7 +66,7 @@ pub(crate) fn lag_includes_records_behind_a_full_fetch_queue() {
     reader.ready_until("the lag includes the first records", |ready| ready["lag"] == 12_001);
     admin::write(&cluster, "orders", 0, &["last"; 500]);
     reader.ready_until("the lag includes the later records", |ready| ready["lag"] == 12_501);
-    std::fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     reader.ready_until("the lag is 0", |ready| ready["lag"] == 0);
     assert_eq!(reader.terminate(), 0);
 }
@@ -101,7 +97,7 @@ pub(crate) fn a_recreated_topic_is_read_in_full_and_committed(cluster: &dyn Serv
         let reader = Service::start("reader", cluster, &[]);
         let values = |word: &str, count| (1..=count).map(|number| format!("{word}-{number}.")).collect::<Vec<_>>();
         let write = |values: &[String]| {
-            admin::write(cluster, "orders", 0, &values.iter().map(String::as_str).collect::<Vec<_>>());
+            admin::write(cluster, "orders", 0, values);
         };
         write(&values("old", old));
         reader.wait_for(&format!("handled old-{old}."), 1);
@@ -136,13 +132,12 @@ pub(crate) fn a_recreated_topic_is_copied_once(cluster: &dyn Servers) {
                 admin::delete(cluster, "orders");
                 admin::create(cluster, "orders", 1, &[]);
                 if new > old {
-                    // Otherwise the copier could read records past its old offset before it notices that the topic is
-                    // new.
+                    // Otherwise the copier could read past its old offset before it notices the new topic.
                     copier.wait_for("the topic was deleted and recreated", 1);
                 }
             }
             let values: Vec<String> = (0..count).map(|number| format!("{word}-{round}-{number}")).collect();
-            admin::write(cluster, "orders", 0, &values.iter().map(String::as_str).collect::<Vec<_>>());
+            admin::write(cluster, "orders", 0, &values);
             copied.extend(values);
             poll::until("the topic is copied and committed", 60, || {
                 let copies = admin::committed_values(cluster, "copies").len();
@@ -158,19 +153,16 @@ pub(crate) fn a_recreated_topic_is_copied_once(cluster: &dyn Servers) {
 }
 
 pub(crate) fn an_exactly_once_consumer_skips_deleted_records(cluster: &dyn Servers) {
-    admin::create(cluster, "orders", 1, &[]);
-    admin::create(cluster, "copies", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
-    let copier =
-        Service::start("patient once", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("the path is UTF-8"))]);
+    admin::create_all(cluster, &["orders", "copies"], 1, &[]);
+    let gate = Gate::closed();
+    let copier = Service::start("patient once", cluster, &[gate.variable()]);
     copier.wait_ready();
     let mut orders: Vec<String> = (0..30_000).map(|number| format!("order-{number}")).collect();
     "wait".clone_into(&mut orders[0]);
-    admin::write(cluster, "orders", 0, &orders.iter().map(String::as_str).collect::<Vec<_>>());
+    admin::write(cluster, "orders", 0, &orders);
     copier.ready_until("the lag includes the whole backlog", |ready| ready["lag"] == 30_000);
     admin::truncate(cluster, "orders", 0, Offset::Offset(29_990));
-    std::fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     copier.wait_for("handled order-29999 at", 1);
     admin::truncate(cluster, "orders", 0, Offset::End);
     admin::write(cluster, "orders", 0, &["last"]);
@@ -185,10 +177,8 @@ pub(crate) fn an_exactly_once_consumer_skips_deleted_records(cluster: &dyn Serve
 
 pub(crate) fn a_consumer_skips_records_deleted_before_it_reads_them(cluster: &dyn Servers) {
     admin::create(cluster, "orders", 1, &[]);
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    let gate = folder.path().join("open");
-    let reader =
-        Service::start("reader", cluster, &[(crate::fixtures::GATE, gate.to_str().expect("the path is UTF-8"))]);
+    let gate = Gate::closed();
+    let reader = Service::start("reader", cluster, &[gate.variable()]);
     reader.wait_ready();
     // More records than the reader prefetches, so that its next fetch is out of range.
     let mut orders = vec!["next"; 30_000];
@@ -196,7 +186,7 @@ pub(crate) fn a_consumer_skips_records_deleted_before_it_reads_them(cluster: &dy
     admin::write(cluster, "orders", 0, &orders);
     reader.ready_until("the lag includes the whole backlog", |ready| ready["lag"] == 30_000);
     admin::truncate(cluster, "orders", 0, Offset::Offset(29_990));
-    std::fs::write(&gate, "").expect("the directory is writable");
+    gate.open();
     reader.wait_for("handled next at 0[29999]", 1);
     // The reader also continues after all records of the partition are deleted.
     admin::truncate(cluster, "orders", 0, Offset::End);

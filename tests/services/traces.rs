@@ -56,9 +56,7 @@ pub(crate) fn one_trace_follows_a_record_through_every_service(receiver: &Receiv
     let cluster = admin::cluster();
     let state = tempfile::tempdir().expect("a temporary directory can be created");
     counts::create_topics(&cluster);
-    for topic in ["retry", "dead-letters"] {
-        admin::create(&cluster, topic, 2, &[]);
-    }
+    admin::create_all(&cluster, &["retry", "dead-letters"], 2, &[]);
     let start = |role, instance| {
         let variables = [
             (ENDPOINT, &*receiver.url),
@@ -131,9 +129,7 @@ pub(crate) fn an_embedded_service_joins_the_trace_of_its_application(receiver: &
 
 pub(crate) fn a_failing_collector_never_blocks_records(receiver: &Receiver) {
     let cluster = admin::cluster();
-    for topic in ["orders", "copies"] {
-        admin::create(&cluster, topic, 2, &[]);
-    }
+    admin::create_all(&cluster, &["orders", "copies"], 2, &[]);
     let copy = |url: &str| {
         let variables = [(ENDPOINT, url), ("OTEL_BSP_MAX_QUEUE_SIZE", "16"), ("OTEL_EXPORTER_OTLP_TIMEOUT", "3600000")];
         let copier = Service::start("copier", &cluster, &variables);

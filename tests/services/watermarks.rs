@@ -25,7 +25,6 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use rdkafka::config::ClientConfig;
 use rdkafka::message::Message as _;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::binary::Outcome;
@@ -80,9 +79,10 @@ impl Project {
 }
 
 fn producer(cluster: &dyn Servers) -> BaseProducer {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2").set("enable.idempotence", "true");
-    config.set("queue.buffering.max.messages", "1000000").create().expect("a client can be created")
+    admin::client(
+        cluster,
+        &[("partitioner", "murmur2"), ("enable.idempotence", "true"), ("queue.buffering.max.messages", "1000000")],
+    )
 }
 
 fn write(producer: &BaseProducer, input: &Input) {

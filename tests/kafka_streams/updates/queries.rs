@@ -408,8 +408,7 @@ fn times(input: &Input, key: &str) -> Vec<i64> {
     times
 }
 
-/// The size of each session, by its start time. The times of all other records map to `None`, because no session starts
-/// there.
+/// The size of each session, by its start time. The time of any other record maps to `None`.
 fn sessions(input: &Input) -> Expected {
     let mut expected: Expected = input.sales.iter().map(|(key, time, _)| (window_key(key, *time), None)).collect();
     for key in KEYS {

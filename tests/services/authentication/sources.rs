@@ -118,8 +118,7 @@ pub(crate) fn iam_tokens_equal_those_of_the_aws_signer() {
     assert!(compared.status.success(), "{}", String::from_utf8_lossy(&compared.stderr));
 }
 
-/// Serves one request as a container credential endpoint and one as STS, provided that each presents the projected
-/// token.
+/// Serves one request as a container credential endpoint and one as STS. Each must present the projected token.
 fn credential_server() -> String {
     let [(_, id), (_, secret), (_, token), ..] = AWS;
     let container_response =

@@ -6,7 +6,6 @@ use std::process::Command;
 use std::time::Duration;
 
 use fastrand::Rng;
-use rdkafka::config::ClientConfig;
 use rdkafka::message::Message as _;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::{poll, project};
@@ -16,8 +15,7 @@ use crate::admin::{self, Servers};
 use crate::fleet::{Fleet, SHORT_SESSION};
 use crate::process::Service;
 
-/// The replacements in the manifest of the new version. The first leaves the fingerprint of its store unchanged, and
-/// the second changes it.
+/// The edits in the new version's manifest. Only the second changes the fingerprint of its store.
 pub(super) const REORDERED: [(&str, &str); 2] = [
     (
         "total: sum(event), distinct: count_distinct(event), hundreds: count_distinct(event / 100), digits: sum(event % 10)",
@@ -32,12 +30,8 @@ struct Amounts(BTreeMap<u32, i64>, Rng);
 impl Amounts {
     /// Updates and deletes rows.
     fn write(&mut self, cluster: &dyn Servers) {
-        let mut config = ClientConfig::new();
-        config
-            .set("bootstrap.servers", cluster.servers())
-            .set("partitioner", "murmur2")
-            .set("enable.idempotence", "true");
-        let producer: BaseProducer = config.create().expect("a client can be created");
+        let producer: BaseProducer =
+            admin::client(cluster, &[("partitioner", "murmur2"), ("enable.idempotence", "true")]);
         for _ in 0..600 {
             let (key, amount) = (self.1.u32(..500), Some(self.1.i64(0..9000)).filter(|_| self.1.u8(..5) > 0));
             let (name, bytes) = (key.to_string(), amount.map(i64::to_be_bytes));

@@ -35,8 +35,7 @@ pub(super) fn commands(mut help: impl FnMut(&str) -> String) -> Vec<String> {
     found
 }
 
-/// A path for every route in the source of a crate. The source is searched because a running router cannot list its
-/// routes.
+/// A path for every route of a crate, found in its source because a running router cannot list its routes.
 pub(super) fn routes(directory: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for file in files(&binary::repository().join(directory).join("src")) {

@@ -12,8 +12,7 @@ pub(super) const MINUTE: i64 = 60 * SECOND;
 pub(super) const HOUR: i64 = 60 * MINUTE;
 /// 2026-01-01T00:00:00Z.
 pub(super) const START: i64 = 1_767_225_600_000;
-/// The customer of the final order, which advances event time past all others. This customer's results are not
-/// compared.
+/// The customer of the final order, which advances event time past all others. Its results are not compared.
 pub(super) const CLOSING_CUSTOMER: &str = "closing";
 
 /// The settings of the stages in the manifest.

@@ -1,10 +1,8 @@
-//! Gives the fixture bad or missing input on the embedded cluster. The processor reports the problem, and loses no
-//! other record.
+//! Gives the fixture bad or missing input. The processor reports the problem, and loses no other record.
 
 use std::time::{Duration, Instant, SystemTime};
 
 use broker::Cluster;
-use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
@@ -121,8 +119,7 @@ pub(crate) fn a_partition_that_is_added_while_running_loses_nothing() {
     poll::until("the first windows close", 60, || rows(&cluster, "counts").pop().ok_or_else(|| service.output()));
 
     admin::increase_partitions(&cluster, "orders", 7);
-    // These orders are written before the processor can discover the partition. The old partitions then continue in the
-    // same hour.
+    // These are written before the processor discovers the partition. The old partitions continue in the same hour.
     let orders = Input::generate(2 * HOUR, 10 * SECOND, 40).during(&(START + HOUR..)).orders.into_iter();
     let added = Input::of(orders.map(|order| Order { partition: 6, ..order }));
     write(&super::producer(&cluster), &added);
@@ -141,9 +138,7 @@ pub(crate) fn a_partition_that_is_added_while_running_loses_nothing() {
 
 pub(crate) fn a_short_producer_delay_closes_a_window_within_a_second() {
     let (cluster, producer) = prepared();
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", cluster.servers()).set("group.id", "reader").set("fetch.wait.max.ms", "10");
-    let consumer: BaseConsumer = config.create().expect("a client can be created");
+    let consumer: BaseConsumer = admin::client(&cluster, &[("group.id", "reader"), ("fetch.wait.max.ms", "10")]);
     let mut partitions = TopicPartitionList::new();
     partitions.add_partition_range("counts", 0, 5);
     partitions.set_all_offsets(Offset::Beginning).expect("the offset is valid");

@@ -84,8 +84,7 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
     }
 }
 
-/// Two instances of the processor, each with a state directory that survives restarts. Each has at least three stateful
-/// tasks.
+/// Two instances of the processor, each with a persistent state directory and at least three stateful tasks.
 struct Group {
     instances: [Option<Service>; 2],
     directories: [TempDir; 2],
@@ -143,8 +142,7 @@ impl Group {
         });
     }
 
-    /// Waits for a window to close that only records sent after this call can close. That requires progress in every
-    /// upstream task.
+    /// Waits for a window to close that only future records can close, which requires progress in every upstream task.
     #[track_caller]
     fn wait_for_progress(&self, kafka: &Kafka, feed: &Feed) {
         let time = feed.time();

@@ -1,5 +1,4 @@
-//! Runs `SERVICE admin ...` with only the binary and its environment variables, and checks the settings that these
-//! commands see.
+//! Runs `SERVICE admin ...` with only the binary and its variables, and checks the settings that these commands see.
 
 use std::process::Command;
 use std::time::Duration;

@@ -55,8 +55,7 @@ fn input() -> Input {
     input
 }
 
-/// Unpacks the archive, calls `prepare` on the state directory, and processes the rest of the input with this build.
-/// Returns the log.
+/// Calls `prepare` on the archived state directory, processes the rest of the input, and returns the log.
 fn finish(prepare: impl FnOnce(&Path)) -> String {
     let project = Project::shared();
     let folder = tempfile::tempdir().expect("a temporary directory can be created");
@@ -76,8 +75,7 @@ fn finish(prepare: impl FnOnce(&Path)) -> String {
     service.stop()
 }
 
-/// State files are ignored after 20 hours. This sets their timestamp to now and recomputes their checksum, without
-/// changing the state.
+/// Snapshots are ignored after 20 hours, so this updates their timestamps and checksums, but not their state.
 fn refresh_state_files(state: &Path) {
     let now = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is past 1970").as_millis();
     for entry in fs::read_dir(state).expect("the archive has state files") {
@@ -132,8 +130,7 @@ fn record() {
     archive.into_inner().and_then(GzEncoder::finish).expect("the repository is writable");
 }
 
-/// Writes the records of each second, and waits until they are processed. Without watermarks, only this pace gives
-/// correct results.
+/// Writes one second of records at a time and waits for it. Without watermarks, only this gives correct results.
 fn write_one_by_one(cluster: &Cluster, input: &Input, service: &Service) {
     let (producer, mut expected) = (producer(cluster), 0);
     for second in 0..HOUR / SECOND {

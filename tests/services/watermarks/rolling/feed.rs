@@ -27,8 +27,7 @@ use crate::watermarks::producers::producer_with;
 
 const LINGER_MS: [&str; 3] = ["5", "200", "1000"];
 const PARTITIONS: i32 = 6;
-/// The event time that passes in a lockstep round. On the wall clock, such a round lasts as long as the longest
-/// `linger.ms`.
+/// The event time of a lockstep round. On the wall clock, such a round lasts as long as the longest `linger.ms`.
 const LOCKSTEP_ROUND: i64 = 30 * SECOND;
 /// The duration of a round of free-running producers, in event time and on the wall clock.
 const FREE_ROUND: i64 = 50;
