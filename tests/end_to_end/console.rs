@@ -128,18 +128,13 @@ fn address(scenario: &mut Scenario) -> String {
     status["endpoints"]["console"].as_str().expect("the field is a string").to_owned()
 }
 
-/// Asserts that no page violates an accessibility rule, logs an error, loads from elsewhere or fails `extra_checks`.
-fn assert_pages_pass(
-    browser: &mut Browser,
-    console: &str,
-    pages: &[&str],
-    extra_checks: fn(&mut Browser) -> Vec<String>,
-) {
+/// Asserts that no page violates an accessibility rule, logs an error, loads from elsewhere or fails `extra`.
+fn assert_pages_pass(browser: &mut Browser, console: &str, pages: &[&str], extra: fn(&mut Browser) -> Vec<String>) {
     let (rules, mut problems) = (package("axe-core/axe.min.js"), Vec::new());
     for page in pages {
         browser.open(&format!("{console}{page}"));
         browser.evaluate(&rules);
-        let found = [violations(browser, "light"), extra_checks(browser)].concat();
+        let found = [violations(browser, "light"), extra(browser)].concat();
         problems.extend(found.iter().map(|found| format!("{page}: {found}")));
     }
     problems.append(&mut browser.errors);

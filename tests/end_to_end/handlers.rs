@@ -37,18 +37,10 @@ pub(crate) fn exactly_once_concurrent_and_batch_handlers_keep_their_guarantees(_
     for step in &steps {
         let before = last.insert(&step.key, step.number);
         assert!(before < Some(step.number), "steps of {} are done in order: {before:?}, {}", step.key, step.number);
-        assert_eq!(
-            step.attempt,
-            if step.number == 100 { 2 } else { 1 },
-            "only step 100 exceeds the deadline, once: {}",
-            step.number
-        );
+        assert_eq!(step.attempt, if step.number == 100 { 2 } else { 1 }, "attempts of step {}", step.number);
     }
     let max_concurrent = steps.iter().map(|step| step.others).max();
-    assert!(
-        (2..16).contains(&max_concurrent.unwrap_or_default()),
-        "steps are handled concurrently: {max_concurrent:?}"
-    );
+    assert!((2..16).contains(&max_concurrent.unwrap_or_default()), "concurrent steps: {max_concurrent:?}");
     handlers.take_up().stop();
 }
 

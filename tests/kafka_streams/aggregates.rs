@@ -4,12 +4,12 @@ use runtime::codec::{Decode, Encode};
 use runtime::stream::aggregate::{Collect, Count, Max, Min, Sum};
 
 /// An aggregate function that takes strings, and formats its result as a string.
-pub(crate) trait StringAggregate: Encode + Decode + Clone + Default + Send + Sync + 'static {
+pub(crate) trait Aggregate: Encode + Decode + Clone + Default + Send + Sync + 'static {
     fn add(&mut self, value: Option<&str>);
     fn to_text(&self) -> String;
 }
 
-impl StringAggregate for Count {
+impl Aggregate for Count {
     fn add(&mut self, _: Option<&str>) {
         self.add();
     }
@@ -19,7 +19,7 @@ impl StringAggregate for Count {
     }
 }
 
-impl StringAggregate for Sum<i64> {
+impl Aggregate for Sum<i64> {
     fn add(&mut self, value: Option<&str>) {
         self.add(value.and_then(|value| value.parse::<i64>().ok()).expect("the value is a number"));
     }
@@ -31,7 +31,7 @@ impl StringAggregate for Sum<i64> {
 
 macro_rules! string_aggregates {
     ($($aggregate:ty => $to_text:expr;)*) => {$(
-        impl StringAggregate for $aggregate {
+        impl Aggregate for $aggregate {
             fn add(&mut self, value: Option<&str>) {
                 self.add(value.expect("the value is not null"));
             }

@@ -32,10 +32,10 @@ pub(crate) enum Equivalence {
 pub(crate) fn assert_same<S: State>(
     part: fn() -> SubTopology<S>,
     topology: &Value,
-    random: InputSpec,
-    equivalence: Equivalence,
+    spec: InputSpec,
+    mode: Equivalence,
 ) {
-    assert_same_flow(|processor| processor.part(part()), topology, random, equivalence);
+    assert_same_flow(|processor| processor.part(part()), topology, spec, mode);
 }
 
 /// Like [`assert_same`], for a flow with several sub-topologies.
@@ -43,15 +43,15 @@ pub(crate) fn assert_same<S: State>(
 pub(crate) fn assert_same_flow(
     flow: impl Fn(Processor) -> Processor,
     topology: &Value,
-    random: InputSpec,
-    equivalence: Equivalence,
+    spec: InputSpec,
+    mode: Equivalence,
 ) {
     let oracle = Oracle::shared();
     let compare = |records: &[InputRecord]| {
-        let records = &equivalence.input(records);
-        let theirs = equivalence.view(oracle.output(topology, records));
+        let records = &mode.input(records);
+        let theirs = mode.view(oracle.output(topology, records));
         // The number of records in a commit must not change the output either.
-        let mut ours = random.batch_sizes.iter().map(|size| equivalence.view(run(&flow, records, *size)));
+        let mut ours = spec.batch_sizes.iter().map(|size| mode.view(run(&flow, records, *size)));
         let other = ours.find(|ours| *ours != theirs);
         (!theirs.is_empty(), other.map(|ours| (ours, theirs)))
     };
@@ -60,7 +60,7 @@ pub(crate) fn assert_same_flow(
         std::env::var("TOPOLOGY_TEST_INPUTS").map_or(INPUTS, |inputs| inputs.parse().expect("the value is a number"));
     let mut has_output = false;
     for seed in base * 1000..base * 1000 + inputs {
-        let mut records = random.records(seed);
+        let mut records = spec.records(seed);
         let (wrote, difference) = compare(&records);
         has_output |= wrote;
         let Some(mut difference) = difference else { continue };

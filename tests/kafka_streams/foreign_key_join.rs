@@ -67,13 +67,8 @@ fn left<const IS_LEFT: bool>(
     output.send(&OUT, key, &change.new.and_then(|left| join(IS_LEFT, &left, None)))
 }
 
-fn subscription(
-    key: &str,
-    subscription: &Subscription,
-    right: &mut Right,
-    output: &mut Output,
-) -> Result<(), HandlerError> {
-    let response = right.references.ask(key, subscription, output.time(), right.rows.row(key));
+fn subscribe(key: &str, request: &Subscription, right: &mut Right, output: &mut Output) -> Result<(), HandlerError> {
+    let response = right.references.ask(key, request, output.time(), right.rows.row(key));
     let Some((left, response, time)) = response else { return Ok(()) };
     output.at(time, |output| output.send(&RESPONSES, &left, &response))
 }
@@ -103,7 +98,7 @@ fn foreign_key_joins_match_kafka_streams() {
         };
         // The oracle completes each subscription before it takes the next record. In a larger batch, stale responses
         // are discarded, so the outputs would differ.
-        let random = InputSpec {
+        let spec = InputSpec {
             topics: &["left", "right"],
             nulls: 2,
             late: 0,
@@ -113,10 +108,10 @@ fn foreign_key_joins_match_kafka_streams() {
         };
         let flow = |processor: runtime::Processor| {
             let left_side = SubTopology::new().input(LEFT, left::<IS_LEFT>).input(RESPONSES, response::<IS_LEFT>);
-            let right_side = SubTopology::new().input(RIGHT, right).input(SUBSCRIPTIONS, subscription);
+            let right_side = SubTopology::new().input(RIGHT, right).input(SUBSCRIPTIONS, subscribe);
             processor.part(left_side).part(right_side).sink(SUBSCRIPTIONS).sink(RESPONSES)
         };
-        assert_same_flow(flow, &topology, random, AsTables);
+        assert_same_flow(flow, &topology, spec, AsTables);
     }
     compare::<false>();
     compare::<true>();

@@ -6,7 +6,7 @@ use runtime::stream::{SessionWindows, Sessions, State, Store, SubTopology};
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
-use crate::aggregates::StringAggregate;
+use crate::aggregates::Aggregate;
 use crate::compare::Equivalence::{AsSessions, InOrder};
 use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT};
@@ -32,7 +32,7 @@ fn eager<const GAP: i64, const GRACE: i64>(
 ) -> Result<(), HandlerError> {
     let time = output.time();
     for window in sessions.of(key, time, Collect::merge) {
-        let (total, at) = sessions.update(key, window, time, |total| StringAggregate::add(total, value.as_deref()));
+        let (total, at) = sessions.update(key, window, time, |total| Aggregate::add(total, value.as_deref()));
         let total = total.to_text();
         while let Some(merged) = sessions.next_merged() {
             output.at(merged.end.0 - 1, |output| output.send(&OUT, &windowed_key(key, merged), &None))?;
@@ -50,7 +50,7 @@ fn on_close<const GAP: i64, const GRACE: i64>(
 ) -> Result<(), HandlerError> {
     let time = output.time();
     for window in sessions.of(key, time, Collect::merge) {
-        sessions.update(key, window, time, |total| StringAggregate::add(total, value.as_deref()));
+        sessions.update(key, window, time, |total| Aggregate::add(total, value.as_deref()));
     }
     while let Some(closed) = sessions.next_final() {
         let (key, total) = (windowed_key(&closed.key, closed.window), closed.value.to_text());
@@ -59,11 +59,11 @@ fn on_close<const GAP: i64, const GRACE: i64>(
     Ok(())
 }
 
-fn compare<const GAP: i64, const GRACE: i64>(random: InputSpec) {
+fn compare<const GAP: i64, const GRACE: i64>(spec: InputSpec) {
     let topology = |emit| json!({"topology": "sessions", "gap": GAP, "grace": GRACE, "emit": emit});
-    assert_same(|| SubTopology::new().input(LEFT, eager::<GAP, GRACE>), &topology("eager"), random, AsSessions);
-    let random = InputSpec { late: random.late.min(GRACE), ..random };
-    assert_same(|| SubTopology::new().input(LEFT, on_close::<GAP, GRACE>), &topology("final"), random, InOrder);
+    assert_same(|| SubTopology::new().input(LEFT, eager::<GAP, GRACE>), &topology("eager"), spec, AsSessions);
+    let spec = InputSpec { late: spec.late.min(GRACE), ..spec };
+    assert_same(|| SubTopology::new().input(LEFT, on_close::<GAP, GRACE>), &topology("final"), spec, InOrder);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use runtime::stream::{Sliding, SlidingWindows, State, Store, SubTopology};
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
-use crate::aggregates::StringAggregate;
+use crate::aggregates::Aggregate;
 use crate::compare::Equivalence::{AsTables, InOrder};
 use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT};
@@ -32,7 +32,7 @@ fn eager<const SIZE: i64, const GRACE: i64>(
 ) -> Result<(), HandlerError> {
     let (Some(value), time) = (value, output.time()) else { return Ok(()) };
     for window in windows.of(key, time) {
-        let (total, at) = windows.update(key, window, time, |total| StringAggregate::add(total, Some(value)));
+        let (total, at) = windows.update(key, window, time, |total| Aggregate::add(total, Some(value)));
         output.at(at, |output| output.send(&OUT, &windowed_key(key, window), &Some(total.to_text())))?;
     }
     Ok(())
@@ -46,7 +46,7 @@ fn on_close<const SIZE: i64, const GRACE: i64>(
 ) -> Result<(), HandlerError> {
     let (Some(value), time) = (value, output.time()) else { return Ok(()) };
     for window in windows.of(key, time) {
-        windows.update(key, window, time, |total| StringAggregate::add(total, Some(value)));
+        windows.update(key, window, time, |total| Aggregate::add(total, Some(value)));
     }
     while let Some(closed) = windows.next_final() {
         let (key, total) = (windowed_key(&closed.key, closed.window), closed.value.to_text());
@@ -55,11 +55,11 @@ fn on_close<const SIZE: i64, const GRACE: i64>(
     Ok(())
 }
 
-fn compare<const SIZE: i64, const GRACE: i64>(random: InputSpec) {
+fn compare<const SIZE: i64, const GRACE: i64>(spec: InputSpec) {
     let topology =
         |emit| json!({"topology": "sliding", "difference": SIZE, "grace": GRACE, "emit": emit, "what": "collect"});
-    assert_same(|| SubTopology::new().input(LEFT, eager::<SIZE, GRACE>), &topology("eager"), random, AsTables);
-    assert_same(|| SubTopology::new().input(LEFT, on_close::<SIZE, GRACE>), &topology("final"), random, InOrder);
+    assert_same(|| SubTopology::new().input(LEFT, eager::<SIZE, GRACE>), &topology("eager"), spec, AsTables);
+    assert_same(|| SubTopology::new().input(LEFT, on_close::<SIZE, GRACE>), &topology("final"), spec, InOrder);
 }
 
 #[test]

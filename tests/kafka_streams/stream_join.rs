@@ -57,9 +57,9 @@ fn compare<const JOIN: usize, const BEFORE: i64, const AFTER: i64, const GRACE: 
     let kind = ["inner", "left", "outer"][JOIN];
     let topology = json!({"topology": "stream-stream", "kind": kind, "before": BEFORE, "after": AFTER, "grace": GRACE});
     let late = if JOIN == 0 { GRACE } else { GRACE.min(BEFORE).min(AFTER) };
-    let random = InputSpec { topics: &["left", "right"], late, nulls: 1, step: 6, ..InputSpec::default() };
+    let spec = InputSpec { topics: &["left", "right"], late, nulls: 1, step: 6, ..InputSpec::default() };
     let part = || SubTopology::new().input(LEFT, left::<JOIN, BEFORE, AFTER, GRACE>).input(RIGHT, right);
-    assert_same(part, &topology, random, AfterClose);
+    assert_same(part, &topology, spec, AfterClose);
 }
 
 #[test]

@@ -23,14 +23,9 @@ impl State for Stores {
     }
 }
 
-fn row(
-    key: &str,
-    value: &Option<String>,
-    Stores(buffer): &mut Stores,
-    output: &mut Output,
-) -> Result<(), HandlerError> {
-    buffer.put(key, output.time(), value.clone());
-    while let Some(due) = buffer.next_due() {
+fn row(key: &str, value: &Option<String>, stores: &mut Stores, output: &mut Output) -> Result<(), HandlerError> {
+    stores.0.put(key, output.time(), value.clone());
+    while let Some(due) = stores.0.next_due() {
         output.at(due.time, |output| output.send(&OUT, &due.key, &due.value))?;
     }
     Ok(())

@@ -163,10 +163,10 @@ fn table_table_joins_match_kafka_streams() {
 
 #[test]
 fn table_filters_match_kafka_streams() {
-    let random = InputSpec { topics: &["left"], value: crate::records::digit, ..SPEC };
+    let spec = InputSpec { topics: &["left"], value: crate::records::digit, ..SPEC };
     // A table from `to_table` is stored like a table that is read from a topic.
     for topology in ["filter", "to-table"] {
-        assert_same(|| SubTopology::new().input(LEFT, filter), &json!({"topology": topology}), random, AsTables);
+        assert_same(|| SubTopology::new().input(LEFT, filter), &json!({"topology": topology}), spec, AsTables);
     }
 }
 
@@ -175,6 +175,6 @@ fn table_aggregations_match_kafka_streams() {
     let value = |random: &mut fastrand::Rng, _: usize| {
         format!("{}{}", random.choice(["x", "y"]).unwrap_or("z"), random.u8(0..10))
     };
-    let random = InputSpec { topics: &["left"], value, ..SPEC };
-    assert_same(|| SubTopology::new().input(LEFT, group), &json!({"topology": "group"}), random, AsTables);
+    let spec = InputSpec { topics: &["left"], value, ..SPEC };
+    assert_same(|| SubTopology::new().input(LEFT, group), &json!({"topology": "group"}), spec, AsTables);
 }

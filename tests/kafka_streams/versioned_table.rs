@@ -46,9 +46,9 @@ fn record<const HISTORY: i64>(
 fn versioned_table_joins_match_kafka_streams() {
     fn compare<const HISTORY: i64>() {
         let topology = json!({"topology": "as-of", "kind": "left", "history": HISTORY});
-        let random = InputSpec { topics: &["left", "right"], nulls: 2, late: HISTORY.min(40), ..InputSpec::default() };
+        let spec = InputSpec { topics: &["left", "right"], nulls: 2, late: HISTORY.min(40), ..InputSpec::default() };
         let part = || SubTopology::new().input(LEFT, record::<HISTORY>).input(RIGHT, row::<HISTORY>);
-        assert_same(part, &topology, random, InOrder);
+        assert_same(part, &topology, spec, InOrder);
     }
     compare::<1000>();
     compare::<20>();

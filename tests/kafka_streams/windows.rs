@@ -6,16 +6,14 @@ use runtime::stream::{State, Store, SubTopology, TimeWindows, Window, Windows};
 use runtime::{HandlerError, Output};
 use serde_json::json;
 
-use crate::aggregates::StringAggregate;
+use crate::aggregates::Aggregate;
 use crate::compare::Equivalence::InOrder;
 use crate::compare::assert_same;
 use crate::records::{InputSpec, LEFT, OUT, digit};
 
 struct Stores<T, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(Windows<Utf8, T>);
 
-impl<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64> State
-    for Stores<T, SIZE, ADVANCE, GRACE>
-{
+impl<T: Aggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64> State for Stores<T, SIZE, ADVANCE, GRACE> {
     fn new() -> Self {
         Self(Windows::new(1, TimeWindows { size: SIZE, every: ADVANCE, grace: GRACE }))
     }
@@ -30,7 +28,7 @@ pub(crate) fn windowed_key(key: &str, window: Window) -> String {
     format!("{key}@{}..{}", window.start.0, window.end.0)
 }
 
-fn eager<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(
+fn eager<T: Aggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(
     key: &str,
     value: &Option<String>,
     Stores(windows): &mut Stores<T, SIZE, ADVANCE, GRACE>,
@@ -44,7 +42,7 @@ fn eager<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i
     Ok(())
 }
 
-fn on_close<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(
+fn on_close<T: Aggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(
     key: &str,
     value: &Option<String>,
     Stores(windows): &mut Stores<T, SIZE, ADVANCE, GRACE>,
@@ -62,21 +60,13 @@ fn on_close<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE
 }
 
 /// Compares windows of this shape, with both eager and final emission.
-fn compare<T: StringAggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(
-    function: &str,
-    random: InputSpec,
-) {
+fn compare<T: Aggregate, const SIZE: i64, const ADVANCE: i64, const GRACE: i64>(function: &str, spec: InputSpec) {
     let topology = |emit| json!({"topology": "windows", "size": SIZE, "every": ADVANCE, "grace": GRACE, "emit": emit, "what": function});
-    assert_same(
-        || SubTopology::new().input(LEFT, eager::<T, SIZE, ADVANCE, GRACE>),
-        &topology("eager"),
-        random,
-        InOrder,
-    );
+    assert_same(|| SubTopology::new().input(LEFT, eager::<T, SIZE, ADVANCE, GRACE>), &topology("eager"), spec, InOrder);
     assert_same(
         || SubTopology::new().input(LEFT, on_close::<T, SIZE, ADVANCE, GRACE>),
         &topology("final"),
-        random,
+        spec,
         InOrder,
     );
 }
@@ -96,9 +86,9 @@ fn hopping_windows_match_kafka_streams() {
 
 #[test]
 fn built_in_aggregates_match_kafka_streams() {
-    let random = InputSpec { value: digit, ..InputSpec::default() };
-    compare::<Count, 20, 10, 5>("count", InputSpec { nulls: 3, ..random });
-    compare::<Sum<i64>, 20, 10, 5>("sum", random);
-    compare::<Min<String>, 20, 10, 5>("min", random);
-    compare::<Max<String>, 20, 10, 5>("max", random);
+    let spec = InputSpec { value: digit, ..InputSpec::default() };
+    compare::<Count, 20, 10, 5>("count", InputSpec { nulls: 3, ..spec });
+    compare::<Sum<i64>, 20, 10, 5>("sum", spec);
+    compare::<Min<String>, 20, 10, 5>("min", spec);
+    compare::<Max<String>, 20, 10, 5>("max", spec);
 }

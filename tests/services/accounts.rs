@@ -160,11 +160,11 @@ async fn deposit(producer: Producer, context: Context) -> Result<(), HandlerErro
 }
 
 pub(crate) fn accounts_survive_kills_on_the_embedded_cluster() {
-    run_kill_loop("the embedded cluster", Embedded::start(), "account on disk", 5);
+    kill_loop("the embedded cluster", Embedded::start(), "account on disk", 5);
 }
 
 pub(crate) fn accounts_survive_kills_on_apache_kafka() {
-    run_kill_loop("Apache Kafka", clusters::apache(), "account", 4);
+    kill_loop("Apache Kafka", clusters::apache(), "account", 4);
 }
 
 /// With empty state, the aggregates would reuse versions that their events already have.
@@ -206,9 +206,13 @@ pub(crate) fn commands_in_any_partition_reach_the_aggregate_of_their_key() {
         admin::write_keyed(&cluster, COMMANDS.name(), partition, "ada", "deposit 1");
     }
     let account = Service::start("account", &cluster, &[]);
-    poll::until("every command has an event", 60, || {
-        if events(&cluster).len() == 6 { Ok(()) } else { Err(account.output()) }
-    });
+    poll::until(
+        "there are six events",
+        60,
+        || {
+            if events(&cluster).len() == 6 { Ok(()) } else { Err(account.output()) }
+        },
+    );
     assert_eq!(account.post("/commands?key=ada", &"deposit 1".into()).1["version"], 7);
     account.stop();
 }
@@ -248,7 +252,7 @@ pub(crate) fn create_aggregate_topics(cluster: &dyn admin::Servers) {
 
 /// Kills brokers and instances under load for `rounds` rounds, and then audits every balance. Events are never deleted,
 /// so an error after any kill is still visible at the end.
-fn run_kill_loop(name: &str, mut cluster: impl Killable, role: &'static str, rounds: usize) {
+fn kill_loop(name: &str, mut cluster: impl Killable, role: &'static str, rounds: usize) {
     let (rounds, seed) = (number("TOPOLOGY_TEST_KILLS", rounds), number("TOPOLOGY_TEST_SEED", 7));
     create_topics(&cluster);
     let load = Load::start(&cluster, "orders", |number| number.to_string());
@@ -303,10 +307,7 @@ fn run_kill_loop(name: &str, mut cluster: impl Killable, role: &'static str, rou
     let mut deposited: Vec<&str> =
         events.iter().map(|(_, event)| event.as_str()).filter(|event| event.starts_with("deposited ")).collect();
     // The caller may have stopped before its last reply, so some deposits can be unacknowledged.
-    assert!(
-        acknowledged.iter().all(|acknowledged| deposited.contains(acknowledged)),
-        "every acknowledged deposit has an event"
-    );
+    assert!(acknowledged.iter().all(|deposit| deposited.contains(deposit)), "every acknowledged deposit has an event");
     deposited.sort_unstable();
     assert!(deposited.windows(2).all(|pair| pair[0] != pair[1]), "each deposit has one event: {deposited:?}");
     let replies = acknowledged.len();

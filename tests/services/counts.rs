@@ -104,7 +104,7 @@ pub(crate) fn counts_survive_kills_on_the_embedded_cluster() {
     let mut cluster = Embedded::start();
     create_topics(&cluster);
     write_rates(&cluster);
-    let (_, log) = run_kill_loop("the embedded cluster", &mut cluster, ("counter", 3), 12, kill_one);
+    let (_, log) = kill_loop("the embedded cluster", &mut cluster, ("counter", 3), 12, kill_one);
     assert!(log.contains(" keys) and "), "no instance has restored from another's snapshot: {log}");
 }
 
@@ -113,20 +113,14 @@ pub(crate) fn counts_survive_cluster_faults() {
     let mut cluster = Embedded::start();
     create_topics(&cluster);
     write_rates(&cluster);
-    run_kill_loop(
-        "the embedded cluster with faults",
-        &mut cluster,
-        ("counter", 3),
-        12,
-        |_, cluster, counters, random| {
-            for _ in 0..3 {
-                cluster.disrupt(random, &["counters"], &[BY_CUSTOMER.name(), "counts", "counters-orders-changelog"]);
-            }
-            if random.usize(..4) == 0 {
-                counters.restart(random.usize(..counters.count()));
-            }
-        },
-    );
+    kill_loop("the embedded cluster with faults", &mut cluster, ("counter", 3), 12, |_, cluster, counters, random| {
+        for _ in 0..3 {
+            cluster.disrupt(random, &["counters"], &[BY_CUSTOMER.name(), "counts", "counters-orders-changelog"]);
+        }
+        if random.usize(..4) == 0 {
+            counters.restart(random.usize(..counters.count()));
+        }
+    });
 }
 
 pub(crate) fn corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt() {
@@ -134,7 +128,7 @@ pub(crate) fn corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt() {
     create_topics(&cluster);
     write_rates(&cluster);
     let (_, log) =
-        run_kill_loop("the embedded cluster", &mut cluster, ("counter on standby", 2), 1, |_, _, counters, _| {
+        kill_loop("the embedded cluster", &mut cluster, ("counter on standby", 2), 1, |_, _, counters, _| {
             let stores = poll::until("all active and standby stores have files", 120, || {
                 Some(counters.store_files()).filter(|stores| stores.len() >= 12).ok_or_else(|| counters.output_tails())
             });
@@ -156,24 +150,21 @@ pub(crate) fn corrupt_stores_of_tasks_and_standby_replicas_are_rebuilt() {
 }
 
 pub(crate) fn counts_survive_kills_on_apache_kafka() {
-    run_kill_loop_with_java(&mut clusters::apache(), kill_one);
+    kill_loop_with_java(&mut clusters::apache(), kill_one);
 }
 
 /// Kills only instances, because broker kills need a dedicated cluster.
 pub(crate) fn kafka_streams_joins_the_counts_of_killed_instances_on_apache_kafka() {
     let mut kafka = Kafka::shared_exclusively(SharedCluster::Single);
-    run_kill_loop_with_java(&mut kafka, |round, _, counters, random| kill_instance(round, counters, random));
+    kill_loop_with_java(&mut kafka, |round, _, counters, random| kill_instance(round, counters, random));
 }
 
 /// Runs the kill loop between two Java programs: one writes the rates, and Kafka Streams joins the counts with them.
-fn run_kill_loop_with_java(kafka: &mut Kafka, disrupt: impl Fn(usize, &mut Kafka, &mut Fleet, &mut Rng)) {
+fn kill_loop_with_java(kafka: &mut Kafka, disrupt: impl Fn(usize, &mut Kafka, &mut Fleet, &mut Rng)) {
     create_topics(kafka);
     interchange::write_rates(kafka);
-    let (emitted, log) = run_kill_loop("Apache Kafka", kafka, ("counter on standby", 5), 4, disrupt);
-    assert!(
-        log.contains("restored state from a standby replica and "),
-        "no instance has restored from a standby replica: {log}"
-    );
+    let (emitted, log) = kill_loop("Apache Kafka", kafka, ("counter on standby", 5), 4, disrupt);
+    assert!(log.contains("restored state from a standby replica and "), "no standby was used: {log}");
     interchange::assert_kafka_streams_joins(kafka, &emitted);
 }
 
@@ -208,7 +199,7 @@ fn kill_instance(number: usize, counters: &mut Fleet, random: &mut Rng) {
 
 /// Calls `disrupt` under load in each of `rounds` rounds, and asserts that each customer's count rose one by one to its
 /// number of orders. Returns all counts, and the output of the instances.
-pub(crate) fn run_kill_loop<C: Servers>(
+pub(crate) fn kill_loop<C: Servers>(
     name: &str,
     cluster: &mut C,
     (role, instances): (&'static str, usize),

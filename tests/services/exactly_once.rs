@@ -52,7 +52,7 @@ pub(crate) fn a_repeatedly_killed_copier_copies_each_record_once() {
     for kill in 0..KILLS {
         let copier = Service::start("copier once", &cluster, &SHORT_SESSION);
         // Kill the copier once it has made progress, after a delay that differs in each round.
-        copied = poll::until("the copier makes progress", 60, || {
+        copied = poll::until("the copier commits", 60, || {
             let now = admin::committed_values(&cluster, "copies").len();
             if now > copied || now == RECORDS { Ok(now) } else { Err(copier.output()) }
         });
@@ -105,18 +105,14 @@ pub(crate) fn a_copier_recovers_from_a_transaction_timeout() {
     let copier = Service::start("copier once", &cluster, &[]);
     copier.wait_for("owns orders", 1);
     let copied = || admin::committed_values(&cluster, "copies").len();
-    poll::until("the copier makes progress", 30, || if copied() > 0 { Ok(()) } else { Err(copier.output()) });
+    poll::until("the copier commits", 30, || if copied() > 0 { Ok(()) } else { Err(copier.output()) });
     // Simulate a long broker outage: the coordinator has aborted the open transaction and fenced its producer.
     let slow = RequestFault::api("EndTxn", Mishap::Delay { millis: 3_000 }).times(1);
     cluster.inject(Fault::Requests(slow)).expect("a fault can be injected");
     std::thread::sleep(Duration::from_secs(1));
     cluster.perform(Action::ShiftClock { millis: 60_000 }).expect("the clock can jump");
     let before = copied();
-    poll::until(
-        "the copier makes progress",
-        60,
-        || if copied() > before + 5_000 { Ok(()) } else { Err(copier.output()) },
-    );
+    poll::until("the copier commits", 60, || if copied() > before + 5_000 { Ok(()) } else { Err(copier.output()) });
     let written = load.stop();
     admin::wait_caught_up(&cluster, "copiers", "orders");
     copier.stop();
@@ -130,7 +126,7 @@ pub(crate) fn a_copier_recovers_promptly_after_losing_its_partitions() {
     let copier = Service::start("copier once", &cluster, &[("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200")]);
     let copied = || admin::committed_values(&cluster, "copies").len();
     let wait_for_copies = |from| {
-        poll::until("the copier makes progress", 30, || if copied() > from { Ok(()) } else { Err(copier.output()) });
+        poll::until("the copier commits", 30, || if copied() > from { Ok(()) } else { Err(copier.output()) });
     };
     wait_for_copies(0);
     // Many records are processed during a slow commit. When the session expires, they all belong to another member.

@@ -112,9 +112,13 @@ impl Fleet {
         self.instances[instance].wait_ready();
         let before = assignments();
         self.instances[instance].signal(Signal::STOP);
-        poll::until("other instances take over", 60, || {
-            if assignments() > before { Ok(()) } else { Err(self.output_tails()) }
-        });
+        poll::until(
+            "the group rebalances",
+            60,
+            || {
+                if assignments() > before { Ok(()) } else { Err(self.output_tails()) }
+            },
+        );
         self.instances[instance].signal(Signal::CONT);
     }
 

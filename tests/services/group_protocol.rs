@@ -36,7 +36,7 @@ pub(crate) fn counts_are_exact_through_rebalances_on_the_newest_kafka() {
     let mut cluster = OptedIn(kafka.servers());
     counts::create_topics(&cluster);
     counts::write_rates(&cluster);
-    counts::run_kill_loop("KIP-848", &mut cluster, ("counter", 3), 3, |round, _, counters, random| {
+    counts::kill_loop("KIP-848", &mut cluster, ("counter", 3), 3, |round, _, counters, random| {
         let instance = random.usize(..counters.count());
         match round % 3 {
             1 => counters.restart(instance),

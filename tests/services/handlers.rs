@@ -22,12 +22,7 @@ pub(crate) fn a_hanging_handler_is_reported_until_it_returns() {
     assert_eq!(ready["ready"], false);
     let reason = ready["reasons"][0].as_str().unwrap_or_default();
     assert!(reason.starts_with("the record at orders[1] offset 1 has been in flight for "), "{ready}");
-    assert_eq!(
-        service.output().matches("has been in flight for").count(),
-        1,
-        "the record is logged once: {}",
-        service.output()
-    );
+    assert_eq!(service.output().matches("has been in flight for").count(), 1, "logged once: {}", service.output());
     gate.open();
     service.wait_ready();
     service.wait_for("handled last", 1);

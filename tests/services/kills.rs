@@ -26,16 +26,16 @@ const FRAGILE: &str = "fragile";
 const BILLING: &str = "billing";
 
 pub(crate) fn kills_lose_and_duplicate_nothing_on_the_embedded_cluster() {
-    run_kill_loop("the embedded cluster", Embedded::start(), 10);
+    kill_loop("the embedded cluster", Embedded::start(), 10);
 }
 
 pub(crate) fn kills_lose_and_duplicate_nothing_on_apache_kafka() {
-    run_kill_loop("Apache Kafka", clusters::apache(), 5);
+    kill_loop("Apache Kafka", clusters::apache(), 5);
 }
 
 /// Kills at least `kills` processes under load. Asserts that no record is lost, and that exactly-once services
 /// duplicate no output, including dead letters.
-fn run_kill_loop(name: &str, cluster: impl Killable, kills: usize) {
+fn kill_loop(name: &str, cluster: impl Killable, kills: usize) {
     let (kills, seed) = (number("TOPOLOGY_TEST_KILLS", kills), number("TOPOLOGY_TEST_SEED", 11));
     admin::create_all(&cluster, &["orders", "copies", "invoices"], 6, &[]);
     for group in [FRAGILE, BILLING] {

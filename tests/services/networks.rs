@@ -90,10 +90,7 @@ impl Identity {
     /// Starts a TLS server. Returns its port, and a channel with a message for each client that sends a request.
     fn serve(&self) -> (u16, Receiver<()>) {
         let mut acceptor = SslAcceptor::mozilla_intermediate_v5(SslMethod::tls()).expect("OpenSSL works");
-        acceptor
-            .set_certificate(&self.certificate)
-            .and(acceptor.set_private_key(&self.key))
-            .expect("the key matches the certificate");
+        acceptor.set_certificate(&self.certificate).and(acceptor.set_private_key(&self.key)).expect("the key matches");
         let (acceptor, listener) = (acceptor.build(), TcpListener::bind("127.0.0.1:0").expect("a port is free"));
         let (port, (sender, requests)) =
             (listener.local_addr().expect("the listener is bound").port(), mpsc::channel());

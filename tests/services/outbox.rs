@@ -142,12 +142,12 @@ fn two_accounts() -> [String; 2] {
 
 pub(crate) fn rows_committed_in_postgres_are_relayed_once_and_in_order() {
     let postgres = postgres::Postgres::start();
-    run_kill_loop::<Postgres>(postgres.url(), 12);
+    kill_loop::<Postgres>(postgres.url(), 12);
 }
 
 pub(crate) fn rows_committed_in_sqlite_are_relayed_once_and_in_order() {
     let folder = tempfile::tempdir().expect("a temporary directory can be created");
-    run_kill_loop::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()), 4);
+    kill_loop::<Sqlite>(format!("sqlite://{}/bank.db?mode=rwc", folder.path().display()), 4);
 }
 
 pub(crate) fn an_outbox_relay_fences_its_late_commits() {
@@ -219,7 +219,7 @@ impl BankFixture {
 
 /// Runs two instances, and replaces one of them `kills` times. The instance is either killed, or frozen while a
 /// successor with the same instance id takes over. The registry is down when they start.
-fn run_kill_loop<D: Bank>(url: String, kills: usize) {
+fn kill_loop<D: Bank>(url: String, kills: usize) {
     payments::<D>(&url);
     let fixture = BankFixture::new::<D>(url);
     let mut random = Rng::with_seed(number("TOPOLOGY_TEST_SEED", 11) as u64);
@@ -296,7 +296,7 @@ pub(crate) fn a_relay_frozen_in_a_postgres_transaction_is_replaced() {
     holder.query("ROLLBACK");
 
     let next = fixture.start(0);
-    poll::until("the next instance becomes the relay", 60, || {
+    poll::until("the relay changes", 60, || {
         if watcher.query(RELAY_NAME) == relay_name { Err(next.output()) } else { Ok(()) }
     });
     frozen.kill();

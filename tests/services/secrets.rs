@@ -253,7 +253,7 @@ fn console_prints_no_secret(shell: &mut Shell, environment: &str, registry: &str
     let address = ports::free_address();
     let console = shell.start(&format!("console --allow-writes --env {environment} --port {}", address.port()));
     let address = address.to_string();
-    poll::until("the console has queried the registry", 60, || {
+    poll::until("the registry is shown", 60, || {
         request(&address, "GET /schemas", "")
             .ok()
             .filter(|page| page.contains(registry))
@@ -291,16 +291,11 @@ fn services_print_no_secret(cluster: &Cluster) {
         let service = Service::start(role, &cluster.bootstrap_servers_of("SASL_PLAINTEXT"), &variables);
         match request {
             Some(request) => server.wait_for(&[request, &format!("authorization: Basic {BASIC}")]),
-            None => drop(
-                service
-                    .ready_until("the unreachable database is reported", |ready| ready.to_string().contains("outbox")),
-            ),
+            None => drop(service.ready_until("the outage is reported", |ready| ready.to_string().contains("outbox"))),
         }
         match role {
             "till" => {
-                drop(service.ready_until("the unavailable registry is reported", |ready| {
-                    ready.to_string().contains("answered 503")
-                }));
+                drop(service.ready_until("the 503 is reported", |ready| ready.to_string().contains("answered 503")));
             }
             "reader" => service.wait_for("cannot export spans", 1),
             _ => {}

@@ -21,11 +21,6 @@ pub(crate) fn a_slow_handler_has_bounded_memory_and_retains_its_partitions() {
     load.stop();
     let after = service.peak_megabytes();
     assert!(after < before + MAX_GROWTH_MEGABYTES, "{before} MB before, {after} MB with a backlog");
-    assert_eq!(
-        service.output().matches("owns ").count(),
-        1,
-        "the service has retained its partitions: {}",
-        service.output()
-    );
+    assert_eq!(service.output().matches("owns ").count(), 1, "no rebalance: {}", service.output());
     assert_eq!(service.terminate(), 0);
 }

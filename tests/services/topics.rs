@@ -76,9 +76,7 @@ pub(crate) fn services_never_auto_create_a_topic() {
     let writer = Service::start("writer", &cluster, &[(WRITE, "1:10")]);
     let reader = Service::start("reader", &cluster, &[]);
     for service in [&writer, &reader] {
-        service.ready_until("the missing topic is reported", |ready| {
-            ready.to_string().contains("`orders` does not exist")
-        });
+        service.ready_until("the topic is missing", |ready| ready.to_string().contains("`orders` does not exist"));
     }
     assert!(!admin::topics(&cluster).contains(&"orders".to_owned()), "a metadata request has not created the topic");
     admin::create(&cluster, "orders", 1, &[]);

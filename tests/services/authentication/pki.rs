@@ -21,11 +21,8 @@ impl Authority {
             (parameters, key)
         });
         Self {
-            root: root.self_signed(&root_key).expect("the certificate can be signed").pem(),
-            intermediate: intermediate
-                .signed_by(&key, &Issuer::new(root, root_key))
-                .expect("the certificate can be signed")
-                .pem(),
+            root: root.self_signed(&root_key).expect("signing succeeds").pem(),
+            intermediate: intermediate.signed_by(&key, &Issuer::new(root, root_key)).expect("signing succeeds").pem(),
             issuer: Issuer::new(intermediate, key),
         }
     }
@@ -50,7 +47,7 @@ impl Authority {
         let (mut parameters, key) = subject(name);
         parameters.not_after = date_time_ymd(expires, 1, 1);
         (
-            parameters.signed_by(&key, &self.issuer).expect("the certificate can be signed").pem() + &self.intermediate,
+            parameters.signed_by(&key, &self.issuer).expect("signing succeeds").pem() + &self.intermediate,
             key.serialize_pem(),
         )
     }

@@ -38,11 +38,11 @@ fn build_on_disk() -> PathBuf {
 }
 
 pub(crate) fn state_on_disk_survives_kills_and_corruption_on_apache_kafka() {
-    run_kill_loop(on_disk(), &Kafka::shared_exclusively(SharedCluster::Single));
+    kill_loop(on_disk(), &Kafka::shared_exclusively(SharedCluster::Single));
 }
 
 /// Three instances share a state directory. `TOPOLOGY_TEST_KILLS` makes the run longer.
-fn run_kill_loop(project: &Project, cluster: &dyn Servers) {
+fn kill_loop(project: &Project, cluster: &dyn Servers) {
     let kills = number("TOPOLOGY_TEST_KILLS", 4);
     project.apply(cluster);
     let hours = 2 * i64::try_from(kills).expect("the count fits");

@@ -52,16 +52,11 @@ fn send(producer: &BaseProducer, (topic, partition): (&str, i32), (key, value): 
     producer.flush(WRITE_TIMEOUT).expect("the record is written");
 }
 
-/// Waits until a topic starts with these values. `before_poll` runs before each check.
+/// Waits until a topic starts with these values. `on_poll` runs before each check.
 #[track_caller]
-fn expect_values(
-    cluster: &Cluster,
-    (topic, expected): (&str, &[i64]),
-    service: &Service,
-    mut before_poll: impl FnMut(),
-) {
+fn expect_values(cluster: &Cluster, (topic, expected): (&str, &[i64]), service: &Service, mut on_poll: impl FnMut()) {
     poll::until(&format!("`{topic}` has {expected:?}"), 90, || {
-        before_poll();
+        on_poll();
         let records = admin::committed_messages(cluster, topic);
         let long = |bytes: &[u8]| i64::from_be_bytes(bytes.try_into().expect("the value has eight bytes"));
         let found: Vec<i64> = records.iter().filter_map(|record| record.payload().map(long)).collect();

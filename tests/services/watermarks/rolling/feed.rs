@@ -85,11 +85,7 @@ impl Feed {
     /// Ends the input with an order that closes every window. Returns all records, once they are acknowledged.
     pub(super) fn finish(mut self) -> Input {
         self.control.is_stopped.store(true, Ordering::SeqCst);
-        self.thread
-            .take()
-            .expect("the thread has not been joined")
-            .join()
-            .expect("the producers have written every record")
+        self.thread.take().expect("the thread is running").join().expect("the producers have written every record")
     }
 }
 
