@@ -1,14 +1,14 @@
-//! The console in a browser: in light and dark, on a phone, without JavaScript, and while the system has problems.
+//! The console in a browser: in light and dark mode, on a phone, without JavaScript, and while the system is degraded.
 
-mod trouble;
+mod degraded;
 
 use serde_json::json;
 use topology_tests::browser::{Browser, package};
 use topology_tests::console::Console;
 use topology_tests::poll;
 
-pub(crate) use self::trouble::the_console_explains_a_system_in_trouble;
-use crate::audit::nothing_is_lost;
+pub(crate) use self::degraded::the_console_diagnoses_a_degraded_system;
+use crate::audit::assert_no_order_is_lost;
 use crate::scenario::Scenario;
 
 /// The pages that every system has.
@@ -27,7 +27,7 @@ const COMMON_PAGES: [&str; 12] = [
     "/cost",
 ];
 
-/// One page of every other kind, for the shop.
+/// One page of each remaining kind, with the names of the shop.
 const SHOP_PAGES: [&str; 17] = [
     "/search?q=order",
     "/topics?search=order",
@@ -51,11 +51,12 @@ const SHOP_PAGES: [&str; 17] = [
 /// The pages that only a console with `--allow-writes` has.
 const ACTION_PAGES: [&str; 2] = ["/topics/orders/produce", "/actions/move?name=billing&to=earliest"];
 
-/// The accessibility violations of a page.
+/// A script that lists the accessibility violations of a page.
 const VIOLATIONS: &str = "axe.run({ resultTypes: ['violations'] }).then(({ violations }) =>
   violations.flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => [id, ...target, failureSummary].join(': '))))";
 
-/// Counts the elements of a diagram that are replaced, and those that are updated. A lag that comes and goes is only text.
+/// A script that counts the mutations of a diagram: `drawn` for replaced elements, and `changed` for updates in place.
+/// A lag label that appears or disappears changes only text.
 const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
   const draws = ({ addedNodes, removedNodes }) => [...addedNodes, ...removedNodes].some((node) => node instanceof Element);
   new MutationObserver((records) => records.forEach((record) => seen[draws(record) ? 'drawn' : 'changed']++))
@@ -63,21 +64,24 @@ const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
 
 pub(crate) fn the_console_works_in_a_browser(scenario: &mut Scenario) {
     // The pages need payments to show.
-    nothing_is_lost(scenario);
+    assert_no_order_is_lost(scenario);
     let (console, mut browser) = (&address(scenario), Browser::start());
     let pages = [&COMMON_PAGES[..], &SHOP_PAGES, &ACTION_PAGES].concat();
-    are_sound(&mut browser, console, &pages, |browser| [violations(browser, "dark"), on_a_phone(browser)].concat());
+    assert_pages_pass(&mut browser, console, &pages, |browser| {
+        [violations(browser, "dark"), phone_overflow(browser)].concat()
+    });
     the_search_opens_with_a_slash(&mut browser, console);
     the_graph_fits_and_zooms(&mut browser, console);
-    an_order_and_the_readers_of_payments_are_three_clicks_away(&mut browser, console);
-    figures_change_without_a_new_picture(&mut browser, console);
+    an_order_and_the_acls_of_a_topic_are_three_clicks_away(&mut browser, console);
+    metrics_update_without_redrawing_the_graph(&mut browser, console);
     a_tail_survives_a_pause_and_reports_an_interruption(&mut browser, console);
-    works_without_its_script(&mut browser, console);
-    restarts_what_somebody_confirms(&mut browser, console);
+    works_without_javascript(&mut browser, console);
+    restarts_a_service_after_confirmation(&mut browser, console);
 }
 
-/// The pages over another cluster, whose overview says this of its controller. Colours and widths do not depend on the cluster.
-pub(crate) fn the_console_shows_it(scenario: &mut Scenario, controller: &str) {
+/// Checks the pages on another kind of cluster, whose overview describes the controller as `controller`. Dark mode and
+/// phone widths are skipped, because they do not depend on the cluster.
+pub(crate) fn the_console_shows_the_cluster(scenario: &mut Scenario, controller: &str) {
     let console = address(scenario);
     poll::until("the overview names the controller", 30, || {
         let page = ureq::get(&console).call().and_then(|mut page| page.body_mut().read_to_string());
@@ -85,15 +89,15 @@ pub(crate) fn the_console_shows_it(scenario: &mut Scenario, controller: &str) {
         if page.contains(&format!("<dt>Controller</dt><dd>{controller} ")) { Ok(()) } else { Err(page) }
     });
     let pages = [&COMMON_PAGES[..], &["/topics/orders", "/topics/orders/config", "/groups/shop-billing"]].concat();
-    are_sound(&mut Browser::start(), &console, &pages, |_| Vec::new());
+    assert_pages_pass(&mut Browser::start(), &console, &pages, |_| Vec::new());
 }
 
-/// The pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.
+/// Checks the pages of the bank, in which `eve` has had the balances 0, 500, 380 and 500.
 pub(crate) fn the_console_shows_the_bank(bank: &mut Scenario) {
     let (console, mut browser) = (Console::start(&bank.shop(), &[], &[]), Browser::start());
     let entity = "/services/account?tab=events&id=eve";
     let pages = [&COMMON_PAGES[..], &["/topics/account-events", "/services/account", entity]].concat();
-    are_sound(&mut browser, &console.address, &pages, |_| Vec::new());
+    assert_pages_pass(&mut browser, &console.address, &pages, |_| Vec::new());
     let balances = browser.evaluate(
         "[...document.querySelectorAll('.entity-state')].map((state) => Number(state.innerText.match(/balance\\D*(\\d+)/)[1]))",
     );
@@ -103,7 +107,7 @@ pub(crate) fn the_console_shows_the_bank(bank: &mut Scenario) {
     assert_eq!(browser.evaluate("document.querySelector('.heading .badge').innerText"), "Unknown");
 }
 
-/// Clicks the first element that matches a selector, once there is one.
+/// Waits for an element that matches `selector`, and clicks it.
 #[track_caller]
 fn click(browser: &mut Browser, selector: &str) {
     let element = format!("document.querySelector({})", json!(selector));
@@ -118,23 +122,24 @@ fn wait_for_text(browser: &mut Browser, text: &str) {
 }
 
 fn address(scenario: &mut Scenario) -> String {
-    let status =
-        scenario.status_until("the console has verdicts", 60, |status| status["groups"][0]["verdict"].is_string());
-    status["endpoints"]["console"].as_str().expect("it is a text").to_owned()
+    let status = scenario.status_until("the console has computed the consumer status", 60, |status| {
+        status["groups"][0]["verdict"].is_string()
+    });
+    status["endpoints"]["console"].as_str().expect("the field is a string").to_owned()
 }
 
-/// No page has an accessibility violation, logs an error or loads anything from elsewhere, and `more` finds nothing.
-fn are_sound(browser: &mut Browser, console: &str, pages: &[&str], more: fn(&mut Browser) -> Vec<String>) {
-    let (rules, mut wrong) = (package("axe-core/axe.min.js"), Vec::new());
+/// Asserts that no page violates an accessibility rule, logs an error, loads from elsewhere or fails `extra`.
+fn assert_pages_pass(browser: &mut Browser, console: &str, pages: &[&str], extra: fn(&mut Browser) -> Vec<String>) {
+    let (rules, mut problems) = (package("axe-core/axe.min.js"), Vec::new());
     for page in pages {
         browser.open(&format!("{console}{page}"));
         browser.evaluate(&rules);
-        let found = [violations(browser, "light"), more(browser)].concat();
-        wrong.extend(found.iter().map(|found| format!("{page}: {found}")));
+        let found = [violations(browser, "light"), extra(browser)].concat();
+        problems.extend(found.iter().map(|found| format!("{page}: {found}")));
     }
-    wrong.append(&mut browser.errors);
-    wrong.extend(browser.requests.iter().filter(|address| !is_own(console, address)).cloned());
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    problems.append(&mut browser.errors);
+    problems.extend(browser.requests.iter().filter(|address| !is_same_origin(console, address)).cloned());
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
 fn violations(browser: &mut Browser, scheme: &str) -> Vec<String> {
@@ -143,7 +148,7 @@ fn violations(browser: &mut Browser, scheme: &str) -> Vec<String> {
     browser.evaluate(VIOLATIONS).as_array().into_iter().flatten().map(|found| format!("{scheme}: {found}")).collect()
 }
 
-fn on_a_phone(browser: &mut Browser) -> Vec<String> {
+fn phone_overflow(browser: &mut Browser) -> Vec<String> {
     let phone = json!({ "width": 360, "height": 740, "deviceScaleFactor": 1, "mobile": true });
     browser.call("Emulation.setDeviceMetricsOverride", &phone);
     let width = browser.evaluate("document.documentElement.scrollWidth");
@@ -151,7 +156,7 @@ fn on_a_phone(browser: &mut Browser) -> Vec<String> {
     (width != 360).then(|| format!("{width} wide on a phone with 360")).into_iter().collect()
 }
 
-fn is_own(console: &str, address: &str) -> bool {
+fn is_same_origin(console: &str, address: &str) -> bool {
     address.starts_with(console) || address.starts_with("data:")
 }
 
@@ -178,9 +183,10 @@ fn the_graph_fits_and_zooms(browser: &mut Browser, console: &str) {
     browser.wait_until(&format!("!{overflows}"));
 }
 
-fn an_order_and_the_readers_of_payments_are_three_clicks_away(browser: &mut Browser, console: &str) {
+fn an_order_and_the_acls_of_a_topic_are_three_clicks_away(browser: &mut Browser, console: &str) {
     let records = ureq::get(format!("{console}/api/topics/payments/records?from=earliest")).call();
-    let records: serde_json::Value = records.and_then(|mut page| page.body_mut().read_json()).expect("it is JSON");
+    let records: serde_json::Value =
+        records.and_then(|mut page| page.body_mut().read_json()).expect("the response is JSON");
     let order = records["records"][0]["key"].as_str().expect("an order was paid");
     browser.open(console);
     click(browser, "#search input");
@@ -198,13 +204,13 @@ fn an_order_and_the_readers_of_payments_are_three_clicks_away(browser: &mut Brow
     wait_for_text(browser, "billing");
 }
 
-fn figures_change_without_a_new_picture(browser: &mut Browser, console: &str) {
+fn metrics_update_without_redrawing_the_graph(browser: &mut Browser, console: &str) {
     browser.open(&format!("{console}/graph"));
     browser.evaluate(OBSERVE);
-    poll::until("a figure changes, and nothing is drawn for it", 60, || {
+    poll::until("a metric changes without a redraw", 60, || {
         let seen = browser.evaluate("seen");
         if seen["drawn"] != 0 {
-            // An arrow gets its figures when they are known, and those are drawn once.
+            // The labels of an edge are drawn once, when its metrics first become known. Count again from here.
             browser.evaluate("seen.drawn = seen.changed = 0");
         }
         if seen["drawn"] == 0 && seen["changed"] != 0 { Ok(()) } else { Err(seen.to_string()) }
@@ -229,7 +235,7 @@ fn a_tail_survives_a_pause_and_reports_an_interruption(browser: &mut Browser, co
     }
 }
 
-fn works_without_its_script(browser: &mut Browser, console: &str) {
+fn works_without_javascript(browser: &mut Browser, console: &str) {
     browser.call("Emulation.setScriptExecutionDisabled", &json!({ "value": true }));
     browser.open(&format!("{console}/graph"));
     browser.wait_until("document.querySelectorAll('.picture [data-node]').length > 5");
@@ -240,8 +246,8 @@ fn works_without_its_script(browser: &mut Browser, console: &str) {
     browser.wait_until("document.querySelectorAll('main tbody tr').length === 1");
 }
 
-/// Still without the script: a form is all that it takes.
-fn restarts_what_somebody_confirms(browser: &mut Browser, console: &str) {
+/// JavaScript is still disabled: the action needs only an HTML form.
+fn restarts_a_service_after_confirmation(browser: &mut Browser, console: &str) {
     browser.open(&format!("{console}/services"));
     browser.evaluate("document.querySelector('[aria-label=\"Restart report\"]').click()");
     wait_for_text(browser, "would restart report");

@@ -1,5 +1,5 @@
-//! Tests in the manifest, as `topology test` runs them, and those of services in Rust. They need no cluster, but the services
-//! as they are built here.
+//! The tests in the manifest, which `topology test` runs, and the Rust tests of the services. They need no cluster, but
+//! are in this suite because it already builds the services.
 
 use std::process::Command;
 
@@ -8,8 +8,8 @@ use topology_tests::project::edit;
 
 use crate::scenario::Scenario;
 
-/// A processor with dead letters, and a test whose records are one of each kind.
-const LETTERS: &str = "\
+/// Adds dead-lettering to the processor `revenue`, with tests for an invalid record and a late one.
+const DEAD_LETTERS: &str = "\
 doc: Turns paid orders into payments.
     on_error: { then: dead_letter }
     tests:
@@ -34,7 +34,7 @@ doc: Turns paid orders into payments.
         dead_letters: [{ in: orders, key: o4, error: too late for the windows of stage `habits` }]
 ";
 
-/// Keys with a schema, and windows that give up what comes too late.
+/// Stages with a key schema, and a window that dead-letters late records.
 const HABITS: &str = "\
 out:    { from: payment, sink: payments }
       buyers: { from: orders, into: buyer, key_by: { customer: customer, is_large: amount > 100.0 } }
@@ -45,15 +45,15 @@ out:    { from: payment, sink: payments }
 const BUYER: &str = r#"{"type": "record", "name": "Buyer", "namespace": "shop",
   "fields": [{"name": "customer", "type": "string"}, {"name": "is_large", "type": "boolean"}]}"#;
 
-/// What comes too late for a minute goes somewhere else.
+/// Stages that send the late records of the one-minute window to another topic.
 const LATE: &str = "\
 revenue:   { from: minutes, sink: revenue-per-minute }
       late:      { late: minutes }
       late-out:  { from: late, sink: late-payments }
 ";
 
-/// What customers have paid is multiplied, and divided out again when a payment is another one. A test that fails shows who they
-/// were.
+/// Stages that multiply each customer's payments, and divide by the old amount when a payment is updated. The `peek`
+/// logs each customer, which the output of a failed test shows.
 const PRODUCTS: &str = "\
 orders:    { source: orders }
       rows:      { table: payments }
@@ -66,7 +66,7 @@ orders:    { source: orders }
       products-out: { from: products, sink: products }
 ";
 
-/// A payment that comes twice.
+/// A test that updates a payment after a crash.
 const CORRECTED: &str = "\
 a payment that is corrected counts once:
         given:
@@ -78,46 +78,46 @@ a payment that is corrected counts once:
       word counts ignore case:
 ";
 
-/// Everything from the first test on: what comes before depends on what was built already.
-fn verdicts(outcome: &Outcome) -> String {
-    let is_verdict = |line: &&str| line.trim_start().starts_with("Passed ") || line.trim_start().starts_with("Failed ");
-    let lines = outcome.stderr.lines().skip_while(|line| !is_verdict(line));
+/// The output from the first test result on. Earlier lines depend on what was already built.
+fn test_results(outcome: &Outcome) -> String {
+    let is_result = |line: &&str| line.trim_start().starts_with("Passed ") || line.trim_start().starts_with("Failed ");
+    let lines = outcome.stderr.lines().skip_while(|line| !is_result(line));
     let lines: Vec<&str> = lines.collect();
     assert!(!lines.is_empty(), "no test was run: {}", outcome.transcript());
     format!("exit code: {}\n{}\n", outcome.code, lines.join("\n"))
 }
 
-pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(scenario: &mut Scenario) {
+pub(crate) fn manifest_tests_pass_or_show_the_actual_output(scenario: &mut Scenario) {
     let manifest = scenario.shop().join("topology.yaml");
-    let written = std::fs::read_to_string(&manifest).expect("the manifest can be read");
-    edit(&manifest, "doc: Turns paid orders into payments.\n", LETTERS);
+    let original = std::fs::read_to_string(&manifest).expect("the manifest can be read");
+    edit(&manifest, "doc: Turns paid orders into payments.\n", DEAD_LETTERS);
     edit(
         &manifest,
         "topics:\n",
         "topics:\n  late-payments: { key: string, value: payment }\n  products: { key: string, value: long }\n",
     );
-    std::fs::write(scenario.shop().join("schemas/buyer.avsc"), BUYER).expect("the folder is writable");
+    std::fs::write(scenario.shop().join("schemas/buyer.avsc"), BUYER).expect("the directory is writable");
     edit(&manifest, "schemas:\n", "schemas:\n  buyer: schemas/buyer.avsc\n");
     edit(&manifest, "topics:\n", "topics:\n  habits: { key: buyer, value: long }\n");
     edit(&manifest, "out:    { from: payment, sink: payments }\n", HABITS);
     edit(&manifest, "revenue:   { from: minutes, sink: revenue-per-minute }\n", LATE);
     edit(&manifest, "orders:    { source: orders }\n", PRODUCTS);
     edit(&manifest, "word counts ignore case:\n", CORRECTED);
-    let left_out = "revenue-per-minute: []";
+    let no_revenue = "revenue-per-minute: []";
     let late = "{ revenue-per-minute: [], late-payments: [{ key: EU, value: { order_id: o1 } }] }";
-    edit(&manifest, &format!("expect:\n          {left_out}"), &format!("expect: {late}"));
-    insta::assert_snapshot!("passing_tests", verdicts(&scenario.run(&["test"])));
+    edit(&manifest, &format!("expect:\n          {no_revenue}"), &format!("expect: {late}"));
+    insta::assert_snapshot!("passing_tests", test_results(&scenario.run(&["test"])));
 
     edit(&manifest, "total: 20, payments: 2", "total: 21, payments: 2");
     edit(&manifest, "revenue-per-minute: []", "revenue-per-minute: [{ key: US, value: { total: 1 } }]");
     edit(&manifest, "tea: 2, and: 1, coffee: null", "tea: 3, and: 1, coffee: 1");
     edit(&manifest, "dead_letters: [{ in: orders, key: o1, error: it is null }]", "dead_letters: []");
-    insta::assert_snapshot!("failing_tests", verdicts(&scenario.run(&["test"])));
-    std::fs::write(&manifest, written).expect("the manifest can be written");
+    insta::assert_snapshot!("failing_tests", test_results(&scenario.run(&["test"])));
+    std::fs::write(&manifest, original).expect("the manifest can be written");
     scenario.run(&["generate"]).expect_code(0);
 }
 
-pub(crate) fn tests_of_services_pass(scenario: &mut Scenario) {
+pub(crate) fn service_unit_tests_pass(scenario: &mut Scenario) {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["test", "--package", "billing", "--package", "board", "--package", "checkout"]);
     cargo.args(["--package", topology_tests::project::FEATURES_PACKAGE]);

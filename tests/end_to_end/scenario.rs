@@ -1,4 +1,4 @@
-//! What the test cases share: the copy of the shop, and the `up` that runs it.
+//! The state that the tests of a scenario share: a copy of an example, and the `topology up` process that runs it.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -10,96 +10,95 @@ use topology_tests::binary::{self, Outcome};
 use topology_tests::up::Up;
 use topology_tests::{poll, project};
 
-/// How long a cold build of the services and the start of the cluster may take, in seconds.
-pub(crate) const COLD: u64 = 900;
+/// The timeout, in seconds, for a cold build of the services and the start of the cluster.
+pub(crate) const COLD_START_SECONDS: u64 = 900;
 
-/// The directory of every scenario about the shop. A build in another directory would first clean the shop's packages.
+/// The directory that all shop scenarios share. A build in another directory would first clean the shop's packages.
 pub(crate) const SHOP: &str = "live-shop";
 
-/// The directory of every scenario about the parcel service, for the same reason.
+/// The directory that all `parcels` scenarios share, for the same reason as [`SHOP`].
 pub(crate) const PARCELS: &str = "live-parcels";
 
 const WITH_CONSOLE: (&str, &str) = ("TOPOLOGY_NO_CONSOLE", "no");
 
-/// The state of the scenario.
+/// A project and its running system. The default is the shop, which is copied and started on first use.
 #[derive(Debug, Default)]
 pub(crate) struct Scenario {
     shop: Option<PathBuf>,
     up: Option<Up>,
     parcels: Option<Box<Scenario>>,
-    /// The variables of its `up`.
+    /// The environment variables of `up`.
     environment: Vec<(&'static str, &'static str)>,
 }
 
 impl Scenario {
-    /// A scenario of its own, about a system that runs.
-    pub(crate) fn of(shop: PathBuf, up: Up) -> Self {
+    /// A scenario for a system that is already running.
+    pub(crate) fn new(shop: PathBuf, up: Up) -> Self {
         Self { shop: Some(shop), up: Some(up), ..Self::default() }
     }
 
-    /// A scenario whose shop takes fewer orders than by default. Every order costs CPU time, and every audit reads it again.
+    /// A shop with a lower order rate than the default. Every order costs CPU time, and every audit reads it again.
     pub(crate) fn with_few_orders() -> Self {
         Self { environment: vec![("ORDERS_PER_SECOND", "3")], ..Self::default() }
     }
 
-    /// The copy of the shop; made on first use.
+    /// The project directory. The shop is copied on first use.
     pub(crate) fn shop(&mut self) -> PathBuf {
         self.shop.get_or_insert_with(|| project::shop(SHOP)).clone()
     }
 
-    /// The running system; started if a test case runs alone or an earlier one stopped it.
+    /// The running system. It is started here if the test runs alone, or if an earlier test has stopped it.
     pub(crate) fn up(&mut self) -> &mut Up {
         let shop = self.shop();
-        // It has a console, until a test case runs `up` again.
+        // The console runs until a test runs `up` again, which disables it.
         let environment = [&self.environment[..], &[WITH_CONSOLE]].concat();
-        self.up.get_or_insert_with(|| ready(Up::start_with(&shop, &["--allow-writes"], &environment)))
+        self.up.get_or_insert_with(|| wait_ready(Up::start_with(&shop, &["--allow-writes"], &environment)))
     }
 
-    /// The running system, which the test case stops itself.
+    /// Takes the running system out of the scenario, so that the test can stop it.
     pub(crate) fn take_up(&mut self) -> Up {
         self.up();
-        self.up.take().expect("it runs")
+        self.up.take().expect("the system is running")
     }
 
-    /// Makes a system that a test case started the one that runs.
+    /// Hands a system that a test has started to the scenario.
     pub(crate) fn put_up(&mut self, up: Up) {
         self.up = Some(up);
     }
 
-    /// The scenario of the parcel service, whose system runs; started on first use.
+    /// The scenario of the `parcels` example, which is started on first use.
     pub(crate) fn parcels(&mut self) -> &mut Scenario {
         self.parcels.get_or_insert_with(|| {
             let folder = project::example("parcels", PARCELS);
-            let up = started(&folder, &[]);
-            Box::new(Self::of(folder, up))
+            let up = start_up(&folder, &[]);
+            Box::new(Self::new(folder, up))
         })
     }
 
-    /// Runs a command on the shop.
-    pub(crate) fn run(&mut self, words: &[&str]) -> Outcome {
+    /// Runs a command in the project directory.
+    pub(crate) fn run(&mut self, arguments: &[&str]) -> Outcome {
         let shop = self.shop();
         let target = binary::target();
-        binary::run_with(&shop, words, &[("CARGO_TARGET_DIR", &target), ("TOPOLOGY_ANY_PORT", "1")])
+        binary::run_with(&shop, arguments, &[("CARGO_TARGET_DIR", &target), ("TOPOLOGY_ANY_PORT", "1")])
     }
 
-    /// Runs a command on the shop that builds the services, and interrupts it as Ctrl-C does as soon as that is done. Gives what it has said
-    /// since.
-    pub(crate) fn interrupt(&mut self, words: &[&str]) -> String {
+    /// Runs a command that builds the services, and sends SIGINT after the build. Returns its stderr from then on.
+    pub(crate) fn interrupt(&mut self, arguments: &[&str]) -> String {
         let mut command = binary::command();
-        command.args(words).current_dir(self.shop()).env("CARGO_TARGET_DIR", binary::target());
+        command.args(arguments).current_dir(self.shop()).env("CARGO_TARGET_DIR", binary::target());
         let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the binary starts");
-        let mut lines = BufReader::new(child.stderr.take().expect("it is piped")).lines();
-        while !lines.next().expect("it builds").expect("it is text").contains("Built") {}
-        let status = poll::until("the command ends", 60, || {
-            // What comes before it listens is lost.
+        let mut lines = BufReader::new(child.stderr.take().expect("stderr is piped")).lines();
+        while !lines.next().expect("the command reports its build").expect("the bytes are UTF-8").contains("Built") {}
+        let status = poll::until("the command exits", 60, || {
+            // Repeat the signal, because one that arrives before the command handles signals is lost.
             send(child.id(), Signal::INT);
-            child.try_wait().expect("it can be waited for").ok_or_else(|| "it runs".to_owned())
+            child.try_wait().expect("the process can be waited for").ok_or_else(|| "it runs".to_owned())
         });
         assert_eq!(status.code(), Some(3));
-        lines.map(|line| line.expect("it is text") + "\n").collect()
+        lines.map(|line| line.expect("the bytes are UTF-8") + "\n").collect()
     }
 
-    /// What `status --format json` says, once `is_expected` holds for it.
+    /// Polls `status --format json` until `is_expected` accepts the status, and returns that status.
     pub(crate) fn status_until(&mut self, what: &str, seconds: u64, is_expected: impl Fn(&Value) -> bool) -> Value {
         self.up();
         let shop = self.shop();
@@ -118,10 +117,10 @@ impl Scenario {
     /// The process id of a running process.
     pub(crate) fn pid(&mut self, name: &str) -> u32 {
         let status = self.status_until(&format!("{name} runs"), 60, |status| pid_in(status, name).is_some());
-        pid_in(&status, name).expect("it runs")
+        pid_in(&status, name).expect("the process is running")
     }
 
-    /// Kills a process as nothing but `kill -9` does, and waits until another one is ready in its place.
+    /// Kills a process with SIGKILL, and waits until its replacement is ready.
     pub(crate) fn kill(&mut self, name: &str) {
         let pid = self.pid(name);
         send(pid, Signal::KILL);
@@ -130,33 +129,33 @@ impl Scenario {
         });
     }
 
-    /// Where a process serves HTTP.
+    /// The base URL of a process's HTTP port.
     pub(crate) fn http(&mut self, name: &str) -> String {
         let status = self.status_until(&format!("{name} has a port"), 60, |status| process(status, name).is_some());
-        let ports = &process(&status, name).expect("it is there")["ports"];
+        let ports = &process(&status, name).expect("the status lists the process")["ports"];
         let http = ports.as_array().into_iter().flatten().find(|port| port["label"] == "http");
-        format!("http://127.0.0.1:{}", http.expect("it serves HTTP")["number"])
+        format!("http://127.0.0.1:{}", http.expect("the process serves HTTP")["number"])
     }
 
-    /// Ends whatever still runs.
-    pub(crate) fn end(&mut self) {
+    /// Stops all systems that are still running.
+    pub(crate) fn stop(&mut self) {
         self.up = None;
         self.parcels = None;
     }
 }
 
-/// Starts `up` and waits until it says that everything is ready.
-pub(crate) fn started(folder: &Path, words: &[&str]) -> Up {
-    ready(Up::start(folder, words))
+/// Starts `up`, and waits until it reports that everything is ready.
+pub(crate) fn start_up(folder: &Path, arguments: &[&str]) -> Up {
+    wait_ready(Up::start(folder, arguments))
 }
 
-/// The same with a console, which most test cases do without.
-pub(crate) fn started_with_console(folder: &Path, words: &[&str]) -> Up {
-    ready(Up::start_with(folder, words, &[WITH_CONSOLE]))
+/// Like [`start_up`], with the console, which most tests do not need.
+pub(crate) fn start_up_with_console(folder: &Path, arguments: &[&str]) -> Up {
+    wait_ready(Up::start_with(folder, arguments, &[WITH_CONSOLE]))
 }
 
-fn ready(mut up: Up) -> Up {
-    up.wait_for("in another terminal shows more", 0, COLD);
+fn wait_ready(mut up: Up) -> Up {
+    up.wait_for("in another terminal shows more", 0, COLD_START_SECONDS);
     up
 }
 
@@ -178,21 +177,21 @@ pub(crate) fn phase_in<'a>(status: &'a Value, name: &str) -> &'a str {
     process(status, name).and_then(|process| process["phase"].as_str()).unwrap_or_default()
 }
 
-/// A process and when it began, because process ids are used again.
+/// A process id with the start time of its process, because process ids are reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Identity {
     pid: u32,
-    began: u64,
+    start_time: u64,
 }
 
 impl Identity {
-    /// The process that has this id now; none if none has, or if it has ended and waits to be forgotten.
+    /// The process that now has this id. `None` if there is no such process, or if it is a zombie.
     fn of(pid: u32) -> Option<Self> {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The name, in brackets, may hold anything; fields are counted after it. The state is field 3, the start 22.
+        // The name, in parentheses, may contain any character. Field 3, after it, is the state, and 22 the start time.
         let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
-        let is_over = fields.first().is_none_or(|state| *state == "Z" || *state == "X");
-        (!is_over).then_some(Self { pid, began: fields.get(19)?.parse().ok()? })
+        let is_stopped = fields.first().is_none_or(|state| *state == "Z" || *state == "X");
+        (!is_stopped).then_some(Self { pid, start_time: fields.get(19)?.parse().ok()? })
     }
 
     fn is_alive(self) -> bool {
@@ -200,16 +199,16 @@ impl Identity {
     }
 }
 
-/// Every process in a status that lives now, the supervisor too.
+/// The live processes of a status, including the supervisor.
 pub(crate) fn processes(status: &Value) -> Vec<Identity> {
     let processes = status["processes"].as_array().into_iter().flatten().map(|process| &process["identity"]["pid"]);
     let all = processes.chain([&status["supervisor"]]);
     all.filter_map(|pid| Identity::of(u32::try_from(pid.as_u64()?).ok()?)).collect()
 }
 
-/// Claims that none of these processes lives.
+/// Asserts that none of these processes is alive.
 #[track_caller]
-pub(crate) fn all_gone(processes: &[Identity]) {
+pub(crate) fn assert_all_exited(processes: &[Identity]) {
     let command = |process: &Identity| std::fs::read_to_string(format!("/proc/{}/cmdline", process.pid));
     let alive = processes.iter().filter(|process| process.is_alive());
     let alive: Vec<String> = alive.map(|process| format!("{process:?} {:?}", command(process))).collect();
@@ -217,7 +216,7 @@ pub(crate) fn all_gone(processes: &[Identity]) {
 }
 
 pub(crate) fn send(pid: u32, signal: Signal) {
-    kill_process(pid_of(pid).expect("a process id"), signal).expect("the process lives");
+    kill_process(pid_of(pid).expect("a process id"), signal).expect("the process is alive");
 }
 
 fn pid_of(pid: u32) -> Option<Pid> {

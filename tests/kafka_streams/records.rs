@@ -1,20 +1,20 @@
-//! Records that go in and come out, and random ones.
+//! The input and output records of these tests, and a generator of random input.
 
 use std::fmt;
 
 use runtime::Topic;
 use runtime::format::{Nullable, Utf8};
 
-/// Everything is text here, and values may be missing.
-pub(crate) type Texts = Topic<Utf8, Nullable<Utf8>>;
+/// A topic with string keys and nullable string values.
+pub(crate) type StringTopic = Topic<Utf8, Nullable<Utf8>>;
 
-pub(crate) const LEFT: Texts = Topic::new("left");
-pub(crate) const RIGHT: Texts = Topic::new("right");
-pub(crate) const OUT: Texts = Topic::new("out");
+pub(crate) const LEFT: StringTopic = Topic::new("left");
+pub(crate) const RIGHT: StringTopic = Topic::new("right");
+pub(crate) const OUT: StringTopic = Topic::new("out");
 
 /// A record of `left` or `right`.
 #[derive(Clone)]
-pub(crate) struct Given {
+pub(crate) struct InputRecord {
     pub(crate) topic: &'static str,
     pub(crate) key: String,
     pub(crate) value: Option<String>,
@@ -23,41 +23,41 @@ pub(crate) struct Given {
 
 /// A record of `out`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Written {
+pub(crate) struct OutputRecord {
     pub(crate) key: String,
     pub(crate) value: Option<String>,
     pub(crate) time: i64,
 }
 
-impl fmt::Debug for Given {
+impl fmt::Debug for InputRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}={} at {}", self.topic, self.key, self.value.as_deref().unwrap_or("null"), self.time)
     }
 }
 
-impl fmt::Debug for Written {
+impl fmt::Debug for OutputRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}={} at {}", self.key, self.value.as_deref().unwrap_or("null"), self.time)
     }
 }
 
-/// What random records are like.
+/// The parameters of a random input.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Random {
+pub(crate) struct InputSpec {
     pub(crate) topics: &'static [&'static str],
     pub(crate) keys: &'static [&'static str],
-    /// How far a record can lie behind the latest one, in milliseconds.
+    /// The maximum lateness of a record, in milliseconds behind the latest timestamp.
     pub(crate) late: i64,
-    /// How far time goes on between two records.
+    /// The maximum time between two records, in milliseconds, apart from occasional gaps.
     pub(crate) step: i64,
-    /// How many of ten records have no value.
+    /// How many records in ten have a null value.
     pub(crate) nulls: u8,
-    /// How many of them are handled and committed at once, in one run each.
-    pub(crate) together: &'static [usize],
+    /// The numbers of records that are processed and committed together. The flow runs once for each.
+    pub(crate) batch_sizes: &'static [usize],
     pub(crate) value: fn(&mut fastrand::Rng, usize) -> String,
 }
 
-impl Default for Random {
+impl Default for InputSpec {
     fn default() -> Self {
         Self {
             topics: &["left"],
@@ -65,31 +65,31 @@ impl Default for Random {
             late: 15,
             step: 8,
             nulls: 0,
-            together: &[1, 7],
+            batch_sizes: &[1, 7],
             value: letter,
         }
     }
 }
 
-/// Another letter for each of 26 records.
+/// A value that cycles through the 26 letters.
 pub(crate) fn letter(_: &mut fastrand::Rng, number: usize) -> String {
-    char::from(b'a' + u8::try_from(number % 26).expect("it is less than 26")).to_string()
+    char::from(b'a' + u8::try_from(number % 26).expect("the remainder fits")).to_string()
 }
 
-/// A digit.
+/// A random digit.
 pub(crate) fn digit(random: &mut fastrand::Rng, _: usize) -> String {
     random.u8(0..10).to_string()
 }
 
-impl Random {
-    pub(crate) fn records(self, seed: u64) -> Vec<Given> {
+impl InputSpec {
+    pub(crate) fn records(self, seed: u64) -> Vec<InputRecord> {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut now = random.i64(0..30);
         let record = |number| {
-            // Most records come in order, some at the same time, and now and then there is a gap.
+            // Most records are in order, some have the same timestamp, and occasionally there is a gap.
             now += if random.u8(0..12) == 0 { random.i64(0..8 * self.step) } else { random.i64(0..=self.step) };
             let behind = if random.bool() { 0 } else { random.i64(0..=self.late) };
-            Given {
+            InputRecord {
                 topic: self.topics[random.usize(0..self.topics.len())],
                 key: self.keys[random.usize(0..self.keys.len())].to_owned(),
                 value: (random.u8(0..10) >= self.nulls).then(|| (self.value)(&mut random, number)),

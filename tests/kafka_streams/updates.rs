@@ -30,7 +30,7 @@ const RANKS: &str = r#"{"type": "record", "name": "Ranks", "fields": [
     {"name": "low", "type": ["null", "long"], "default": null}, {"name": "high", "type": ["null", "long"], "default": null},
     {"name": "n", "type": "long", "default": 0}, {"name": "top", "type": {"type": "array", "items": "long"}, "default": []}]}"#;
 
-/// A format that state stores cannot hold as it is.
+/// A JSON Schema type, which state stores cannot hold directly.
 const TOTAL: &str = r#"{"$schema": "http://json-schema.org/draft-07/schema#", "title": "Total", "type": "object",
     "properties": {"n": {"type": "integer"}}, "required": ["n"], "additionalProperties": false}"#;
 
@@ -44,14 +44,15 @@ struct Input {
     sales: Vec<(String, i64, i64)>,
     /// The keys and times of the records of `stock` that have a value.
     deliveries: Vec<(String, i64)>,
-    /// The final rows of three tables. A row of `bosses` names another one.
+    /// The final rows of three tables. The value of a row of `bosses` is the key of another row.
     stock: Rows,
     prices: Rows,
     bosses: Rows<String>,
 }
 
-/// Random records, and what they amount to. Sales are out of order by less than the grace of the windows.
-fn draw(seed: u64) -> (Vec<Value>, Input) {
+/// Random records for a manifest test, and the same data as an [`Input`]. Sales are out of order by less than the grace
+/// period of the windows.
+fn random_input(seed: u64) -> (Vec<Value>, Input) {
     let (mut random, mut given, mut input) = (fastrand::Rng::with_seed(seed), Vec::new(), Input::default());
     let mut now = 10;
     for _ in 0..random.usize(5..90) {
@@ -104,10 +105,11 @@ fn processor(name: &str, reorder: impl FnOnce(&mut [String])) -> String {
     reorder(&mut stages);
     let mut text = format!("  {name}:\n    idle: 1m\n    flow:\n      {}\n    tests:\n", stages.join("\n      "));
     for seed in 0..12 {
-        let (given, input) = draw(seed);
+        let (given, input) = random_input(seed);
         let expected = all_queries().map(|query| (format!("{name}-{}", query.result()), (query.batch)(&input)));
         let expect: Rows<Rows<Option<i64>>> = expected.filter(|(_, rows)| !rows.is_empty()).collect();
-        writeln!(text, "      seed {seed}: {}", json!({ "given": given, "expect": expect })).expect("a string grows");
+        writeln!(text, "      seed {seed}: {}", json!({ "given": given, "expect": expect }))
+            .expect("writing to a string succeeds");
     }
     text + &queries::SEQUENCES.replace("NAME", name)
 }
@@ -129,7 +131,7 @@ topics:
     for name in ["listed", "shuffled"] {
         for query in all_queries() {
             writeln!(text, "  {name}-{}: {{ key: string, value: long, cleanup: compact }}", query.result())
-                .expect("a string grows");
+                .expect("writing to a string succeeds");
         }
     }
     let shuffled = processor("shuffled", |stages| fastrand::Rng::with_seed(29).shuffle(stages));
@@ -139,11 +141,11 @@ topics:
 #[test]
 fn flows_over_updates_compile_and_equal_a_batch_computation_in_any_order_of_stages() {
     let folder = binary::repository().join("target/update-semantics");
-    fs::create_dir_all(&folder).expect("the folder is writable");
+    fs::create_dir_all(&folder).expect("the directory is writable");
     for (file, text) in
         [("topology.yaml", manifest().as_str()), ("win.avsc", WINDOW), ("ranks.avsc", RANKS), ("total.json", TOTAL)]
     {
-        fs::write(folder.join(file), text).expect("the folder is writable");
+        fs::write(folder.join(file), text).expect("the directory is writable");
     }
     project::share_dependencies(&folder, project::RuntimeFeatures::Shared);
     let findings = binary::run(&folder, &["lint", "--format", "github"]).expect_code(0).stdout;

@@ -1,4 +1,4 @@
-//! Changes the schema of the state in `tests/fixtures/evolution` under running services, the partition count of its source, and a flow.
+//! Changes the state schema, the partition count and a flow of `tests/fixtures/evolution` while its services run.
 
 pub(crate) mod edits;
 pub(crate) mod partitions;
@@ -11,7 +11,6 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use fastrand::Rng;
-use rdkafka::config::ClientConfig;
 use rdkafka::message::{Message as _, OwnedMessage};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use topology_tests::binary::Outcome;
@@ -20,14 +19,14 @@ use topology_tests::{poll, project};
 
 use crate::admin::{self, Servers};
 use crate::executables::{self, build};
-use crate::fleet::{Fleet, SESSION};
+use crate::fleet::{Fleet, SHORT_SESSION};
 use crate::kills::number;
 use crate::process::Service;
 
 const GROUP: &str = "site-tracker";
 const CHANGELOG: &str = "site-tracker-counts-changelog";
 const HISTORIES: &str = "site-tracker-histories-changelog";
-/// Inserted before the only field, so the old bytes cannot be read as they are.
+/// A field that is inserted before the only existing field, so that the old bytes cannot be read without conversion.
 const OPTIONAL_FIELD: &str = r#"[{"name": "label", "type": "string", "default": "none"}, "#;
 
 /// The fixture with one version of the schema, and the executables of that version.
@@ -38,14 +37,14 @@ fn versions() -> &'static [Version; 2] {
     static BUILT: OnceLock<[Version; 2]> = OnceLock::new();
     BUILT.get_or_init(|| {
         [("old", "["), ("new", OPTIONAL_FIELD)].map(|(name, fields)| {
-            let make = || {
+            let create = || {
                 let Version(folder) = Version::of(name, fields);
                 for (before, after) in edits::REORDERED.iter().filter(|_| name == "new") {
                     project::edit(&folder.join("topology.yaml"), before, after);
                 }
                 build(folder, &["tracker", "counter", "ledger", "ballot"])
             };
-            Version(project::once(&format!("services-evolution-{name}"), make))
+            Version(project::once(&format!("services-evolution-{name}"), create))
         })
     })
 }
@@ -61,8 +60,8 @@ impl Version {
         self.0.join(name)
     }
 
-    fn run(&self, words: &[&str]) -> Outcome {
-        executables::run(&self.0, words)
+    fn run(&self, arguments: &[&str]) -> Outcome {
+        executables::run(&self.0, arguments)
     }
 
     fn apply(&self, cluster: &dyn Servers) {
@@ -82,15 +81,19 @@ impl Version {
     }
 
     fn try_admin(&self, cluster: &dyn Servers, name: &str, arguments: &[&str]) -> (i32, String) {
-        let (mut command, state) = (Command::new(self.program(name)), tempfile::tempdir().expect("it can be created"));
-        let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("it is text"));
-        let mut process =
-            Service::start_command(command.arg("admin").args(arguments), cluster, &[SESSION[0], SESSION[1], state]);
-        (process.wait_end(), process.last_words())
+        let (mut command, state) =
+            (Command::new(self.program(name)), tempfile::tempdir().expect("a temporary directory can be created"));
+        let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("the path is UTF-8"));
+        let mut process = Service::start_command(
+            command.arg("admin").args(arguments),
+            cluster,
+            &[SHORT_SESSION[0], SHORT_SESSION[1], state],
+        );
+        (process.wait_exit(), process.final_output())
     }
 }
 
-/// The visits so far: the visitors of each page.
+/// The visitors of each page so far, and the generator of further visits.
 struct Visits(BTreeMap<String, Vec<u32>>, Rng);
 
 impl Visits {
@@ -105,17 +108,13 @@ impl Visits {
             (format!("page-{}", self.1.u32(..pages)), self.1.u32(..5000))
         };
         let visits = (0..count).map(|_| visit()).collect();
-        self.write_these(cluster, visits);
+        self.write_visits(cluster, visits);
     }
 
-    /// Writes pages, each with a visitor.
-    fn write_these(&mut self, cluster: &dyn Servers, visits: Vec<(String, u32)>) {
-        let mut config = ClientConfig::new();
-        config
-            .set("bootstrap.servers", cluster.servers())
-            .set("partitioner", "murmur2")
-            .set("enable.idempotence", "true");
-        let producer: BaseProducer = config.create().expect("a client can be created");
+    /// Writes visits, each a page and a visitor.
+    fn write_visits(&mut self, cluster: &dyn Servers, visits: Vec<(String, u32)>) {
+        let producer: BaseProducer =
+            admin::client(cluster, &[("partitioner", "murmur2"), ("enable.idempotence", "true")]);
         for (page, visitor) in visits {
             producer
                 .send(BaseRecord::to("visits").key(&page).payload(&visitor.to_string()))
@@ -125,7 +124,7 @@ impl Visits {
         producer.flush(Duration::from_mins(1)).expect("the records are written");
     }
 
-    /// Kills one instance after another while they process visits, and starts each with the program for that kill.
+    /// Kills one instance after another under load. `program` chooses the executable to start after each kill.
     fn write_with_kills(
         &mut self,
         cluster: &dyn Servers,
@@ -134,22 +133,22 @@ impl Visits {
         program: impl Fn(usize) -> PathBuf,
     ) {
         self.write(cluster, 2000);
-        admin::wait_done(cluster, GROUP, "visits");
+        admin::wait_caught_up(cluster, GROUP, "visits");
         for kill in 0..kills {
             fleet.deploy(&program(kill));
-            let progress = || (0..4).map(|partition| admin::end(cluster, "counts", partition)).sum::<i64>();
+            let progress = || (0..4).map(|partition| admin::end_offset(cluster, "counts", partition)).sum::<i64>();
             let before = progress();
             self.write(cluster, 1000);
             poll::until("there are more results", 120, || {
-                if progress() > before { Ok(()) } else { Err(fleet.last_words()) }
+                if progress() > before { Ok(()) } else { Err(fleet.output_tails()) }
             });
             fleet.kill(kill % fleet.count());
             if kill % 2 == 0 {
-                admin::wait_done(cluster, GROUP, "visits");
+                admin::wait_caught_up(cluster, GROUP, "visits");
             }
         }
         self.write(cluster, 2000);
-        self.expect_results(cluster, || fleet.last_words());
+        self.expect_results(cluster, || fleet.output_tails());
     }
 
     /// Waits for the results of `tracker`.
@@ -190,7 +189,7 @@ pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
     old.apply(&kafka);
     let mut fleet = Fleet::start_program(&old.program("tracker"), 3, &kafka);
     visits.write(&kafka, 4000);
-    visits.expect_results(&kafka, || fleet.last_words());
+    visits.expect_results(&kafka, || fleet.output_tails());
     let plan = new.plan(&kafka);
     for stage in ["counts", "histories"] {
         assert!(
@@ -213,7 +212,7 @@ pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
     let version = |kill| if kill % 3 == 2 && kill + 3 < kills { old } else { new }.program("tracker");
     visits.write_with_kills(&kafka, &mut fleet, kills, version);
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
-    let log = fleet.end();
+    let log = fleet.stop();
     assert!(log.contains("converting state that was written with another schema"), "{log}");
     assert!(log.contains("the state has fields that this version does not know"), "{log}");
     assert!(!log.contains("stopped standby replicas"), "{log}");
@@ -224,15 +223,15 @@ pub(crate) fn a_rolling_upgrade_converts_state_on_apache_kafka() {
     assert_eq!(compared.matches(r#""changed":0,"added":0,"removed":0"#).count(), 6, "{compared}");
 }
 
-/// That is the order in the changelog of a release that recorded no schemas, once a later one has started.
-pub(crate) fn values_before_their_schema_are_converted() {
+/// This order arises when a release that records schemas starts on a changelog from a release that recorded none.
+pub(crate) fn values_that_precede_their_schema_are_converted() {
     let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
     old.apply(&first);
     old.apply(&second);
     let fleet = Fleet::start_program(&old.program("tracker"), 1, &first);
     visits.write(&first, 3000);
-    visits.expect_results(&first, || fleet.last_words());
-    fleet.end();
+    visits.expect_results(&first, || fleet.output_tails());
+    fleet.stop();
     let copy = |topic: &str, is_chosen: &dyn Fn(&[u8]) -> bool| {
         let mut records = admin::committed_messages(&first, topic);
         records.retain(|record: &OwnedMessage| is_chosen(record.key().unwrap_or_default()));
@@ -245,9 +244,10 @@ pub(crate) fn values_before_their_schema_are_converted() {
 
     assert!(new.plan(&second).contains("Processor tracker will not start"));
     let state = tempfile::tempdir().expect("a temporary directory can be created");
-    let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("it is text"));
-    let mut refused = Service::start_program(&new.program("tracker"), &second, &[SESSION[0], SESSION[1], state]);
-    let (code, log) = (refused.wait_end(), refused.last_words());
+    let state = ("TOPOLOGY_STATE_DIR", state.path().to_str().expect("the path is UTF-8"));
+    let mut refused =
+        Service::start_program(&new.program("tracker"), &second, &[SHORT_SESSION[0], SHORT_SESSION[1], state]);
+    let (code, log) = (refused.wait_exit(), refused.final_output());
     assert!(code == 1 && log.contains("holds the state of another version of this flow"), "{code}: {log}");
 
     for topic in [CHANGELOG, HISTORIES] {
@@ -257,23 +257,23 @@ pub(crate) fn values_before_their_schema_are_converted() {
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
     for instance in 0..fleet.count() {
         visits.write(&second, 2000);
-        visits.expect_results(&second, || fleet.last_words());
+        visits.expect_results(&second, || fleet.output_tails());
         fleet.restart(instance);
     }
     (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
-    let log = fleet.end();
+    let log = fleet.stop();
     assert!(log.contains("from a standby replica") && !log.contains("stopped standby replicas"), "{log}");
 }
 
-/// The first version that finds chunks of format 1 takes them for its own, and records that for the next.
+/// The first version that finds chunks of format 1 assumes its own schema for them, and records that schema.
 pub(crate) fn chunks_without_a_fingerprint_have_the_initial_schema() {
     let ([old, new], [first, second], mut visits) = (versions(), [cluster(), cluster()], Visits::new());
     old.apply(&first);
     old.apply(&second);
     let fleet = Fleet::start_program(&old.program("tracker"), 1, &first);
     visits.write(&first, 4000);
-    visits.expect_results(&first, || fleet.last_words());
-    fleet.end();
+    visits.expect_results(&first, || fleet.output_tails());
+    fleet.stop();
     let mut chunks = 0;
     for topic in [CHANGELOG, HISTORIES, "site-tracker-visitors-changelog", "counts", "visitors", "checks"] {
         let records = admin::committed_messages(&first, topic).into_iter().filter_map(|record| {
@@ -293,8 +293,8 @@ pub(crate) fn chunks_without_a_fingerprint_have_the_initial_schema() {
         let fleet = Fleet::start_program(&version.program("tracker"), 2, &second);
         (0..fleet.count()).for_each(|instance| fleet.instance(instance).wait_ready());
         visits.write(&second, 1000);
-        visits.expect_results(&second, || fleet.last_words());
-        let log = fleet.end();
+        visits.expect_results(&second, || fleet.output_tails());
+        let log = fleet.stop();
         assert!(!log.contains("stopped standby replicas"), "{log}");
     }
 }
@@ -303,12 +303,12 @@ pub(crate) fn an_aggregate_continues_with_a_new_schema() {
     let ([old, new], cluster) = (versions(), cluster());
     old.apply(&cluster);
     let vote = |version: &Version, votes: &[(&str, i64)]| {
-        let instance = Service::start_program(&version.program("ballot"), &cluster, &SESSION);
+        let instance = Service::start_program(&version.program("ballot"), &cluster, &SHORT_SESSION);
         instance.wait_ready();
         for (key, vote) in votes {
             assert_eq!(instance.post(&format!("/commands?key={key}"), &(*vote).into()).0, 200);
         }
-        instance.end_well();
+        instance.stop();
     };
     vote(old, &[("ada", 3), ("bob", 4)]);
     assert!(new.plan(&cluster).contains("Aggregate ballot will convert its state to the new schema"));

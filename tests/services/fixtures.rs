@@ -1,5 +1,5 @@
-//! The services of these tests, written as generated ones are.
-#![expect(clippy::print_stdout, reason = "a service says to the test what it does")]
+//! The services that this binary can run as, one for each role. They are written as generated services are.
+#![expect(clippy::print_stdout, reason = "services report to the test on stdout")]
 
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
@@ -15,6 +15,7 @@ use runtime::{
     Consumer, Context, FailureTopics, Handler, HandlerError, Message, OnError, Output, Processor, Producer,
     ProducerService, SendError, ServiceInfo, Start, Stream, Then, Topic,
 };
+use tempfile::TempDir;
 use tokio::task::JoinSet;
 
 use crate::{accounts, clusters, commands, counts, outbox, refusals};
@@ -26,10 +27,36 @@ const SCANS: Topic<Utf8, Utf8> = Topic::new("scans").with_max_message_bytes(11_0
 const ARCHIVE: Topic<Utf8, Utf8> = Topic::new("archive").with_max_message_bytes(11_000_000);
 const LARGE: Topic<Nothing, Utf8> = Topic::new("large").with_max_message_bytes(4_000_000);
 
-/// What a writer is told to write: `COUNT:BYTES`, comma-separated.
+/// The variable that tells a writer what to produce: `COUNT:BYTES`, comma-separated.
 pub(crate) const WRITE: &str = "WRITE";
-/// The file that hanging handlers wait for.
-pub(crate) const GATE: &str = "GATE";
+const GATE: &str = "GATE";
+
+/// A file that a test creates to release the handlers that hang or fail until it exists.
+pub(crate) struct Gate {
+    path: String,
+    _folder: TempDir,
+}
+
+impl Gate {
+    pub(crate) fn closed() -> Self {
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
+        Self { path: folder.path().join("open").display().to_string(), _folder: folder }
+    }
+
+    /// The environment variable that gives a service this gate.
+    pub(crate) fn variable(&self) -> (&str, &str) {
+        (GATE, &self.path)
+    }
+
+    pub(crate) fn open(&self) {
+        std::fs::write(&self.path, "").expect("the directory is writable");
+    }
+
+    /// Whether the gate of this service process is open.
+    fn is_open() -> bool {
+        std::env::var(GATE).is_ok_and(|path| Path::new(&path).exists())
+    }
+}
 
 pub(crate) fn run(role: &str) -> ExitCode {
     let info = |name| ServiceInfo { topology: "tests", name };
@@ -61,14 +88,14 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "caller" => accounts::caller(info("caller")),
         "copier" => copier(info("copier")).run(),
         "copier once" => copier(info("copier")).exactly_once().run(),
-        "keeper once" => keeper(info("keeper"), Then::DeadLetter, Some("copiers-dead-letters")).run(),
-        "strict once" => keeper(info("strict"), Then::Stop, None).run(),
+        "keeper once" => strict_copier(info("keeper"), Then::DeadLetter, Some("copiers-dead-letters")).run(),
+        "strict once" => strict_copier(info("strict"), Then::Stop, None).run(),
         "biller" => Consumer::new(info("biller"), "billers").handler(COPIES, Biller).sink(INVOICES).run(),
         "biller once" => {
             Consumer::new(info("biller"), "billers-once").exactly_once().handler(COPIES, Biller).sink(INVOICES).run()
         }
         "patient once" => {
-            Consumer::new(info("patient"), "patient").exactly_once().handler(ORDERS, Patient).sink(COPIES).run()
+            Consumer::new(info("patient"), "patient").exactly_once().handler(ORDERS, WaitingCopier).sink(COPIES).run()
         }
         "scribe" => refusals::scribe(info("scribe")),
         "blocker" => ProducerService::new(info("blocker")).topic(ORDERS).run(async |producer, _| {
@@ -101,13 +128,14 @@ pub(crate) fn run(role: &str) -> ExitCode {
     }
 }
 
+/// Copies `orders` to `copies`, and skips records that fail.
 fn copier(info: ServiceInfo) -> Processor {
     let on_error = OnError { then: Then::Skip, ..OnError::default() };
     Processor::new(info, "copiers").on_error(on_error).source(ORDERS, copy).sink(COPIES)
 }
 
-/// Copies too, and skips nothing.
-fn keeper(info: ServiceInfo, then: Then, dead_letters: Option<&'static str>) -> Processor {
+/// An exactly-once copier that dead-letters a failed record or stops at it, instead of skipping it.
+fn strict_copier(info: ServiceInfo, then: Then, dead_letters: Option<&'static str>) -> Processor {
     let topics = FailureTopics { dead_letters, ..FailureTopics::default() };
     copier(info).exactly_once().on_error(OnError { then, ..OnError::default() }).failure_topics(topics)
 }
@@ -122,10 +150,10 @@ impl Handler<Nothing, Utf8> for Biller {
     }
 }
 
-/// Copies what it handles, which may take long.
-struct Patient;
+/// Copies each record, and hangs at some records as [`handle`] does.
+struct WaitingCopier;
 
-impl Handler<Nothing, Utf8> for Patient {
+impl Handler<Nothing, Utf8> for WaitingCopier {
     async fn handle(
         &self,
         message: Message<(), String>,
@@ -137,33 +165,34 @@ impl Handler<Nothing, Utf8> for Patient {
     }
 }
 
-/// Writes an invoice for each order that it does not refuse.
+/// Writes an invoice for each order that does not fail.
 struct Billing;
 
 impl Handler<Nothing, Utf8> for Billing {
     async fn handle(&self, order: Message<(), String>, _: &Context, output: &mut Output) -> Result<(), HandlerError> {
-        // A try that fails leaves none.
+        // The invoice of a failed attempt must be discarded.
         output.send(&INVOICES, &(), &order.value)?;
-        refuse(&order.value)
+        fail_on_request(&order.value)
     }
 }
 
-/// Needs longer for a record than it takes to write many.
+/// Handles records much more slowly than the test writes them.
 async fn handle_slowly(_: Message<(), String>, _: Context) -> Result<(), HandlerError> {
     tokio::time::sleep(Duration::from_millis(20)).await;
     Ok(())
 }
 
+/// An at-least-once consumer with two retry topics and a dead-letter topic.
 fn fragile(info: ServiceInfo, backoff_max: Duration) -> Consumer {
     const TOPICS: FailureTopics = FailureTopics {
         retry: &[("fragile-retry", Duration::ZERO), ("fragile-retry-1s", Duration::from_secs(1))],
         dead_letters: Some("fragile-dead-letters"),
     };
     let on_error = OnError { retries: 1, backoff_min: Duration::from_millis(10), backoff_max, then: Then::DeadLetter };
-    Consumer::new(info, "fragile").on_error(on_error).failure_topics(TOPICS).topic(ORDERS, handle_if_possible)
+    Consumer::new(info, "fragile").on_error(on_error).failure_topics(TOPICS).topic(ORDERS, handle_or_fail)
 }
 
-/// Writes in transactions, also what it sets aside.
+/// An exactly-once consumer, whose retry and dead-letter records are transactional too.
 fn billing(info: ServiceInfo) -> Consumer {
     const TOPICS: FailureTopics = FailureTopics {
         retry: &[("billing-retry", Duration::ZERO), ("billing-retry-1s", Duration::from_secs(1))],
@@ -175,42 +204,40 @@ fn billing(info: ServiceInfo) -> Consumer {
     consumer.handler(ORDERS, Billing).sink(INVOICES)
 }
 
-/// Gives a record up within milliseconds, and has many in work.
+/// A consumer with many records in flight, which dead-letters a record within milliseconds.
 fn hasty(info: ServiceInfo) -> Consumer {
     const TOPICS: FailureTopics = FailureTopics { retry: &[], dead_letters: Some("fragile-dead-letters") };
     let backoff = Duration::from_millis(10);
     let on_error = OnError { retries: 1, backoff_min: backoff, backoff_max: backoff, then: Then::DeadLetter };
-    let most = const { NonZeroUsize::new(16).unwrap() };
-    let consumer = Consumer::new(info, "hasty").on_error(on_error).failure_topics(TOPICS).concurrency(most);
-    consumer.topic(ORDERS, handle_if_possible)
+    let concurrency = const { NonZeroUsize::new(16).unwrap() };
+    let consumer = Consumer::new(info, "hasty").on_error(on_error).failure_topics(TOPICS).concurrency(concurrency);
+    consumer.topic(ORDERS, handle_or_fail)
 }
 
-/// Handles records that do not ask to be refused.
-async fn handle_if_possible(message: Message<(), String>, context: Context) -> Result<(), HandlerError> {
-    refuse(&message.value)?;
+/// Handles a record, unless its value requests a failure.
+async fn handle_or_fail(message: Message<(), String>, context: Context) -> Result<(), HandlerError> {
+    fail_on_request(&message.value)?;
     handle(message, context).await
 }
 
-/// Refuses records that ask for it.
-fn refuse(value: &str) -> Result<(), HandlerError> {
-    let is_open = || std::env::var(GATE).is_ok_and(|gate| Path::new(&gate).exists());
+/// Fails as the value requests: always, at random, or until the gate is open.
+fn fail_on_request(value: &str) -> Result<(), HandlerError> {
     match value {
         value if value.starts_with("reject") => Err(HandlerError::reject("no")),
         value if value.starts_with("moody") && fastrand::bool() => Err(HandlerError::reject("not today")),
         "panic" => panic!("boom"),
         value if value.starts_with("shaky") && fastrand::bool() => Err(HandlerError::retry("not this time")),
-        "when open" if !is_open() => Err(HandlerError::retry("not yet")),
+        "when open" if !Gate::is_open() => Err(HandlerError::retry("not yet")),
         _ => Ok(()),
     }
 }
 
-/// Tells what it handles. Some records hang until the gate is open: `wait` politely, `block` with their thread.
+/// Prints each record. Until the gate is open, `wait` hangs asynchronously, and `block` blocks its thread.
 async fn handle(message: Message<(), String>, _: Context) -> Result<(), HandlerError> {
-    let is_open = || std::env::var(GATE).is_ok_and(|gate| Path::new(&gate).exists());
-    while message.value == "wait" && !is_open() {
+    while message.value == "wait" && !Gate::is_open() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    while message.value == "block" && !is_open() {
+    while message.value == "block" && !Gate::is_open() {
         std::thread::sleep(Duration::from_millis(10));
     }
     let headers: Vec<String> = message.headers.iter().map(|(name, value)| format!("{name}={value:?}")).collect();
@@ -222,7 +249,7 @@ fn copy(message: &Message<(), String>, output: &mut Output) -> Result<(), Handle
     output.send(&COPIES, &(), &message.value)
 }
 
-/// Writes what it is told to, all at once, tells what became of it, and stays.
+/// Sends the records of [`WRITE`] concurrently, prints how many were written or refused, and runs until it is stopped.
 async fn write(producer: &Producer, topic: Topic<Nothing, Utf8>, context: &Context) -> Result<(), HandlerError> {
     let mut sending = JoinSet::new();
     for part in std::env::var(WRITE)?.split(',') {
@@ -249,7 +276,7 @@ async fn write(producer: &Producer, topic: Topic<Nothing, Utf8>, context: &Conte
     Ok(())
 }
 
-/// Queues records in every way.
+/// Queues records with `queue`, `queue_all` and `queue_stream`.
 async fn queue(producer: &Producer) -> Result<(), HandlerError> {
     for number in 0..20 {
         let record = producer.queue(&COPIES, Payload::Lent(&()), Payload::Given(number.to_string()));
@@ -260,7 +287,7 @@ async fn queue(producer: &Producer) -> Result<(), HandlerError> {
     Ok(producer.flush().await?)
 }
 
-/// A source that has nothing at every other look.
+/// A stream that is pending on half of its polls.
 struct Numbers(RangeInclusive<u32>);
 
 impl Stream for Numbers {
@@ -275,7 +302,7 @@ impl Stream for Numbers {
     }
 }
 
-/// Queues records that the topic does not take, and tells who says so: `flush`, the next call, and at last the exit code.
+/// Queues three oversized records. Their losses are reported by `flush`, by the next call, and by the exit code.
 async fn lose_records(producer: &Producer) -> Result<(), HandlerError> {
     let large = "x".repeat(50_000);
     let queue = |value| producer.queue(&ORDERS, Payload::Lent(&()), Payload::Lent(value));

@@ -1,4 +1,4 @@
-//! A PostgreSQL server of a test's own, in a temporary folder, which listens on a socket there.
+//! A private PostgreSQL server for one test, with its data and its Unix socket in a temporary directory.
 
 use std::os::unix::fs::chown;
 use std::os::unix::process::CommandExt as _;
@@ -11,10 +11,10 @@ use tempfile::TempDir;
 use tokio::runtime::{Builder, Runtime};
 use topology_tests::poll;
 
-/// Who it runs as where this test is root, which the server refuses to be.
+/// The users to run the server as if the test runs as root, because PostgreSQL refuses to run as root.
 const USERS: [&str; 2] = ["postgres", "nobody"];
 
-/// A server. Dropping it kills it.
+/// A PostgreSQL server, which is stopped on drop.
 pub(crate) struct Postgres {
     folder: TempDir,
     user: Option<(u32, u32)>,
@@ -24,26 +24,26 @@ pub(crate) struct Postgres {
 
 impl Postgres {
     pub(crate) fn start() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
         let user = getuid().is_root().then(unprivileged);
         if let Some((user, group)) = user {
-            chown(folder.path(), Some(user), Some(group)).expect("root can give folders away");
+            chown(folder.path(), Some(user), Some(group)).expect("root can change the owner");
         }
         let mut postgres = Self { folder, user, server: None, pgbouncer: None };
         let mut initdb = postgres.command("initdb");
         initdb.args(["--username", "bank", "--auth", "trust", "--no-sync", "--encoding", "UTF8", "--pgdata"]);
-        let made = initdb.arg(postgres.data()).output().expect("PostgreSQL's `initdb` is in the path");
-        assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
+        let output = initdb.arg(postgres.data()).output().expect("PostgreSQL's `initdb` is in the path");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         postgres.serve();
         postgres
     }
 
-    /// Starts the server, again if it was stopped.
+    /// Starts the server, or restarts it after [`stop`](Self::stop).
     pub(crate) fn serve(&mut self) {
         let mut command = self.command("postgres");
         command.arg("-k").arg(self.folder.path()).args(["-c", "listen_addresses=", "-D"]).arg(self.data());
         self.server = Some(command.spawn().expect("PostgreSQL's `postgres` is in the path"));
-        // The last line says how far it is.
+        // The last line of this file is the server's status.
         let state = self.folder.path().join("data/postmaster.pid");
         poll::until("the server is ready", 60, || {
             let state = std::fs::read_to_string(&state).map_err(|error| error.to_string())?;
@@ -51,22 +51,23 @@ impl Postgres {
         });
     }
 
-    /// Stops the server, with what is in work.
+    /// Stops the server with a fast shutdown, which aborts open transactions.
     pub(crate) fn stop(&mut self) {
         if let Some(mut server) = self.server.take() {
-            kill_process(Pid::from_child(&server), Signal::INT).expect("it runs");
-            server.wait().expect("it ends");
+            kill_process(Pid::from_child(&server), Signal::INT).expect("the process is running");
+            server.wait().expect("the process exits");
         }
     }
 
-    /// Starts `pgbouncer` with its default settings in front of the server, and gives its URL.
+    /// Starts `pgbouncer` with its default settings in front of the server, and returns its URL.
     pub(crate) fn start_pgbouncer(&mut self) -> String {
         let folder = self.folder.path().display().to_string();
         let settings = format!(
             "[databases]\npostgres = host={folder} user=bank\n[pgbouncer]\nunix_socket_dir = {folder}\nauth_type = any\n"
         );
-        std::fs::write(self.folder.path().join("pgbouncer.ini"), settings).expect("the folder is writable");
-        self.pgbouncer = Some(self.command("pgbouncer").arg("pgbouncer.ini").spawn().expect("it is in the path"));
+        std::fs::write(self.folder.path().join("pgbouncer.ini"), settings).expect("the directory is writable");
+        self.pgbouncer =
+            Some(self.command("pgbouncer").arg("pgbouncer.ini").spawn().expect("`pgbouncer` is on the PATH"));
         format!("postgres://bank@localhost:6432/postgres?host={folder}")
     }
 
@@ -75,8 +76,8 @@ impl Postgres {
     }
 
     pub(crate) fn session(&self) -> Session {
-        let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-        let connection = runtime.block_on(PgConnection::connect(&self.url())).expect("the server answers");
+        let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
+        let connection = runtime.block_on(PgConnection::connect(&self.url())).expect("the server responds");
         Session { connection, runtime }
     }
 
@@ -103,7 +104,7 @@ impl Drop for Postgres {
     }
 }
 
-/// The ids of a user that is not root, and of its group.
+/// The user id and the group id of an unprivileged user.
 fn unprivileged() -> (u32, u32) {
     let users = std::fs::read_to_string("/etc/passwd").expect("the system has users");
     let ids = |name: &str| {
@@ -114,16 +115,16 @@ fn unprivileged() -> (u32, u32) {
     USERS.iter().find_map(|name| ids(name)).expect("there is a user without privileges")
 }
 
-/// A connection of the test itself.
+/// The test's own connection to the database.
 pub(crate) struct Session {
     connection: PgConnection,
     runtime: Runtime,
 }
 
 impl Session {
-    /// The texts in the first column of what a statement gives.
-    pub(crate) fn ask(&mut self, statement: &'static str) -> Vec<String> {
-        let answer = sqlx::query_scalar(statement).fetch_all(&mut self.connection);
-        self.runtime.block_on(answer).expect("the server answers")
+    /// Runs a statement, and returns the strings in the first column of its result.
+    pub(crate) fn query(&mut self, statement: &'static str) -> Vec<String> {
+        let rows = sqlx::query_scalar(statement).fetch_all(&mut self.connection);
+        self.runtime.block_on(rows).expect("the server responds")
     }
 }

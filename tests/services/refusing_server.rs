@@ -1,4 +1,4 @@
-//! An HTTP server that records each request and refuses it, with its headers in the message. It also serves as a proxy.
+//! An HTTP server or proxy that records each request and refuses it, with the request's headers in the error.
 
 use std::sync::{Arc, Mutex};
 
@@ -6,7 +6,7 @@ use serde_json::json;
 use topology_tests::mock_server::{MockServer, Request, Response};
 use topology_tests::poll;
 
-/// The secret that no output may contain. The target of a redirect has it in its query.
+/// The secret that no output may contain. The server's redirects have it in their query string.
 pub(crate) const MARKER: &str = "s3cret-marker";
 
 pub(crate) struct RefusingServer {
@@ -20,7 +20,7 @@ impl RefusingServer {
         let requests = Arc::<Mutex<String>>::default();
         let recorded = Arc::clone(&requests);
         let server = MockServer::start(move |Request { head, .. }| {
-            recorded.lock().expect("no thread panics with it").push_str(head);
+            recorded.lock().expect("the lock is not poisoned").push_str(head);
             let is_trace = head.contains("/v1/traces");
             let body = if is_trace { json!({}) } else { json!({ "error_code": status, "message": head }) };
             Some(Response::new(status, body.to_string()).header("Location", &format!("/login?token={MARKER}")))
@@ -30,7 +30,7 @@ impl RefusingServer {
 
     /// The heads of the requests since the last call.
     pub(crate) fn take(&self) -> String {
-        std::mem::take(&mut self.requests.lock().expect("no thread panics with it"))
+        std::mem::take(&mut self.requests.lock().expect("the lock is not poisoned"))
     }
 
     /// Waits for a request whose head contains all of `parts`.

@@ -1,4 +1,5 @@
-//! What a processor keeps, made anew by a process beside it: replaced at a word, and not at all where nobody waits any more.
+//! A replay rebuilds a processor's state in a separate process. It replaces the state once the CLI confirms, and
+//! changes nothing if the CLI has gone.
 
 use std::io::{BufRead as _, BufReader, Lines, Write as _};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
@@ -12,33 +13,33 @@ use crate::process::ROLE;
 
 const CHANGELOG: &str = "counters-orders-changelog";
 
-/// A process that is ready to replace what is kept. Dropping it kills it.
+/// A replay process that waits for confirmation to replace the state. It is killed on drop.
 struct Replay {
     child: Child,
     stdin: Option<ChildStdin>,
-    answers: Lines<BufReader<ChildStdout>>,
-    /// Where it has what it makes.
+    replies: Lines<BufReader<ChildStdout>>,
+    /// The state directory of the replay.
     _folder: TempDir,
 }
 
 impl Replay {
-    fn begin(cluster: &dyn Servers) -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    fn start(cluster: &dyn Servers) -> Self {
+        let folder = tempfile::tempdir().expect("a temporary directory can be created");
         let mut command = Command::new(std::env::current_exe().expect("this binary has a path"));
         command.env(ROLE, "counter").env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers());
         command.env("TOPOLOGY_REPLAY", json!({ "tables": ["counts"], "swap": true }).to_string());
         command.env("TOPOLOGY_STATE_FOLDER", folder.path()).env("TOPOLOGY_LOG", "warn");
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("this binary starts");
-        let (stdin, stdout) = (child.stdin.take(), child.stdout.take().expect("it is piped"));
-        let mut replay = Self { child, stdin, answers: BufReader::new(stdout).lines(), _folder: folder };
-        while replay.answer()["ready"] != true {}
+        let (stdin, stdout) = (child.stdin.take(), child.stdout.take().expect("stdout is piped"));
+        let mut replay = Self { child, stdin, replies: BufReader::new(stdout).lines(), _folder: folder };
+        while replay.next_reply()["ready"] != true {}
         replay
     }
 
-    /// The next thing that it says.
-    fn answer(&mut self) -> Value {
-        let line = self.answers.next().expect("it says more").expect("it can be read");
-        serde_json::from_str(&line).expect("it is JSON")
+    /// The next reply on the process's stdout.
+    fn next_reply(&mut self) -> Value {
+        let line = self.replies.next().expect("another reply follows").expect("stdout can be read");
+        serde_json::from_str(&line).expect("the output is JSON")
     }
 }
 
@@ -49,30 +50,31 @@ impl Drop for Replay {
     }
 }
 
-pub(crate) fn a_replay_that_nobody_waits_for_changes_nothing_and_another_one_does() {
+pub(crate) fn a_replay_replaces_state_only_after_confirmation() {
     let cluster = admin::cluster();
-    for topic in ["orders", BY_CUSTOMER.name()] {
-        admin::create(&cluster, topic, 2, &[]);
-    }
-    for topic in ["rates", "counts", "counters-rates-changelog", CHANGELOG] {
-        admin::create(&cluster, topic, 2, &[("cleanup.policy", "compact")]);
-    }
+    admin::create_all(&cluster, &["orders", BY_CUSTOMER.name()], 2, &[]);
+    admin::create_all(
+        &cluster,
+        &["rates", "counts", "counters-rates-changelog", CHANGELOG],
+        2,
+        &[("cleanup.policy", "compact")],
+    );
     let orders: Vec<String> = (0..10 * CUSTOMERS).map(|number| number.to_string()).collect();
-    admin::write(&cluster, "orders", 0, &orders.iter().map(String::as_str).collect::<Vec<_>>());
+    admin::write(&cluster, "orders", 0, &orders);
     let is_row = |(key, _): &(Vec<u8>, Vec<u8>)| !key.starts_with(b"\xff\xfftopology-");
     let rows = || {
         [CHANGELOG, "counts"].map(|topic| admin::committed_pairs(&cluster, topic).into_iter().filter(is_row).count())
     };
 
-    let mut replay = Replay::begin(&cluster);
+    let mut replay = Replay::start(&cluster);
     drop(replay.stdin.take());
-    replay.child.wait().expect("it ends");
+    replay.child.wait().expect("the process exits");
     assert_eq!(rows(), [0, 0]);
 
-    let mut replay = Replay::begin(&cluster);
-    replay.stdin.as_mut().expect("it is piped").write_all(b"go\n").expect("it listens");
-    let customers = usize::try_from(CUSTOMERS).expect("there are a few");
-    assert_eq!(replay.answer()["replaced"], 2 * customers);
+    let mut replay = Replay::start(&cluster);
+    replay.stdin.as_mut().expect("stdin is piped").write_all(b"go\n").expect("the process reads its stdin");
+    let customers = usize::try_from(CUSTOMERS).expect("the count fits");
+    assert_eq!(replay.next_reply()["replaced"], 2 * customers);
     assert_eq!(rows(), [customers; 2]);
 }
 
@@ -86,7 +88,7 @@ pub(crate) fn an_admin_error_is_a_reply_only_if_the_cli_accepts_one() {
         [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
     };
     let [stdout, stderr] = run(json!({ "verify": true, "status_replies": true }));
-    let reply: Value = serde_json::from_str(&stdout).expect("it is JSON");
+    let reply: Value = serde_json::from_str(&stdout).expect("the output is JSON");
     assert!(reply["error"].as_str().is_some_and(|error| error.ends_with("is not an aggregate")), "{reply}");
     assert!(reply["help"].is_string() && !stderr.contains("is not an aggregate"), "{reply}\n{stderr}");
 

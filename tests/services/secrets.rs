@@ -1,4 +1,4 @@
-//! A marker in every place that takes a secret appears in no output, no file, no route and no log.
+//! Puts a marker in every secret setting, and asserts that it appears in no output, file, HTTP response or log.
 
 mod interfaces;
 
@@ -59,10 +59,10 @@ environments:
     services: *services
 "#;
 
-/// For every environment.
+/// The commands that run in every environment.
 const RESOLVING: &str = "lint --emit resolved; doctor; plan --output plan.json; graph; env log; env log --format java; \
     env log --format json; env log --format dotenv; export kubernetes --console; export compose; export systemd; export asyncapi";
-/// For the environments whose registry responds.
+/// The commands that run in the environments whose registry responds.
 const CONNECTING: &str = "plan --format json; plan --format markdown; apply --yes; drift; runs --format json; runs show none; \
     undo none; release sales --yes; adopt sales --yes; access why log; access who-can read sales; \
     topic produce sales --key a {\"id\":1}; topic tail sales --from earliest --until-end; topic elect --dry-run; \
@@ -70,7 +70,7 @@ const CONNECTING: &str = "plan --format json; plan --format markdown; apply --ye
     offsets export log --file offsets.json; offsets import --file offsets.json --dry-run; dlq list log; dlq show log; \
     dlq replay log --dry-run; dlq purge log --yes; replay log --from earliest; \
     schema check order.avsc --against registry --subject sales-value";
-/// These end early, because a processor would have to be compiled.
+/// These commands fail early, because running them in full would require compiling a processor.
 const PROCESSING: &str = "processors describe log; processors reset log; processors repartition log; query log; \
     aggregates send log a {}; aggregates verify log; aggregates rebuild log; history log a";
 const OTHERS: &str = "lint --format json; lint --format sarif; lint --format github; lint --fix; generate; build; test; cost; \
@@ -81,15 +81,15 @@ const RUNNING: &str =
     "up --detach --wait; status; status --format json; plan; logs; stop log; start log; restart log; scale log=1; down";
 const FAULTS: &str = "move-leader sales 0; forget-coordinator group a; delay 1ms; fail NOT_CONTROLLER; disconnect; lose-answer; \
     list; clear; fill-disk; free-disk; jump-clock 1s; clean; freeze 1; thaw 1; isolate 1; rejoin 1; stop 1; start 1";
-/// The pages that show little without a query.
+/// The console pages that need a query string to show their content.
 const QUERIES: [&str; 4] =
     ["/search?q=a", "/follow?key=a", "/actions/move?name=shop-log&to=earliest", "/actions/restart?name=log"];
 
-/// A project, and a shell with secrets in its variables.
+/// A project, and a shell with secrets in its environment variables.
 struct Shell {
     folder: TempDir,
     variables: Vec<(&'static str, String)>,
-    /// The command lines that have run, each with a final space.
+    /// The command lines that have run, each with a trailing space.
     lines: Vec<String>,
 }
 
@@ -99,13 +99,13 @@ impl Shell {
     }
 
     fn run(&mut self, line: &str) -> Outcome {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        self.lines.push(words.join(" ") + " ");
-        let outcome = binary::run_with(self.folder.path(), &words, &self.variables());
+        let arguments: Vec<&str> = line.split_whitespace().collect();
+        self.lines.push(arguments.join(" ") + " ");
+        let outcome = binary::run_with(self.folder.path(), &arguments, &self.variables());
         assert!(!outcome.stderr.contains("try '--help'"), "`{line}`: {}", outcome.stderr);
         assert_clean(line, &outcome.transcript());
-        // Some commands remove what others have written.
-        if ["plan", "status", "destroy"].contains(&words[0]) {
+        // Check the files now, because some commands remove files that others have written.
+        if ["plan", "status", "destroy"].contains(&arguments[0]) {
             assert_files_clean(self.folder.path());
         }
         outcome
@@ -117,13 +117,17 @@ impl Shell {
     }
 
     fn start(&mut self, line: &str) -> Service {
-        let words: Vec<&str> = line.split(' ').collect();
-        self.lines.push(words.join(" ") + " ");
+        let arguments: Vec<&str> = line.split(' ').collect();
+        self.lines.push(arguments.join(" ") + " ");
         let mut command = binary::command();
-        Service::start_command(command.args(&words).current_dir(self.folder.path()), &String::new(), &self.variables())
+        Service::start_command(
+            command.args(&arguments).current_dir(self.folder.path()),
+            &String::new(),
+            &self.variables(),
+        )
     }
 
-    /// Also checks the help of every command, which can show the values of variables.
+    /// Also checks the help of every command for secrets, because it can show the values of variables.
     fn assert_every_command_has_run(&mut self) {
         let mut lines = std::mem::take(&mut self.lines);
         lines.retain(|line| !line.contains("--help"));
@@ -141,7 +145,7 @@ impl Drop for Shell {
     }
 }
 
-pub(crate) fn a_marker_appears_nowhere() {
+pub(crate) fn no_secret_appears_in_any_output() {
     let [open, secured] = [Protocol::Plaintext, Protocol::SaslPlaintext].map(Listener::new);
     let builder = Cluster::builder().brokers(1).listener(open).listener(secured).user("ada", MARKER);
     let cluster = builder.start().expect("a cluster starts");
@@ -175,7 +179,7 @@ fn commands_print_no_secret(cluster: &Cluster) {
         shell.start(&format!("registry serve --bootstrap-servers {} --listen {registry}", cluster.bootstrap_servers()));
     poll::until("the registry is ready", 60, || {
         let response = request(&registry, "GET /health/ready", "").ok();
-        response.filter(|response| response.starts_with("200")).ok_or_else(|| server.said())
+        response.filter(|response| response.starts_with("200")).ok_or_else(|| server.output())
     });
 
     let findings = shell.run("lint").expect_code(0).stderr;
@@ -228,7 +232,7 @@ fn commands_print_no_secret(cluster: &Cluster) {
         with_login(&registry)
     ));
     shell.run_all(OTHERS, "written");
-    assert_clean("the registry's log", &server.said());
+    assert_clean("the registry's log", &server.output());
     for (old, new) in [
         ("password:", "pasword:"),
         ("password: ", "password: *"),
@@ -236,7 +240,8 @@ fn commands_print_no_secret(cluster: &Cluster) {
         ("    registry: { url", "    registry: ] url"),
         ("{ type: secret }", "{ type: secrt }"),
     ] {
-        fs::write(shell.folder.path().join("topology.yaml"), manifest.replacen(old, new, 1)).expect("it is writable");
+        fs::write(shell.folder.path().join("topology.yaml"), manifest.replacen(old, new, 1))
+            .expect("the file is writable");
         shell.run("lint").expect_code(1);
     }
 
@@ -248,8 +253,11 @@ fn console_prints_no_secret(shell: &mut Shell, environment: &str, registry: &str
     let address = ports::free_address();
     let console = shell.start(&format!("console --allow-writes --env {environment} --port {}", address.port()));
     let address = address.to_string();
-    poll::until("the console has asked the registry", 60, || {
-        request(&address, "GET /schemas", "").ok().filter(|page| page.contains(registry)).ok_or_else(|| console.said())
+    poll::until("the registry is shown", 60, || {
+        request(&address, "GET /schemas", "")
+            .ok()
+            .filter(|page| page.contains(registry))
+            .ok_or_else(|| console.output())
     });
     assert_routes_clean(&address, interfaces::routes("crates/console").into_iter().chain(QUERIES.map(str::to_owned)));
     assert_clean("the console's log", &console.kill());
@@ -283,11 +291,11 @@ fn services_print_no_secret(cluster: &Cluster) {
         let service = Service::start(role, &cluster.bootstrap_servers_of("SASL_PLAINTEXT"), &variables);
         match request {
             Some(request) => server.wait_for(&[request, &format!("authorization: Basic {BASIC}")]),
-            None => drop(service.ready_until("the database is missed", |ready| ready.to_string().contains("outbox"))),
+            None => drop(service.ready_until("the outage is reported", |ready| ready.to_string().contains("outbox"))),
         }
         match role {
             "till" => {
-                drop(service.ready_until("the registry is missed", |ready| ready.to_string().contains("answered 503")));
+                drop(service.ready_until("the 503 is reported", |ready| ready.to_string().contains("answered 503")));
             }
             "reader" => service.wait_for("cannot export spans", 1),
             _ => {}

@@ -1,7 +1,9 @@
-//! Feeds the fixture from Java and librdkafka producers that batch, through a rolling upgrade and a leader election on Apache Kafka.
+//! Feeds the fixture from Java and librdkafka producers that batch, through a rolling upgrade and a leader election on
+//! Apache Kafka.
 //!
-//! The earlier release takes a partition for idle after 0.3 s, so it is sure to be right only if no record arrives after a later one. The
-//! producers keep to that for as long as such an instance can run. From the moment when the last one has stopped, they do not.
+//! The earlier release considers a partition idle after 0.3 s, so its results are correct only if records arrive in
+//! timestamp order across partitions. The producers guarantee that order while such an instance can run, and stop
+//! guaranteeing it once the last one has stopped.
 //!
 //! * [`feed`]: the producers.
 //! * [`release`]: the processor of the earlier release.
@@ -37,8 +39,9 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
         group.wait_for_progress(&kafka, &feed);
     }
 
-    // Both are upgraded, and the first is rolled back. An instance has owned every partition while the other was away, so its
-    // successor finds snapshots of the other version, and then changelog records that the remaining instance has written.
+    // Upgrade both instances, and then roll back the first. While one instance is down, the other owns every partition.
+    // The restarted instance therefore restores from snapshots of the other version, and then from changelog records
+    // that the remaining instance has written.
     for (instance, program) in [(0, new), (1, new), (0, old)] {
         group.stop(instance);
         group.wait_for_progress(&kafka, &feed);
@@ -50,8 +53,8 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
     feed.run_freely();
     group.start(&kafka, 0, new);
     group.wait_for_restore(0);
-    // Only the end of a window can make a record late. These also take longer than `max_producer_delay`, before which a new instance
-    // takes no partition for idle.
+    // Only a closing window can make a record late, so wait for several. Together they take longer than
+    // `max_producer_delay`, before which a new instance considers no partition idle.
     for _ in 0..6 {
         group.wait_for_progress(&kafka, &feed);
     }
@@ -71,7 +74,7 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
         });
     }
     for instance in group.running() {
-        assert_eq!(metric(instance, "topology_records_dropped_total"), Some(0), "{}", instance.said());
+        assert_eq!(metric(instance, "topology_records_dropped_total"), Some(0), "{}", instance.output());
     }
     group.stop(0);
     group.stop(1);
@@ -81,7 +84,7 @@ pub(crate) fn no_record_is_late_through_an_upgrade_and_an_election_on_apache_kaf
     }
 }
 
-/// Two instances of the processor, each with a state directory that outlasts it. Either has at least three stateful tasks.
+/// Two instances of the processor, each with a persistent state directory and at least three stateful tasks.
 struct Group {
     instances: [Option<Service>; 2],
     directories: [TempDir; 2],
@@ -97,22 +100,22 @@ impl Group {
         let number = instance.to_string();
         let environment = [
             ("TOPOLOGY_INSTANCE", number.as_str()),
-            ("TOPOLOGY_STATE_DIR", self.directories[instance].path().to_str().expect("it is UTF-8")),
+            ("TOPOLOGY_STATE_DIR", self.directories[instance].path().to_str().expect("the path is UTF-8")),
             ("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "400"),
             DECLARED_DELAY[0],
         ];
         let service = self.instances[instance].insert(Service::start_program(program, kafka, &environment));
         poll::until("the instance processes records", 60, || {
             let consumed = metric(service, "topology_records_consumed_total");
-            if consumed > Some(0) { Ok(()) } else { Err(service.said()) }
+            if consumed > Some(0) { Ok(()) } else { Err(service.output()) }
         });
     }
 
-    /// Stops an instance with SIGTERM. Its counters end with it, but its log has the first late record.
+    /// Stops an instance with SIGTERM. Its counters are lost, but its log would report the first late record.
     fn stop(&mut self, instance: usize) {
-        let service = self.instances[instance].take().expect("it runs");
+        let service = self.instances[instance].take().expect("the process is running");
         assert_nothing_is_dropped(&service);
-        let log = service.end_well();
+        let log = service.stop();
         for problem in ["late record", "ignoring snapshot", "is unusable"] {
             assert!(!log.contains(problem), "{log}");
         }
@@ -123,23 +126,23 @@ impl Group {
     }
 
     fn logs(&self) -> String {
-        self.running().map(|instance| format!("\n--\n{}", instance.said())).collect()
+        self.running().map(|instance| format!("\n--\n{}", instance.output())).collect()
     }
 
     /// Waits until the instance has restored a task from both its snapshots and its changelogs.
     #[track_caller]
     fn wait_for_restore(&self, instance: usize) {
-        let service = self.instances[instance].as_ref().expect("it runs");
+        let service = self.instances[instance].as_ref().expect("the process is running");
         poll::until("state is restored from snapshots and changelogs", 60, || {
-            let log = service.said();
-            // The released version has the second wording.
+            let log = service.output();
+            // The earlier release logs the second wording.
             let wordings = [" keys) and ", " keys from snapshots and "];
             let mut changelog_records = wordings.iter().flat_map(|wording| log.split(*wording).skip(1));
             if changelog_records.any(|count| !count.starts_with("0 ")) { Ok(()) } else { Err(log) }
         });
     }
 
-    /// Waits until a window closes that only records which are still to be sent can close. That takes every upstream task.
+    /// Waits for a window to close that only future records can close, which requires progress in every upstream task.
     #[track_caller]
     fn wait_for_progress(&self, kafka: &Kafka, feed: &Feed) {
         let time = feed.time();
@@ -150,11 +153,11 @@ impl Group {
     }
 }
 
-/// The earlier release has no counter of dropped records.
+/// The earlier release has no counter of dropped records, so a missing metric counts as 0.
 #[track_caller]
 fn assert_nothing_is_dropped(instance: &Service) {
     let dropped = metric(instance, "topology_records_dropped_total").unwrap_or_default();
-    assert_eq!((late_records(instance), dropped), ([0, 0], 0), "{}", instance.said());
+    assert_eq!((late_records(instance), dropped), ([0, 0], 0), "{}", instance.output());
 }
 
 fn create_replicated_topics(kafka: &Kafka) {
@@ -196,7 +199,9 @@ fn read_input(kafka: &Kafka) -> Input {
     let payments = payments.iter().map(|record| Payment {
         time: time(record),
         customer: text(record.key()),
-        receipt: i64::from_be_bytes(record.payload().unwrap_or_default().try_into().expect("it is a long")),
+        receipt: i64::from_be_bytes(
+            record.payload().unwrap_or_default().try_into().expect("the value has eight bytes"),
+        ),
     });
     Input { orders: orders.collect(), payments: payments.collect() }
 }

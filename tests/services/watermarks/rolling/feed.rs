@@ -1,8 +1,12 @@
-//! Six producers that write the input in the background: librdkafka and the Java client, each with three values of `linger.ms`.
+//! Six producers that write the input in the background: librdkafka and the Java client, each with three values of
+//! `linger.ms`.
 //!
-//! Each writes one partition of both source topics, so every partition is in event-time order. All records of a round have the same time.
-//! The producers begin in lockstep, where a round starts once the last one is acknowledged. When they run freely, event time follows the
-//! wall clock around the end of each minute, and skips the rest. Batches then arrive after later records have passed the end of their window.
+//! Each producer writes one partition of both source topics, so every partition is in event-time order. All records of
+//! a round have the same timestamp.
+//!
+//! The producers start in lockstep: a round begins once the previous round is acknowledged. When they run freely, event
+//! time follows the wall clock around the end of each minute, and skips the rest of the minute. A batch can then arrive
+//! after later records have passed the end of its window.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::ops::Range;
@@ -23,23 +27,24 @@ use crate::watermarks::producers::producer_with;
 
 const LINGER_MS: [&str; 3] = ["5", "200", "1000"];
 const PARTITIONS: i32 = 6;
-/// The event time of a round in lockstep, which takes the longest `linger.ms`.
+/// The event time of a lockstep round. On the wall clock, such a round lasts as long as the longest `linger.ms`.
 const LOCKSTEP_ROUND: i64 = 30 * SECOND;
 /// The duration of a round of free-running producers, in event time and on the wall clock.
 const FREE_ROUND: i64 = 50;
-/// The part of each minute that they skip. If event time ran faster throughout, the earlier release would take it for a bulk load, and be right.
+/// The part of each minute that free-running producers skip. If event time ran faster throughout, the earlier release
+/// would treat the input as a bulk load, and would have correct results too.
 const SKIPPED: Range<i64> = SECOND..58 * SECOND;
 
-/// The running producers. Dropping it stops them.
+/// The running producers, which are stopped on drop.
 pub(super) struct Feed {
     control: Arc<Control>,
     thread: Option<JoinHandle<Input>>,
     java: Child,
 }
 
-/// What the test shares with the thread that sends the records.
+/// The state that the test shares with the sending thread.
 struct Control {
-    /// No record that has been sent is later.
+    /// An upper bound on the timestamps of the records sent so far.
     time: AtomicI64,
     is_free: AtomicBool,
     is_stopped: AtomicBool,
@@ -59,8 +64,8 @@ impl Feed {
         let mut java = java.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("a JDK is needed");
         let producers = Producers {
             librdkafka: LINGER_MS.map(|linger| producer_with(cluster, ("linger.ms", linger))),
-            to_java: java.stdin.take().expect("it is piped"),
-            from_java: BufReader::new(java.stdout.take().expect("it is piped")),
+            to_java: java.stdin.take().expect("stdin is piped"),
+            from_java: BufReader::new(java.stdout.take().expect("stdout is piped")),
         };
         let control = Arc::new(Control { time: START.into(), is_free: false.into(), is_stopped: false.into() });
         let shared = Arc::clone(&control);
@@ -80,7 +85,7 @@ impl Feed {
     /// Ends the input with an order that closes every window. Returns all records, once they are acknowledged.
     pub(super) fn finish(mut self) -> Input {
         self.control.is_stopped.store(true, Ordering::SeqCst);
-        self.thread.take().expect("it runs until now").join().expect("the producers have written every record")
+        self.thread.take().expect("the thread is running").join().expect("the producers have written every record")
     }
 }
 
@@ -94,14 +99,14 @@ impl Drop for Feed {
 
 impl Producers {
     fn run(mut self, control: &Control) -> Input {
-        let (input, mut sent) = (Input::draw(12 * HOUR, SECOND, 200), Input::default());
-        let (mut drawn_until, mut time) = (START, START);
+        let (input, mut sent) = (Input::generate(12 * HOUR, SECOND, 200), Input::default());
+        let (mut generated_until, mut time) = (START, START);
         while !control.is_stopped.load(Ordering::SeqCst) {
             let is_free = control.is_free.load(Ordering::SeqCst);
-            // One order is drawn for each second.
-            let drawn = drawn_until..drawn_until + if is_free { 2 * SECOND } else { LOCKSTEP_ROUND };
-            let mut round = input.during(&drawn);
-            drawn_until = drawn.end;
+            // The generated input has one order for each second.
+            let generated = generated_until..generated_until + if is_free { 2 * SECOND } else { LOCKSTEP_ROUND };
+            let mut round = input.during(&generated);
+            generated_until = generated.end;
             round.orders.iter_mut().for_each(|order| order.time = time);
             round.payments.iter_mut().for_each(|payment| payment.time = time);
             control.time.store(time, Ordering::SeqCst);
@@ -109,7 +114,7 @@ impl Producers {
             sent.orders.extend(round.orders);
             sent.payments.extend(round.payments);
             if is_free {
-                // This paces the input; it waits for nothing.
+                // This sleep only paces the input.
                 thread::sleep(Duration::from_millis(FREE_ROUND.unsigned_abs()));
                 time += if SKIPPED.contains(&(time % MINUTE)) { SKIPPED.end - time % MINUTE } else { FREE_ROUND };
             } else {
@@ -134,7 +139,7 @@ impl Producers {
     }
 
     fn send(&mut self, (topic, partition): (&str, i32), time: i64, key: &str, value: &[u8]) {
-        let index = usize::try_from(partition).expect("it is not negative");
+        let index = usize::try_from(partition).expect("the partition is not negative");
         if let Some(producer) = self.librdkafka.get(index) {
             let record = BaseRecord::to(topic).partition(partition).timestamp(time).key(key).payload(value);
             producer.send(record).expect("the queue has room");
@@ -145,11 +150,11 @@ impl Producers {
         }
     }
 
-    /// A flush would send the batches early.
+    /// Waits without flushing, because a flush would send the batches early.
     fn wait_for_acknowledgements(&mut self) {
         writeln!(self.to_java).expect("the Java producers run");
-        let answer = self.from_java.read_line(&mut String::new()).expect("the pipe can be read");
-        assert!(answer > 0, "the Java producers have failed");
+        let bytes_read = self.from_java.read_line(&mut String::new()).expect("the pipe can be read");
+        assert!(bytes_read > 0, "the Java producers have failed");
         for producer in &self.librdkafka {
             poll::until("librdkafka has delivered its records", 60, || {
                 // Each call serves at least one delivery report.
