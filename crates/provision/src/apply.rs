@@ -79,7 +79,7 @@ pub enum Event<'a> {
         /// The number of steps in the plan.
         total: usize,
     },
-    /// Another run may be changing the cluster. This run proceeds when that one ends or its lease expires.
+    /// Another run may be changing the cluster. This run proceeds when the other run ends or its lease expires.
     Queued {
         /// The run id.
         run: &'a RunId,
@@ -116,10 +116,10 @@ pub enum Event<'a> {
 pub struct Report {
     /// The steps in the order of the plan.
     pub steps: Vec<StepReport>,
-    /// Why the ownership of new resources could not be recorded, if so: a phrase.
+    /// Why the ownership of new resources could not be recorded, if that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_claimed: Option<String>,
-    /// Why the run record could not be stored, if so: a phrase.
+    /// Why the run record could not be stored, if that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_recorded: Option<String>,
 }
@@ -189,7 +189,7 @@ pub async fn apply_in_turn(
 }
 
 impl From<Answer> for Outcome {
-    /// What is there already is as good as done.
+    /// A resource that already exists counts as done.
     fn from(answer: Answer) -> Self {
         match answer {
             Answer::Done | Answer::Exists => Self::Done { note: None },

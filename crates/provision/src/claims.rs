@@ -26,10 +26,10 @@ pub use external::ExternalUse;
 /// The topic of the ownership records. Earlier releases treat this name as internal to Kafka, and ignore it.
 pub const CLAIMS_TOPIC: &str = topology::ir::Topic::OWNERSHIP_RECORDS;
 
-/// The version of a claim's stored form. It grows when a reader of the old form would misunderstand the new one.
+/// The version of the stored format. It is incremented when an older reader would misinterpret a record.
 const FORMAT_VERSION: u32 = 1;
 
-/// A resource that a manifest can own. Its serialized form is a record key, and must never change.
+/// Identifies a resource that a manifest can own. Its serialized form is a record key, and must never change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Claimed {
@@ -53,7 +53,7 @@ pub struct Claim {
     /// Whether the resource is protected from deletion.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub protected: bool,
-    /// Kafka's topic id. A recreated topic has another id, so the claim does not apply to it.
+    /// Kafka's topic id. A recreated topic has another id, so this record does not apply to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic_id: Option<String>,
     /// The topic as last applied.
@@ -65,13 +65,15 @@ pub struct Claim {
     /// The other manifests that declare the resource. One of them becomes its owner when this manifest releases it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needed_by: BTreeSet<String>,
-    /// Who last applied it as `protected`: other manifests by their names, and each environment as `MANIFEST/ENVIRONMENT`.
+    /// The parties that last applied the topic as `protected`: other manifests by name, and each environment as
+    /// `MANIFEST/ENVIRONMENT`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub protected_by: BTreeSet<String>,
-    /// Tells manifests of the same name apart; see [`Origin`](crate::plan::Origin). Absent in claims of earlier releases.
+    /// Distinguishes manifests of the same name; see [`Origin`](crate::plan::Origin). Absent in records of earlier
+    /// releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
-    /// The environments of the manifest that have applied the resource. Empty in claims of earlier releases.
+    /// The environments of the manifest that have applied the resource. Empty in records of earlier releases.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub environments: BTreeSet<String>,
 }
@@ -82,15 +84,15 @@ pub enum ClaimLog {
     /// Not requested.
     #[default]
     Unasked,
-    /// All claims; empty if no manifest has been applied yet.
+    /// Available: all ownership records. Empty if no manifest has been applied yet.
     Told(BTreeMap<Claimed, Claim>),
-    /// Not available to this principal, for this reason: a phrase.
+    /// Unavailable to this principal, with the reason.
     Withheld(String),
     /// A newer release wrote some of the records.
     Later,
 }
 
-/// The claims of a cluster, and the state of resources that were removed from their manifest.
+/// The ownership records of a cluster, and the state of resources that were removed from their manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Claims {
     /// The owner of each resource.
@@ -105,7 +107,7 @@ pub struct Claims {
     pub subjects: BTreeSet<String>,
     /// The base URL of that registry.
     pub registry: Option<String>,
-    /// Why the registry refused to list its subjects, if so: a phrase.
+    /// Why the registry refused to list its subjects, if it did.
     pub subjects_withheld: Option<String>,
     /// The unfinished runs of this manifest.
     pub unfinished: Vec<Run>,
@@ -125,12 +127,12 @@ pub struct TopicUse {
 }
 
 impl TopicUse {
-    /// The groups that read it now.
+    /// The groups that have active members on the topic.
     pub(crate) fn reading(&self) -> impl Iterator<Item = &TopicReader> {
         self.readers.iter().filter(|reader| reader.members > 0)
     }
 
-    /// What is lost with the topic besides itself: a phrase.
+    /// Describes the records and committed offsets that would be deleted with the topic.
     pub(crate) fn loss(&self) -> Option<String> {
         let records = match self.records {
             0 => None,
@@ -173,7 +175,7 @@ pub struct Deletion {
     pub everything: bool,
 }
 
-/// The stored form of a claim.
+/// The stored form of an ownership record.
 #[derive(Serialize)]
 struct Stored {
     format_version: u32,
@@ -181,21 +183,21 @@ struct Stored {
     claim: Claim,
 }
 
-/// What a record of the topic says.
+/// A parsed record of the ownership topic.
 #[derive(Debug, PartialEq, Eq)]
 #[expect(clippy::large_enum_variant, reason = "nearly every record is a claim")]
 pub(crate) enum Entry {
     Claim(Claimed, Claim),
-    /// It is of a later release.
+    /// A newer release wrote the record.
     Later,
-    /// It is about this, and cannot be read.
+    /// The key names this resource, but the value cannot be read.
     Damaged(Claimed),
-    /// It is no claim at all.
+    /// The record is of another kind, such as a run record.
     Foreign,
 }
 
 impl Claim {
-    /// Writes a claim as a record's value.
+    /// Serializes the ownership record as a record value.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let stored = Stored { format_version: FORMAT_VERSION, claim: self.clone() };
         serde_json::to_vec(&stored).expect("texts and numbers have a JSON form")
@@ -203,7 +205,7 @@ impl Claim {
 }
 
 impl Claimed {
-    /// Writes it as a record's key.
+    /// Serializes the resource as a record key.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("texts have a JSON form")
     }
@@ -220,7 +222,7 @@ impl Entry {
             return Self::Later;
         }
         let Ok(claimed) = serde_json::from_slice(key) else { return Self::Foreign };
-        // The version is one field more than a claim has, and skipping it is much quicker than taking the two apart.
+        // Parsing a `Claim` and ignoring the version field is much faster than parsing the flattened `Stored`.
         match version.and_then(|_| serde_json::from_slice(value).ok()) {
             Some(claim) => Self::Claim(claimed, claim),
             None => Self::Damaged(claimed),
@@ -229,7 +231,7 @@ impl Entry {
 }
 
 impl ClaimLog {
-    /// Why the claims could not be read: a phrase.
+    /// Why the ownership records could not be read.
     pub(crate) fn why_unknown(&self) -> Option<&str> {
         match self {
             Self::Unasked | Self::Told(_) => None,
@@ -238,12 +240,12 @@ impl ClaimLog {
         }
     }
 
-    /// Every claim, if they are told.
+    /// All ownership records, if they were read.
     pub(crate) fn told(&self) -> Option<&BTreeMap<Claimed, Claim>> {
         if let Self::Told(claims) = self { Some(claims) } else { None }
     }
 
-    /// What this manifest has made and does not declare any more.
+    /// The resources that this manifest owns and no longer declares.
     pub(crate) fn left<'l>(&'l self, desired: &'l Desired) -> impl Iterator<Item = (&'l Claimed, &'l Claim)> {
         let manifest = desired.claimant.as_ref().map(|claimant| claimant.manifest.as_str());
         let is_ours = move |claim: &Claim| manifest == Some(claim.manifest.as_str());
@@ -254,7 +256,7 @@ impl ClaimLog {
 }
 
 impl Claims {
-    /// The topics that this manifest has made, does not declare any more, and that are still the same.
+    /// The topics that this manifest owns and no longer declares, unless they were deleted or recreated since.
     pub(crate) fn left_topics<'l>(
         &'l self,
         desired: &'l Desired,
@@ -270,8 +272,8 @@ impl Claims {
 }
 
 impl Claim {
-    /// Whether the topic of this name is still the one that was claimed. A run that was cut off has not learned its id; then
-    /// it is the one only if it is exactly what that run was about to make.
+    /// Whether this record belongs to the current topic of its name. An interrupted run has not recorded the topic id.
+    /// The topic then counts as the same only if it has exactly the settings that the run was about to create.
     pub(crate) fn is_about(&self, topic: &ObservedTopic) -> bool {
         let is_as_made = |made: &DesiredTopic| {
             (made.partitions, made.replication_factor) == (topic.partitions, topic.replication_factor)

@@ -84,7 +84,7 @@ pub(crate) use validation::Validation;
 
 use answer::reason;
 
-/// The id that clients show to brokers, for their logs and quotas.
+/// The `client.id`, which brokers use in their logs and for throttling.
 const CLIENT_ID: &str = "topology-provision";
 
 /// An open connection to a cluster.
@@ -92,7 +92,7 @@ pub(crate) struct Cluster {
     kafka: Kafka,
     admin: Arc<AdminClient>,
     timeouts: Timeouts,
-    /// Who this connection is to the authorizer, as far as its login tells.
+    /// The principal of this connection, as derived from its credentials.
     pub(crate) principal: String,
     /// Whether the principal depends on the brokers' rules for certificate subjects or token claims.
     may_be_mapped: bool,
@@ -151,7 +151,6 @@ impl Cluster {
         krafka::__private::kafka_metadata(&self.kafka).cluster_id().unwrap_or_default()
     }
 
-    /// How long answers may take.
     pub(crate) fn timeouts(&self) -> Timeouts {
         self.timeouts
     }
@@ -169,7 +168,7 @@ impl Cluster {
         Err(failure)
     }
 
-    /// How long one whole operation may take.
+    /// The timeout of a whole operation, including retries.
     fn call_timeout(&self) -> Duration {
         self.timeouts.call
     }
@@ -182,7 +181,7 @@ fn answer_for(name: &str, result: &mut ItemResults) -> Answer {
     Answer::of(result_for(name, result))
 }
 
-/// What became of one item of a request: the call's own failure is the result of all.
+/// The result for one item of a request. If the whole request failed, every item gets that error.
 fn result_for(name: &str, result: &mut ItemResults) -> Result<(), KrafkaError> {
     let silent = || Err(KrafkaError::broker(ErrorCode::UnknownServerError, "the controller returned no result for it"));
     match result {

@@ -147,7 +147,7 @@ impl Connection {
 }
 
 impl RegistryEndpoint {
-    /// A registry at this base URL. A login in the URL counts unless there are other credentials.
+    /// A registry at this base URL. A login in the URL is used unless `credentials` are given.
     pub fn new(url: &str, credentials: Option<(String, String)>) -> Self {
         Self::at(&url.into(), credentials)
     }
@@ -237,7 +237,7 @@ fn fill(template: &Template, setting: &'static str, lookup: &impl Fn(&str) -> Op
 }
 
 impl Timeouts {
-    /// For how long a cluster may go on with a request that nobody waits for any more.
+    /// How long a cluster may keep processing a request after the client has stopped waiting for it.
     pub(crate) fn longest_request(self) -> Duration {
         self.call * 3 / 2
     }

@@ -92,7 +92,7 @@ fn add(sources: &mut Sources, subject: &Subject, earlier: &Earlier) -> Vec<FileI
     std::iter::once(own).chain(referenced).collect()
 }
 
-/// Subjects whose latest version is of another format, which every level but NONE forbids.
+/// The subjects whose latest version has another format, which every compatibility level except NONE forbids.
 fn foreign<'a>(desired: &'a Desired, registry: &'a ObservedRegistry) -> impl Iterator<Item = (&'a Subject, Report)> {
     desired.subjects.iter().filter_map(|(name, wanted)| {
         let seen = registry.subjects.get(name).filter(|seen| seen.other_format.is_some())?;
@@ -114,7 +114,7 @@ fn changed<'a>(
     pairs.filter(|(_, _, seen)| seen.declared_version.is_none() && !seen.earlier.is_empty())
 }
 
-/// A version, or why it cannot be read.
+/// A version number with its parsed schema or the parse error.
 type Read = (u32, Result<Document, String>);
 
 /// The versions in the compatibility group of the declared schema, oldest first.
@@ -129,7 +129,7 @@ fn same_group<'s>(wanted: &DesiredSubject, seen: &'s ObservedSubject) -> Vec<&'s
     seen.earlier.iter().filter(|earlier| group_of(&earlier.properties) == own).collect()
 }
 
-/// The versions that count: all or the latest, and only those of the same group.
+/// The versions that a new schema is checked against: all or only the latest, within its compatibility group.
 fn older(wanted: &DesiredSubject, seen: &ObservedSubject, registry: &ObservedRegistry) -> Vec<Read> {
     let mut counting = same_group(wanted, seen);
     let level = level(wanted, registry);
@@ -137,7 +137,7 @@ fn older(wanted: &DesiredSubject, seen: &ObservedSubject, registry: &ObservedReg
         return Vec::new();
     }
     if !level.is_transitive() {
-        // The one before it is no substitute for a version that cannot be read.
+        // If the latest version cannot be parsed, the version before it must not be used instead.
         counting.drain(..counting.len().saturating_sub(1));
     }
     counting.into_iter().map(|earlier| (earlier.version, registered(earlier))).collect()
@@ -157,11 +157,7 @@ fn compare(new: &Document, older: &[(u32, Document)], wanted: &DesiredSubject, r
     compatibility::check(new, &older, level(wanted, registry), policy)
 }
 
-/// Parses a registered version with its references.
-///
-/// # Errors
-///
-/// Why it cannot be parsed: a phrase.
+/// Parses a registered version with its references. The error is the reason why it cannot be parsed.
 pub(crate) fn registered(earlier: &Earlier) -> Result<Document, String> {
     let references = earlier.references.iter().map(|text| Referenced {
         name: text.name.as_str().into(),

@@ -56,7 +56,8 @@ pub struct Desired {
     /// The aggregate of each command topic and event topic. Not part of the digest.
     #[serde(skip)]
     pub aggregates: BTreeMap<TopicName, String>,
-    /// The key schemas by whose ids state is partitioned. They follow from the flows, and are no part of the digest.
+    /// The key schemas whose ids determine how state is partitioned. They follow from the flows, so they are not part
+    /// of the digest.
     #[serde(skip)]
     pub partitioning: Partitioning,
     /// The topics and subjects that other teams manage. Nothing is applied for them, so they are not part of the digest.
@@ -68,10 +69,10 @@ pub struct Desired {
     /// The `profile` of the environment. Not part of the digest.
     #[serde(skip)]
     pub platform: Option<Platform>,
-    /// Where the manifest is applied from, if manifests of the same name are to be told apart.
+    /// Where the manifest is applied from. If set, it distinguishes manifests of the same name.
     #[serde(skip)]
     pub origin: Option<crate::plan::Origin>,
-    /// The environment that is applied, if claims are to record it.
+    /// The environment that is applied. If set, ownership records store it.
     #[serde(skip)]
     pub environment: Option<DesiredEnvironment>,
 }
@@ -262,7 +263,7 @@ impl Desired {
 }
 
 impl DesiredReader {
-    /// Who names a group has decided where the service begins.
+    /// `None` if the service names its group explicitly, because its author has then chosen where it starts.
     fn of(topology: &Topology, service: &Service) -> Option<Self> {
         let reading = service.reading().filter(|reading| reading.group_named.is_none())?;
         let topics = service.reads_as_group().map(|topic| topology[topic.value].name.clone()).collect();
@@ -312,7 +313,7 @@ impl DesiredTopic {
     }
 }
 
-/// The settings of Confluent Server with which brokers refuse records that are not of the topic's schema.
+/// The Confluent Server configs that make brokers reject records without a valid schema of the topic.
 fn validation(topic: &Topic, side: Side) -> Vec<(String, String)> {
     let key = |what: &str| format!("confluent.{}.{what}", side.as_str());
     let strategy = match topic.strategy(side) {
@@ -412,12 +413,12 @@ impl From<Subject> for String {
     }
 }
 
-/// Whether every schema that `other` lets in is let in by `level` too.
+/// Whether `level` accepts every schema that `other` accepts.
 pub(crate) fn allows_all_of(level: Level, other: Level) -> bool {
     demands(level).iter().zip(demands(other)).all(|(ours, theirs)| *ours <= theirs)
 }
 
-/// How far back readers and writers must understand each other: 0 not at all, 1 the last version, 2 all versions.
+/// How many versions a level checks, backward and forward: 0 for none, 1 for the latest, 2 for all.
 fn demands(level: Level) -> [u8; 2] {
     match level {
         Level::None => [0, 0],

@@ -125,7 +125,8 @@ fn credentials(credentials: &Credentials, [of_certificate, of_token]: [&'static 
     certificate.into_iter().chain(token).collect()
 }
 
-/// Reports the CA that expires next. Bundles retain expired and renewed certificates, so those count only if there are no others.
+/// Checks the CA certificate that expires next. Bundles retain expired and superseded certificates, so those count only
+/// if there are no others.
 fn authority(name: &'static str, file: &str) -> Option<Check> {
     let (all, now) = (TrustFile::new(file).authorities(), SystemTime::now());
     let newest =

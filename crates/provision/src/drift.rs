@@ -90,7 +90,7 @@ pub enum Fate {
 ///
 /// If the cluster cannot be reached, or its ownership records cannot be read.
 pub async fn drift(connection: &Connection, desired: &Desired) -> Result<Drift, Error> {
-    // Nothing is declared here, so that everything is looked for.
+    // With nothing declared, every owned resource counts as removed, and is therefore observed.
     let nothing =
         Desired { claimant: desired.claimant.clone(), external: desired.external.clone(), ..Desired::default() };
     let (_, claims) = observe_with_claims(connection, &nothing).await?;
@@ -160,7 +160,7 @@ fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &C
     drift
 }
 
-/// The settings that are not as they were applied. Those that are as the manifest has them now are nobody's trouble.
+/// The settings that differ from the last applied state. A setting that matches the current manifest is not drift.
 fn changed(applied: Option<&DesiredTopic>, declared: Option<&DesiredTopic>, seen: &ObservedTopic) -> Option<Fate> {
     let applied = applied?;
     let mut settings = differences(applied, seen);
@@ -171,7 +171,7 @@ fn changed(applied: Option<&DesiredTopic>, declared: Option<&DesiredTopic>, seen
     (!settings.is_empty()).then_some(Fate::Changed { settings })
 }
 
-/// From what a topic should be to what it is.
+/// The differences of a topic, each with the expected value as `before` and the current value as `after`.
 fn differences(wanted: &DesiredTopic, seen: &ObservedTopic) -> BTreeMap<String, Override> {
     let numbers = [
         ("partitions", wanted.partitions, seen.partitions),

@@ -41,7 +41,7 @@ pub enum Error {
         setting: &'static str,
         /// The value as written, because a variable may hold a secret.
         written: String,
-        /// The required form: a phrase.
+        /// The required form, for the message.
         expected: &'static str,
     },
     /// A variable with security settings is missing or malformed.
@@ -117,7 +117,7 @@ pub enum Error {
     /// The ownership records cannot be read, or were written by a newer release.
     #[error("cannot read the ownership records of this cluster: {why}")]
     ClaimsNotKnown {
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
     /// Another run is changing the cluster.
@@ -149,9 +149,9 @@ pub enum Error {
     UnreadableRun {
         /// The run id.
         run: RunId,
-        /// Why: a phrase.
+        /// The reason.
         why: String,
-        /// What to do: an imperative sentence.
+        /// What to do, as an imperative sentence.
         help: String,
     },
     /// A saved plan cannot be read.
@@ -169,7 +169,7 @@ pub struct MissingPassword {
     pub user: String,
     /// The variable or file that should contain it.
     pub source: String,
-    /// Why it cannot be used: a phrase.
+    /// Why it cannot be used.
     pub why: String,
 }
 
@@ -215,7 +215,7 @@ pub(crate) enum Server {
 /// An error of the client library, retained as the source of an error.
 pub type Cause = Box<dyn std::error::Error + Send + Sync>;
 
-/// Why a request failed. The message is a phrase.
+/// Why a request failed. Its message is meant to follow a colon in another message.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum Reason {
@@ -259,7 +259,7 @@ pub enum Reason {
         explained: String,
         /// The kind of failure.
         cause: Box<Reason>,
-        /// Whether that variable was not used.
+        /// Whether the request bypassed the proxy that the variable names.
         is_direct: bool,
     },
     /// Any other failure, with the server's message.

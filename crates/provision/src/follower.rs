@@ -99,7 +99,7 @@ impl Follower {
         self.connected().await.ok()?.controllers().await
     }
 
-    /// The connection, which knows brokers and topics as they are now.
+    /// The shared connection, with refreshed metadata.
     async fn current(&self) -> Result<Arc<Cluster>, Error> {
         let known = self.cluster.lock().await.clone();
         if let Some(cluster) = known {

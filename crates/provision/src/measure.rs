@@ -10,7 +10,7 @@ use crate::error::Error;
 use crate::plan::{Change, Measurement, Plan, ReplicaChange, Scope, Step};
 use crate::render::ids;
 
-/// Measures what the steps of a plan put at stake. Connects only if there is something to measure.
+/// Counts the records that the steps of a plan can delete. Connects only if there is something to count.
 ///
 /// # Errors
 ///
@@ -71,7 +71,7 @@ fn throttled_brokers(step: &Step) -> BTreeSet<i32> {
     }
 }
 
-/// The measurement as a sentence. A deletion already states its count.
+/// The measurement as a sentence for the risks of a step. A deletion already states its count.
 fn extent(scope: Scope, measurement: &Measurement) -> Option<String> {
     let count = match measurement.records {
         0 => return None,

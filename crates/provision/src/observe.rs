@@ -123,7 +123,7 @@ pub async fn placement(connection: &Connection, topics: &BTreeSet<String>) -> Re
     Ok(Observed { placement, ..cluster.overview() })
 }
 
-/// The ACLs, if the manifest declares or owns any, and which of its topics are hidden rather than missing.
+/// Reads the ACLs if the manifest declares or owns any, and determines which missing topics are only hidden.
 async fn observe_authorization(
     cluster: &Cluster,
     desired: &Desired,
@@ -153,7 +153,8 @@ async fn observe_authorization(
     Ok(())
 }
 
-/// What there is to know of what left the manifest: mostly nothing, and then nobody is asked.
+/// Reads the state of owned resources that were removed from the manifest. Usually there are none, and no request is
+/// sent.
 async fn observe_left(
     cluster: &Cluster,
     desired: &Desired,
@@ -168,7 +169,7 @@ async fn observe_left(
         Claimed::Topic(name) if claim.topic_id.is_none() && observed.topics.contains_key(name) => Some(name.clone()),
         _ => None,
     };
-    // Without an id, only their settings tell whether they are the ones that were claimed.
+    // Without a recorded topic id, only the configs show whether these are still the owned topics.
     let unsure: Vec<String> = claims.log.left(desired).filter_map(is_unsure).collect();
     if !unsure.is_empty() {
         cluster.describe(&unsure, &mut observed.topics).await?;

@@ -51,7 +51,7 @@ pub struct Observed {
     /// The number of under-replicated partitions.
     #[serde(default)]
     pub under_replicated: usize,
-    /// Every topic by name; settings only of declared ones.
+    /// Every topic by name. Configs are read only for declared topics.
     pub topics: BTreeMap<String, ObservedTopic>,
     /// The topics of the manifest that this principal may not describe. They may or may not exist.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]

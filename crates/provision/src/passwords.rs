@@ -16,13 +16,14 @@ use crate::plan::{Change, Plan, SetUser};
 #[derive(Clone, Default)]
 pub struct Passwords {
     users: BTreeMap<String, String>,
-    /// The connection's own secrets. They are here because callers construct `Connection`, which therefore cannot gain a field.
+    /// The credentials of the connection itself. They are stored here because callers construct `Connection` with a
+    /// struct literal, so it cannot gain a field.
     pub(crate) connection: ConnectionCredentials,
 }
 
 impl Passwords {
-    /// Reads the passwords that a plan needs. `read` returns the content of a source, or a phrase that says why it
-    /// cannot.
+    /// Reads the passwords that a plan needs. `read` returns the content of a source, or the reason why it cannot be
+    /// read.
     ///
     /// # Errors
     ///
@@ -43,7 +44,7 @@ impl Passwords {
         }
     }
 
-    /// Whether every password is here that a plan needs.
+    /// Checks that every password that a plan needs is present.
     pub(crate) fn check(&self, plan: &Plan) -> Result<(), Error> {
         let absent = wanted(plan).filter(|(user, _)| !self.users.contains_key(*user));
         let missing: Vec<MissingPassword> = absent
@@ -60,7 +61,7 @@ impl Passwords {
     }
 }
 
-/// The users who get a password, each with where that is.
+/// The users that get a password, each with the source of the password.
 fn wanted(plan: &Plan) -> impl Iterator<Item = (&str, &PasswordSource)> {
     plan.steps.iter().filter_map(|step| match &step.change {
         Change::SetUser(SetUser { user, password: Some(source), .. }) => Some((user.as_str(), source)),
@@ -68,7 +69,7 @@ fn wanted(plan: &Plan) -> impl Iterator<Item = (&str, &PasswordSource)> {
     })
 }
 
-/// A file often ends with a line break, which belongs to no password.
+/// Validates a password, and strips the trailing line break that a file often has.
 fn checked(text: &str) -> Result<String, String> {
     let password = text.strip_suffix('\n').map_or(text, |text| text.strip_suffix('\r').unwrap_or(text));
     if password.is_empty() {

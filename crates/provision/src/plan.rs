@@ -155,7 +155,7 @@ pub struct Plan {
     /// The ownership changes that accompany the steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub claims: Vec<PlannedClaim>,
-    /// Corrections to the ownership records of resources that no step changes.
+    /// Repairs of the ownership records of resources that no step changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mended: Vec<ClaimRepair>,
     /// The changes to the records of which manifest declares which topic as external.
@@ -164,13 +164,14 @@ pub struct Plan {
     /// Whether the plan deletes all resources that the manifest owns.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub destroys: bool,
-    /// The run that it undoes.
+    /// The run that this plan undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undoes: Option<RunId>,
     /// The last run that changed the cluster. If another run follows it, the plan may be out of date.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_run: Option<RunId>,
-    /// What the steps put at stake. Absent in the plans of releases that did not record it.
+    /// The data that each step can delete and the clients that it can lock out. Absent in the plans of releases that
+    /// did not record this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stakes: Option<Vec<Stake>>,
     /// How the cluster was selected, if the caller has set it.
@@ -210,7 +211,7 @@ impl Plan {
         self.steps.is_empty() && self.problems.is_empty()
     }
 
-    /// Whether there is something to do or to remember, or a run to come to its end.
+    /// Whether applying the plan would run a step, write an ownership record, or close an unfinished run.
     pub(crate) fn has_work(&self) -> bool {
         let is_open = |notice: &Notice| matches!(notice, Notice::RunInterrupted { .. } | Notice::RunUnderWay { .. });
         !self.steps.is_empty()
@@ -243,7 +244,7 @@ impl Plan {
             _ => None,
         };
         let accepted = self.steps.iter().filter_map(accepted).collect();
-        // What another manifest declares is handed to it instead of being deleted.
+        // A resource that another manifest declares is handed over to that manifest instead of being deleted.
         let is_handed_on = |step: &Step| matches!(step.change, Change::HandOver(_)) && step.reason != EXTERNAL;
         let deletes = self.steps.iter().any(|step| step.change.destroys() || is_handed_on(step));
         (self.destroys || deletes).then_some(Deletion { accepted, everything: self.destroys })
@@ -278,10 +279,10 @@ impl Plan {
 /// The number of steps of a plan, by effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Counts {
-    /// Created topics, users, quotas and ACLs, and subjects that get their first schema.
+    /// The steps that create a resource, including the first schema of a subject.
     pub add: usize,
     /// All other steps.
     pub change: usize,
-    /// Deleted topics, subjects, users, quotas and ACLs.
+    /// The steps that delete a resource.
     pub destroy: usize,
 }

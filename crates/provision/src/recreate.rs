@@ -11,7 +11,7 @@ use crate::connection::Connection;
 use crate::desired::{Desired, DesiredTopic};
 use crate::error::{Error, Reason};
 
-/// How long a cluster may take to forget a topic that was deleted, and to know one that was made.
+/// How long to wait until a deleted topic has left the metadata, and until a created topic is usable.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -53,7 +53,7 @@ async fn create(cluster: &Cluster, mut missing: BTreeMap<&str, &DesiredTopic>) -
         for (topic, answer) in topics.iter().zip(answers) {
             match answer {
                 Answer::Done => drop(missing.remove(topic.name)),
-                // The controller may still be about to delete the old one.
+                // The controller may still be deleting the old topic.
                 Answer::Exists if Instant::now() < deadline => {}
                 Answer::Exists => return Err(refused(topic.name, "the topic still exists after its deletion")),
                 Answer::Refused { why, .. } | Answer::Lost { why, .. } => return Err(refused(topic.name, &why)),

@@ -32,7 +32,7 @@ pub use archive::{Archive, ArchivedSubject, ImportPlan, Imported, Settings, Watc
 pub(crate) use observe::request;
 pub use wire::{Against, Config, Listing, NewSchema, Refusal, Registration, SchemaReference, SchemaVersion, Scope};
 
-/// How many entries a page of a list has.
+/// The page size of list requests.
 const PAGE: usize = 1000;
 
 /// A registry client. Cheap to clone; clones share their connections.
@@ -74,7 +74,7 @@ impl Client {
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Vec::new(),
             answer => answer?,
         };
-        // Apicurio writes them as they stand in front of subjects.
+        // Apicurio returns contexts with the colons of a subject prefix.
         Ok(contexts.iter().map(|context| context.trim_matches(':').to_owned()).collect())
     }
 
@@ -98,7 +98,7 @@ impl Client {
         self.pages("/schemas", &query)
     }
 
-    /// The versions of a subject, oldest first; none if there is no such subject.
+    /// The versions of a subject, oldest first; empty if the subject does not exist.
     pub fn versions(&self, subject: &str, deleted: bool) -> Result<Vec<u32>, Refusal> {
         let query = if deleted { vec!["deleted=true".to_owned()] } else { Vec::new() };
         let mut versions: Vec<u32> =
@@ -178,7 +178,7 @@ impl Client {
         self.transport.send("GET", path, None, Repeat::Harmless)
     }
 
-    /// A whole list, page by page. Registries that know no pages answer with everything at once.
+    /// Fetches a whole list page by page. Registries without pagination return everything at once.
     fn pages<T: DeserializeOwned>(&self, path: &str, query: &[String]) -> Result<Vec<T>, Refusal> {
         let mut list: Vec<T> = Vec::new();
         let mut first: Option<String> = None;
@@ -186,7 +186,7 @@ impl Client {
             let page = [format!("offset={}", list.len()), format!("limit={PAGE}")];
             let query: Vec<&str> = query.iter().chain(&page).map(String::as_str).collect();
             let items: Vec<Value> = self.get(&format!("{path}?{}", query.join("&")))?;
-            // The same page again: offsets are not known there.
+            // A repeated page means that the registry ignores `offset`.
             let head = items.first().map(Value::to_string);
             if items.is_empty() || (head.is_some() && head == first) {
                 return Ok(list);
@@ -202,8 +202,8 @@ impl Client {
         }
     }
 
-    /// Runs requests on threads of their own, at most `limit` side by side; answers in the order of the requests. Each is made
-    /// when it is its turn, so that thousands of them are not in memory at once.
+    /// Runs blocking requests concurrently, at most `limit` at a time, and returns the responses in request order. The
+    /// iterator is consumed lazily, so that thousands of requests are not in memory at once.
     pub(crate) async fn side_by_side<R: Send + 'static>(
         &self,
         limit: usize,
@@ -236,7 +236,7 @@ impl Client {
     }
 }
 
-/// What a thread has come to. One that panics takes this one with it.
+/// The result of a blocking task. Propagates the task's panic.
 fn answered<R>(done: Result<R, JoinError>) -> R {
     done.unwrap_or_else(|stopped| std::panic::resume_unwind(stopped.into_panic()))
 }
@@ -263,7 +263,7 @@ fn unreadable(error: &serde_json::Error) -> Refusal {
     }
 }
 
-/// `None` where the registry says that there is no such thing.
+/// Maps "not found" to `None`.
 fn absent<T>(answer: Result<T, Refusal>) -> Result<Option<T>, Refusal> {
     match answer {
         Ok(value) => Ok(Some(value)),

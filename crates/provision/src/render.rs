@@ -28,10 +28,10 @@ pub use markdown::{Findings, Review};
 use paint::Paint;
 pub use replicas::{ids, size};
 
-/// How many names a list shows before it only counts the rest.
+/// The number of names that a list shows. The rest is only counted.
 const NAMES_SHOWN: usize = 10;
 
-/// How many differences of a schema are shown before the rest is only counted.
+/// The number of schema differences that are shown. The rest is only counted.
 const DIFFERENCES_SHOWN: usize = 40;
 
 impl Plan {
@@ -294,7 +294,7 @@ fn write_differences(text: &mut String, differences: &[Difference], paint: Paint
 
 /// Writes the references, metadata and rules that are registered with a schema.
 fn beside(text: &mut String, before: Option<&Registered>, contract: &Contract, paint: Paint) {
-    // Those of a changed schema are among its differences.
+    // The references of a changed schema are shown among its differences.
     for to in contract.references.iter().filter(|_| before.is_none()) {
         let version = to.version.map_or_else(|| "of this plan".to_owned(), |version| format!("version {version}"));
         line(text, 6, format!("refers to {} ({}, {version})", to.name, to.subject));
@@ -540,12 +540,12 @@ fn interrupted(run: &RunId, errand: &Invocation, done: usize, steps: usize) -> S
     )
 }
 
-/// The first of many names, and how many more there are.
+/// Joins the first names with commas, and counts the rest.
 fn in_line(names: &[String]) -> String {
     first(names, ", ", " ")
 }
 
-/// The same with a line for each.
+/// Like [`in_line`], with one name per line.
 fn listed(names: &[String]) -> String {
     first(names, "\n    ", "\n    ")
 }
@@ -558,7 +558,7 @@ fn first(names: &[String], between: &str, before_count: &str) -> String {
     }
 }
 
-/// Both sides of an override; where there is none, what holds instead.
+/// Formats the old and new value of an override, with the default where there is none.
 fn override_text(value: &Override) -> String {
     let default =
         value.default.as_ref().map_or_else(|| "(default)".to_owned(), |default| format!("{default} (default)"));
@@ -570,7 +570,7 @@ fn arrow(before: &impl Display, after: &impl Display) -> String {
     format!("{before} -> {after}")
 }
 
-/// Names and values in two columns.
+/// Writes names and values in two aligned columns.
 fn attributes<'a>(text: &mut String, entries: impl IntoIterator<Item = (&'a str, String)>) {
     let entries: Vec<(&str, String)> = entries.into_iter().collect();
     let width = entries.iter().map(|(name, _)| name.len()).max().unwrap_or_default();

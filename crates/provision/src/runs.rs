@@ -111,7 +111,7 @@ pub enum RunState {
 pub struct RunStep {
     /// Its [`id`](crate::plan::Step::id).
     pub id: String,
-    /// Why it was needed: a phrase.
+    /// Why the step was needed.
     pub reason: String,
     /// The change, with the state before and after it.
     #[serde(flatten)]
@@ -156,7 +156,7 @@ pub enum Fate {
 pub struct Runs {
     /// The runs, the newest first.
     pub runs: Vec<Run>,
-    /// Those that this version cannot read.
+    /// The runs that this version cannot read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreadable: Vec<Unreadable>,
 }
@@ -166,9 +166,9 @@ pub struct Runs {
 pub struct Unreadable {
     /// The run id.
     pub id: RunId,
-    /// Why: a phrase.
+    /// The reason.
     pub why: String,
-    /// What to do: an imperative sentence.
+    /// What to do, as an imperative sentence.
     pub help: String,
 }
 
@@ -212,14 +212,14 @@ impl Run {
 }
 
 impl RunId {
-    /// A name that no other run has.
+    /// Generates a random run id.
     pub(crate) fn random() -> Self {
-        // Each state has keys of its own, from the system's source of chance.
+        // Each `RandomState` has its own keys, seeded by the operating system.
         let number = RandomState::new().build_hasher().finish();
         Self(format!("{:08x}", number >> 32).into())
     }
 
-    /// The name as a string.
+    /// The id as a string.
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Settings whose value is a set of words: the order says nothing.
+/// The configs whose value is an unordered list.
 const SETS: [&str; 3] =
     ["cleanup.policy", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 
-/// Settings that have no limit where they are negative.
+/// The configs for which a negative value means unlimited.
 const UNLIMITED_BELOW_ZERO: [&str; 2] = ["retention.ms", "retention.bytes"];
 
 /// The limit that a config sets. Unlimited is greater than any number.
@@ -60,7 +60,8 @@ fn same_boolean(one: &str, other: &str) -> bool {
     one.eq_ignore_ascii_case(other) && matches!(one.to_ascii_lowercase().as_str(), "true" | "false")
 }
 
-/// Whether Kafka before 3.6 does not know a setting, and behaves as if it had this value. Internal topics of processors have one.
+/// Whether Kafka before 3.6 lacks a config, and behaves as if it had this value. The internal topics of processors set
+/// such a config.
 pub(crate) fn is_implied_before_3_6(key: &str, value: &str) -> bool {
     key == "message.timestamp.after.max.ms" && value.trim().parse() == Ok(i64::MAX)
 }

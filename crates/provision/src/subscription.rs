@@ -4,7 +4,7 @@ use topology::Topology;
 use topology::ir::{Service, Start};
 use topology::name::GroupId;
 
-/// What the lag of a consumer group depends on, and the cluster does not report.
+/// The facts about a consumer group that its lag depends on and that the cluster does not report.
 ///
 /// The cluster knows only the partitions that have a member or a committed offset, so a stopped service would seem to
 /// have no lag on the others.

@@ -6,7 +6,7 @@ use crate::cluster::Cluster;
 use crate::connection::Connection;
 use crate::error::Error;
 
-/// How a cluster was selected. Its id, not this, decides where a saved plan may run.
+/// How a cluster was selected. Only the cluster id determines where a saved plan may run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Target {
@@ -18,7 +18,7 @@ pub struct Target {
     /// The variable that has replaced the environment's own addresses, if one has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overridden_by: Option<String>,
-    /// Whether that environment was selected explicitly, so that the two contradict each other.
+    /// Whether the environment was selected explicitly although the variable overrides it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ambiguous: bool,
 }
@@ -30,7 +30,7 @@ impl Target {
         Self { environment, bootstrap_servers, overridden_by: None, ambiguous: false }
     }
 
-    /// The target with its cluster id, as a phrase.
+    /// Describes the target with its cluster id.
     pub fn describe(&self, cluster_id: &str) -> String {
         let environment = self.environment.as_ref().map(|name| format!("environment {name}, ")).unwrap_or_default();
         let note = self.overridden_by.as_ref().map(|variable| format!(" ({variable} overrides the environment)"));

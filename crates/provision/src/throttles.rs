@@ -12,7 +12,8 @@ use crate::cluster::Line;
 use crate::plan::KEPT_CONFIG;
 use crate::setting::words;
 
-/// The version of the stored form. Earlier releases would take a field named `format_version` for that of a claim.
+/// The version of the stored format. It is not called `format_version`, which earlier releases would read as the
+/// version of an ownership record.
 const THROTTLE_FORMAT: u32 = 1;
 
 /// The throttles that this program has set and not yet removed.
@@ -27,7 +28,7 @@ pub(crate) struct Throttles {
 pub(crate) struct TopicThrottle {
     /// `partition:broker`, for the leader list and the follower list.
     pub(crate) added: [BTreeSet<String>; 2],
-    /// The brokers whose rates it needs.
+    /// The brokers whose rates the topic's reassignment needs.
     pub(crate) brokers: BTreeSet<i32>,
 }
 
@@ -39,11 +40,11 @@ pub(crate) struct BrokerThrottle {
     pub(crate) previous: Rates,
 }
 
-/// The leader rate and the follower rate that are set on a broker itself, as Kafka spells them.
+/// The leader rate and the follower rate in a broker's dynamic configs, as Kafka formats them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Rates(pub(crate) [Option<String>; 2]);
 
-/// The key of a record. Its stored form never changes.
+/// The key of a throttle record. Its serialized form must never change.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Key {
@@ -59,7 +60,8 @@ struct Stored<T> {
 }
 
 impl Throttles {
-    /// Skips other records, and those that are damaged or of a later release: their throttles are left alone.
+    /// Parses the throttle records. Other records are skipped, and so are damaged ones and those of a newer release,
+    /// whose throttles are left alone.
     pub(crate) fn read<'r>(records: impl Iterator<Item = (&'r [u8], &'r [u8])>) -> Self {
         let mut throttles = Self::default();
         for (key, value) in records {
@@ -78,7 +80,8 @@ impl Throttles {
         topics.chain(self.brokers.iter().map(|(id, broker)| line(&Key::ThrottledBroker(*id), broker))).collect()
     }
 
-    /// The rates that a broker would have without this program. A rate that was changed since it was set is not its own.
+    /// The rates that a broker would have without this program. A rate that was changed since this program set it
+    /// belongs to another tool.
     pub(crate) fn original(&self, broker: i32, current: &Rates) -> Rates {
         let Some(own) = self.brokers.get(&broker) else { return current.clone() };
         let is_own = |side: usize| current.0[side] == Some(own.rate.to_string());
@@ -87,7 +90,7 @@ impl Throttles {
 }
 
 impl TopicThrottle {
-    /// Whether a topic with these overrides still has any of the entries.
+    /// Whether a topic with these overrides still has any of the added entries.
     pub(crate) fn is_in_force(&self, config: &BTreeMap<String, String>) -> bool {
         let lists = throttled_replicas(config);
         self.added.iter().zip(&lists).any(|(added, list)| !added.is_disjoint(list))

@@ -24,10 +24,12 @@ enum Verb {
     Revoke,
 }
 
-/// Creates ACLs. Denials come before the ACLs that they restrict, so no client is ever allowed more than before or after the plan.
+/// Creates ACLs. DENY ACLs are created before the ALLOW ACLs that they restrict, so no client ever has more access than
+/// before or after the plan.
 pub(super) async fn grant<'a>(cluster: &Cluster, steps: AclSteps<'a>, journal: &mut Journal<'a>) {
     let (own, others) = reassessed(cluster, Verb::Grant, steps, journal).await;
-    // The first ACL on the cluster resource may close it, and this connection has to remain authorized for later requests.
+    // The first ACL on the cluster resource may deny all other principals, and this connection must stay authorized for
+    // later requests.
     let (administration, own): (Vec<_>, Vec<_>) =
         own.into_iter().partition(|(_, acl)| acl.right.resource == Resource::Cluster);
     let (denials, others): (Vec<_>, Vec<_>) = others.into_iter().partition(|(_, acl)| acl.is_denial);
@@ -39,8 +41,8 @@ pub(super) async fn grant<'a>(cluster: &Cluster, steps: AclSteps<'a>, journal: &
     }
 }
 
-/// Deletes ACLs, except those that have to go last: this connection's own, which later steps may need, and then denials. These are
-/// returned for [`revoke_last`].
+/// Deletes ACLs, except two sets that it returns for [`delete_postponed`]: the ACLs of this connection, which later
+/// steps may need, and DENY ACLs.
 pub(super) async fn revoke<'a>(cluster: &Cluster, steps: AclSteps<'a>, journal: &mut Journal<'a>) -> [AclSteps<'a>; 2] {
     let (own, others) = reassessed(cluster, Verb::Revoke, steps, journal).await;
     let (denials, others) = others.into_iter().partition(|(_, acl)| acl.is_denial);
@@ -48,7 +50,7 @@ pub(super) async fn revoke<'a>(cluster: &Cluster, steps: AclSteps<'a>, journal: 
     [own, denials]
 }
 
-/// Deletes the ACLs that [`revoke`] has postponed, as long as no step has failed.
+/// Deletes the ACLs that [`delete`] has postponed, unless a step has failed.
 pub(super) async fn revoke_last<'a>(cluster: &Cluster, postponed: [AclSteps<'a>; 2], journal: &mut Journal<'a>) {
     for (steps, why) in postponed.into_iter().zip([NEEDED_TO_RETRY, WOULD_WIDEN]) {
         if journal.is_well() {
@@ -59,7 +61,8 @@ pub(super) async fn revoke_last<'a>(cluster: &Cluster, postponed: [AclSteps<'a>;
     }
 }
 
-/// The steps that may run: those about this connection's own ACLs, and the others. None may if any has an unreviewed risk.
+/// Splits the steps into those for this connection's own ACLs and the others. Fails all steps if any has an unreviewed
+/// risk.
 async fn reassessed<'a>(
     cluster: &Cluster,
     verb: Verb,
@@ -99,7 +102,7 @@ async fn reassess<'a>(
 ) -> Result<Assessment<'a>, Error> {
     let changed: Vec<&ObservedRight> = steps.iter().map(|(_, acl)| *acl).collect();
     let access = cluster.access_naming(|principal| changed.iter().any(|acl| acl.principal == principal)).await?;
-    // A principal that may not read ACLs may not change them either, and the brokers say so for each step.
+    // A principal that may not read ACLs may not change them either, and the brokers report that for each step.
     let ObservedAccess::Told(acls) = &access else { return Ok(Assessment::AsReviewed { own: BTreeSet::new() }) };
     let authorizer = cluster.authorizer(Some(&access)).await;
     let current = AclTransition::new(acls, &authorizer);
@@ -118,7 +121,7 @@ async fn reassess<'a>(
     })
 }
 
-/// Returns whether every step succeeded. An ACL that already exists, or is already gone, counts as done.
+/// Returns whether every step succeeded. Creating an existing ACL or deleting a missing one counts as success.
 async fn send<'a>(cluster: &Cluster, verb: Verb, steps: AclSteps<'a>, journal: &mut Journal<'a>) -> bool {
     let (count, mut done) = (steps.len(), Vec::new());
     for batch in batches(steps, |_| 1) {
@@ -135,7 +138,7 @@ async fn send<'a>(cluster: &Cluster, verb: Verb, steps: AclSteps<'a>, journal: &
             }
         }
     }
-    // Brokers learn of changes in their order.
+    // Brokers apply metadata changes in order, so waiting for the last change is enough.
     if let Some((_, last)) = done.last() {
         cluster.wait_until_known(last, verb == Verb::Grant).await;
     }

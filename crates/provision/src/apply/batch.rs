@@ -3,10 +3,11 @@
 //! A controller rejects an entire request that would write more than 10,000 metadata records. A topic needs one record
 //! for itself, one for each partition and one for each override.
 
-/// The most metadata records that one request may cause; Kafka's own limit is 10,000.
+/// The maximum number of metadata records that one request may cause. Kafka's own limit is 10,000.
 pub(super) const RECORDS_PER_REQUEST: usize = 8_000;
 
-/// Cuts items into runs whose cost stays within [`RECORDS_PER_REQUEST`]; an item that costs more goes alone.
+/// Splits items into batches whose cost stays within [`RECORDS_PER_REQUEST`]. An item that costs more is a batch of its
+/// own.
 pub(super) fn batches<T>(items: Vec<T>, cost: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
     let mut batches: Vec<Vec<T>> = Vec::new();
     let mut room = 0;

@@ -13,16 +13,16 @@ use crate::cluster::Cluster;
 use crate::error::{Error, Reason};
 use crate::plan::{Change, Plan, PlannedClaim, Step};
 
-/// What is remembered of a plan while it runs.
+/// Writes the ownership records of a plan while the plan runs.
 pub(super) struct Memory<'a> {
     planned: Vec<(&'a PlannedClaim, &'a Step)>,
-    /// Whether the cluster has taken the claims on what is about to be made.
+    /// Whether the records of the resources to create were written before the first step.
     has_begun: bool,
     refusal: Option<Error>,
 }
 
 impl<'a> Memory<'a> {
-    /// Claims what the plan is about to create, except what exists already.
+    /// Records ownership of the resources that the plan is about to create, except those that already exist.
     pub(super) async fn begin(cluster: &Cluster, plan: &'a Plan, preexisting: &BTreeSet<Claimed>) -> Self {
         let steps: BTreeMap<&str, &Step> = plan.steps.iter().map(|step| (step.id.as_str(), step)).collect();
         let own = plan.claims.iter().filter(|claim| !preexisting.contains(&claim.claimed));
@@ -35,7 +35,8 @@ impl<'a> Memory<'a> {
         Self { planned, has_begun: refusal.is_none(), refusal }
     }
 
-    /// Writes down what came of the steps that have an outcome. Some of them are nothing but that: they end here.
+    /// Updates the ownership records of the steps that have an outcome. Also completes `ownership_steps`, which change
+    /// nothing but these records.
     pub(super) async fn settle(&mut self, cluster: &Cluster, notes: Vec<&'a Step>, journal: &mut Journal<'a>) {
         let is_open = |(_, step): &(_, &Step)| !step.change.is_note() && journal.is_open(step);
         let (open, planned) = std::mem::take(&mut self.planned).into_iter().partition(is_open);
@@ -76,7 +77,7 @@ impl<'a> Memory<'a> {
     }
 }
 
-/// Whose something is after its step; nothing where that is as it was.
+/// The ownership record to write after a step; `None` if the stored record stays.
 fn settled<'a>(
     planned: &'a PlannedClaim,
     step: &Step,

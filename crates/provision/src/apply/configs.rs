@@ -10,7 +10,7 @@ use super::topics::{Tell, TopicChange};
 use crate::cluster::{Answer, Changed, Cluster};
 use crate::plan::{AlterConfig, Step};
 
-/// How long altered settings may take until every broker knows them; a later plan may see the old ones otherwise.
+/// How long to wait until every broker has the altered configs. Until then, a new plan could see the old values.
 const DEADLINE: Duration = Duration::from_secs(30);
 
 impl TopicChange for AlterConfig {
@@ -27,7 +27,7 @@ impl TopicChange for AlterConfig {
         cluster.alter_configs(&changes).await
     }
 
-    /// Never: setting a value again is as good as setting it once.
+    /// Always `None`, because setting a config is idempotent.
     fn in_doubt(_: &Answer) -> Option<Tell<Self>> {
         None
     }
@@ -37,7 +37,7 @@ fn changed(change: &AlterConfig) -> Changed<'_> {
     change.config.iter().map(|(key, value)| (key.as_str(), value.after.as_deref())).collect()
 }
 
-/// Steps that alter settings are done when every broker knows them.
+/// Completes the steps that alter configs, once every broker has the new values.
 pub(super) async fn finish<'a>(
     cluster: &Cluster,
     altered: Vec<(&'a Step, &'a AlterConfig)>,

@@ -9,21 +9,21 @@ use crate::plan::{Plan, Step};
 
 const LOST: &str = "this run has lost its lease on the cluster: the lease could not be renewed in time";
 
-/// What has happened to the steps of a plan so far.
+/// Tracks the progress and the outcomes of the steps of a plan.
 pub(super) struct Journal<'a> {
     pub(super) plan: &'a Plan,
-    /// The place of each step in the plan.
+    /// The index of each step in the plan.
     places: HashMap<&'a str, usize>,
     outcomes: HashMap<&'a str, Outcome>,
     started: HashSet<&'a str>,
-    /// The steps that have failed and may have been carried out all the same.
+    /// The failed steps that may have taken effect nevertheless.
     in_doubt: HashSet<&'a str>,
     progress: &'a (dyn Fn(Event<'_>) + Send + Sync),
-    /// Who writes it down on the cluster, if anybody does.
+    /// The channel to the task that stores the run record, if the run is recorded.
     pub(super) recorder: Option<Recorder>,
-    /// Why the cluster does not remember the run, if it should: a phrase.
+    /// Why the run record could not be stored.
     pub(super) not_recorded: Option<String>,
-    /// Why the cluster does not remember what the plan has made, if that is so: a phrase.
+    /// Why the ownership records could not be stored.
     pub(super) not_claimed: Option<String>,
 }
 
@@ -57,7 +57,7 @@ impl<'a> Journal<'a> {
         (self.progress)(event);
     }
 
-    /// Says that steps are about to be sent: to the cluster first, so that it knows of whatever may have been done.
+    /// Marks steps as started. The run record is written first, so that it lists every step that may have taken effect.
     pub(super) async fn start(&mut self, steps: impl IntoIterator<Item = &'a Step>) {
         let steps: Vec<&Step> = steps.into_iter().collect();
         self.started.extend(steps.iter().map(|step| step.id.as_str()));
@@ -80,7 +80,7 @@ impl<'a> Journal<'a> {
         self.outcomes.insert(&step.id, outcome);
     }
 
-    /// Finishes a step with what the cluster has said to it.
+    /// Completes a step with the cluster's response.
     pub(super) fn answer(&mut self, step: &'a Step, answer: Answer) {
         if matches!(answer, Answer::Lost { .. }) {
             self.doubt(step);
@@ -88,7 +88,7 @@ impl<'a> Journal<'a> {
         self.finish(step, answer.into());
     }
 
-    /// Notes that nobody knows whether a step has been carried out.
+    /// Marks the outcome of a step as unknown.
     pub(super) fn doubt(&mut self, step: &'a Step) {
         self.in_doubt.insert(&step.id);
     }
@@ -106,7 +106,7 @@ impl<'a> Journal<'a> {
         self.outcomes.get(step.id.as_str()).is_some_and(Outcome::is_done)
     }
 
-    /// Whether nothing has come of a step yet.
+    /// Whether a step has no outcome yet.
     pub(super) fn is_open(&self, step: &Step) -> bool {
         !self.outcomes.contains_key(step.id.as_str())
     }
@@ -131,7 +131,7 @@ impl<'a> Journal<'a> {
         }
     }
 
-    /// What came of every step. One that nothing has carried out is never told to be done.
+    /// The outcome of every step. A step without an outcome is reported as not attempted.
     pub(super) async fn report(mut self) -> Report {
         if let Some(recorder) = self.recorder.take() {
             recorder.end().await;

@@ -16,10 +16,10 @@ use crate::runs::{Invocation, RunId};
 
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The right to change a cluster, for as long as it is renewed.
+/// The exclusive lease on a cluster, which is held for as long as it is renewed.
 pub(super) struct Hold {
     pub(super) run: RunId,
-    /// Whether it has waited for another run.
+    /// Whether this run has waited for another run.
     pub(super) has_queued: bool,
     writer: Writer,
     lease: Lease,
@@ -44,7 +44,7 @@ impl Deadline {
     }
 }
 
-/// What to say where nothing has been done yet.
+/// The error for a lease that is lost before any step has started.
 impl From<Lost> for Error {
     fn from(_: Lost) -> Self {
         let reason = Reason::Timeout;
@@ -53,7 +53,7 @@ impl From<Lost> for Error {
 }
 
 impl Hold {
-    /// Takes the lease, and reads what has been done to the cluster until then. Waits for earlier runs.
+    /// Acquires the lease, after waiting for earlier runs. Returns it with the run log up to that moment.
     pub(super) async fn take(
         cluster: &Cluster,
         errand: &Invocation,
@@ -69,7 +69,7 @@ impl Hold {
         match hold.wait(cluster, tell).await {
             Ok(book) => Ok((hold, book)),
             Err(error) => {
-                // Where this does not get there, the lease runs out.
+                // If the tombstone cannot be written, the lease expires instead.
                 drop(hold.writer.write(vec![hold.forgotten()]).await);
                 drop(hold.writer.close().await);
                 Err(error)
@@ -77,7 +77,7 @@ impl Hold {
         }
     }
 
-    /// Waits until nobody is before this run who may be alive.
+    /// Waits until no earlier lease request belongs to a run that may be alive.
     async fn wait(&mut self, cluster: &Cluster, tell: &(dyn Fn(Event<'_>) + Send + Sync)) -> Result<Book, Error> {
         let ticket = self.writer.write(vec![self.line()]).await;
         let ticket = ticket.map_err(|error| failed("store the run record", error))?;
@@ -131,7 +131,7 @@ impl Hold {
         Ok(())
     }
 
-    /// Writes lines, again and again while the lease holds.
+    /// Writes records, and retries until the lease expires.
     pub(super) async fn write(&self, lines: Vec<Line>) -> Result<(), Lost> {
         loop {
             let written = self.writer.write(lines.clone()).await;
@@ -145,7 +145,7 @@ impl Hold {
         }
     }
 
-    /// Writes the last lines and gives the lease up.
+    /// Writes the final records and releases the lease.
     pub(super) async fn release(self, mut lines: Vec<Line>) -> Result<(), Lost> {
         lines.push(self.forgotten());
         self.write(lines).await?;
@@ -162,7 +162,8 @@ impl Hold {
     }
 }
 
-/// The first rival that may be alive. Fails if a run of the same manifest has renewed its lease, and so is alive.
+/// The first contender that may be alive. Fails if a run of the same manifest has renewed its lease, which proves that
+/// it is alive.
 fn first_alive<'r>(
     rivals: &'r [Rival],
     own: &Invocation,

@@ -31,13 +31,13 @@ impl TopicChange for AddPartitions {
     }
 }
 
-/// How long created topics may take until every broker knows a leader for each of their partitions: a minute, and
-/// ten milliseconds more for each partition, which costs each of its brokers several files.
+/// How long to wait until every broker knows a leader for each new partition: a minute, plus 10 ms per partition,
+/// because each replica creates several files.
 fn deadline(partitions: u32) -> Duration {
     Duration::from_mins(1) + Duration::from_millis(10) * partitions
 }
 
-/// Steps that make partitions are done when clients can use them.
+/// Completes the steps that create topics or partitions, once clients can use them.
 pub(super) async fn finish<'a>(
     cluster: &Cluster,
     created: Vec<(&'a Step, &'a CreateTopic)>,

@@ -11,7 +11,8 @@ use crate::observed::{ObservedAccess, Reply};
 use crate::plan::Plan;
 use crate::registry::Client;
 
-/// What cannot be read counts as absent: the step that adds it then reports the error. Users are checked in `recheck`.
+/// A resource that cannot be read counts as absent, and the step that creates it reports the error. Users are checked
+/// in `recheck`.
 pub(super) async fn find(cluster: &Cluster, registry: Option<&Client>, plan: &Plan) -> BTreeSet<Claimed> {
     let adding = plan.steps.iter().filter(|step| step.change.adds());
     let added: BTreeSet<Claimed> = adding.map(|step| step.change.subject_matter()).collect();

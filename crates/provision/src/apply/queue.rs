@@ -12,7 +12,7 @@ use crate::plan::{Plan, Step};
 use crate::runs::Invocation;
 use crate::runs::stored::Book;
 
-/// The plan that replaces `reviewed`; `None` if that is current.
+/// The plan that replaces `reviewed`; `None` if `reviewed` is still current.
 pub(super) async fn update(
     (hold, book): (&mut Hold, &Book),
     reviewed: &Plan,

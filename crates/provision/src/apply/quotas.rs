@@ -5,7 +5,7 @@ use super::journal::Journal;
 use crate::cluster::Cluster;
 use crate::plan::{SetQuota, Step};
 
-/// Carries out these steps.
+/// Sets and removes quotas in batches.
 pub(super) async fn carry_out<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a SetQuota)>, journal: &mut Journal<'a>) {
     for batch in batches(steps, |(_, change)| change.limits.len()) {
         journal.start(batch.iter().map(|(step, _)| *step)).await;

@@ -46,7 +46,7 @@ pub(super) async fn admit<'a, C>(
     steps
 }
 
-/// The group that reads a topic now, or may: a phrase.
+/// Names a group that consumes the topic or may consume it, for an error message.
 pub(super) fn reader(seen: &TopicUse) -> Option<String> {
     let reading = seen.reading().next().map(|reader| format!("group `{}` reads it", reader.group));
     reading.or_else(|| seen.hidden_groups.first().map(|group| format!("group `{group}` may read it")))
@@ -56,7 +56,7 @@ fn can_harm(step: &Step) -> bool {
     !matches!(step.change, Change::Replicas(ReplicaChange::LiftThrottle(_) | ReplicaChange::ElectLeaders(_)))
 }
 
-/// Why steps must not run, by their ids: phrases.
+/// The reason why a step must not run, by step id.
 async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Result<BTreeMap<&'a str, String>, Error> {
     let (observed, uses) = observe(cluster, steps, plan).await?;
     let questions = steps.iter().filter_map(|step| {
@@ -71,7 +71,7 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
     let excess = |step: &Step| {
         let mut records = 0;
         if let Change::DeleteTopic(change) = &step.change {
-            // A topic that is already gone counts as deleted.
+            // A topic that no longer exists counts as deleted.
             let (topic, seen) = (observed.topics.get(&change.topic)?, uses.get(&change.topic)?);
             let claim = claims.get(&Claimed::Topic(change.topic.clone())).copied().flatten();
             if claim.is_some_and(|claim| !claim.is_about(topic)) {
@@ -91,7 +91,7 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
     Ok(steps.iter().filter_map(|step| Some((step.id.as_str(), excess(step)?))).collect())
 }
 
-/// Reads what the assessment of these steps depends on.
+/// Reads the cluster state that the risks of these steps depend on.
 async fn observe(
     cluster: &Cluster,
     steps: &[&Step],

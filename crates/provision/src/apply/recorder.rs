@@ -18,35 +18,35 @@ use crate::runs::lease::earlier;
 use crate::runs::stored::{Book, End, Entry, Key, PlannedStep, to_bytes};
 use crate::runs::{Invocation, Owner};
 
-/// The most bytes of steps that one record has, about; brokers take a million.
+/// The approximate maximum size of the steps in one record. Brokers accept 1 MB by default.
 const RECORD: usize = 200_000;
 
-/// How many answers one record has at most.
+/// The maximum number of step outcomes in one record.
 const ANSWERS: usize = 1_000;
 
-/// A run that is written down.
+/// A handle to the task that writes the run record.
 pub(super) struct Recorder {
     pages: mpsc::UnboundedSender<Page>,
     is_lost: watch::Receiver<bool>,
     task: JoinHandle<Result<(), Lost>>,
 }
 
-/// Something to write down.
+/// A request to the task that writes the run record.
 enum Page {
     Sent { steps: Vec<usize>, written: oneshot::Sender<()> },
     Answered { step: usize, outcome: Outcome },
     End,
 }
 
-/// What the task has.
+/// The state of the task that writes the run record.
 struct Scribe {
     hold: Hold,
-    /// How many entries there are.
+    /// The number of entries written so far.
     entries: u32,
 }
 
 impl Recorder {
-    /// Records what the plan is about to do.
+    /// Records the steps of the plan, and starts the task that records their progress.
     pub(super) async fn begin((hold, book): (Hold, &Book), plan: &Plan, errand: &Invocation) -> Result<Self, Error> {
         let mut scribe = Scribe { hold, entries: 0 };
         let lines = scribe.beginning(plan, errand, book);
@@ -68,7 +68,7 @@ impl Recorder {
         let (written, known) = oneshot::channel();
         drop(self.pages.send(Page::Sent { steps, written }));
         if known.await.is_err() {
-            // The lease is lost. The task that waits for this cancels this future.
+            // The lease is lost. The run cancels this future as soon as it notices.
             std::future::pending::<()>().await;
         }
     }
@@ -77,17 +77,17 @@ impl Recorder {
         drop(self.pages.send(Page::Answered { step, outcome }));
     }
 
-    /// Returns when the lease is lost, and never if it is not.
+    /// Resolves when the lease is lost.
     pub(super) fn lost(&self) -> impl Future<Output = ()> + Send + use<> {
         let mut is_lost = self.is_lost.clone();
-        // The task ends before the run only where it has lost the lease.
+        // The task ends before the run only if it has lost the lease.
         async move { drop(is_lost.wait_for(|is_lost| *is_lost).await) }
     }
 
-    /// Writes down that the run has come to its end.
+    /// Records the end of the run, and releases the lease.
     pub(super) async fn end(self) {
         drop(self.pages.send(Page::End));
-        // A run whose end does not get there is found by the next plan.
+        // If the end cannot be written, the next plan reports the run as interrupted.
         drop(self.task.await);
     }
 }
@@ -99,7 +99,8 @@ impl Scribe {
         loop {
             tokio::select! {
                 count = pages.recv_many(&mut news, ANSWERS) => {
-                    // Without an end, the run was broken off: what it has changed is for the next one to find.
+                    // A closed channel means that the run was cancelled. No end is recorded, so the next run finds it
+                    // interrupted.
                     let is_over = count == 0 || news.iter().any(|page| matches!(page, Page::End));
                     let has_ended = count > 0;
                     self.write(&mut news).await?;
@@ -130,20 +131,20 @@ impl Scribe {
             }
         }
         let mut lines = Vec::new();
-        // No step is sent again after it was answered.
+        // A step is never sent after its outcome is known, so `Sent` entries go first.
         lines.extend((!sent.is_empty()).then(|| self.line(&Entry::Sent { steps: sent })));
         lines.extend((!outcomes.is_empty()).then(|| self.line(&Entry::Answered { outcomes })));
         if !lines.is_empty() {
             self.hold.write(lines).await?;
         }
         for written in waiting {
-            // Nobody waits any more where the run was broken off.
+            // The receiver is dropped if the run was cancelled.
             written.send(()).unwrap_or_default();
         }
         Ok(())
     }
 
-    /// The first lines of a run. What was interrupted before is over with it, and old runs are forgotten.
+    /// The first records of a run. They also close the interrupted runs of this manifest, and delete old runs.
     fn beginning(&mut self, plan: &Plan, errand: &Invocation, book: &Book) -> Vec<Line> {
         let (by, registry) = (errand.clone(), plan.registry.clone());
         let began = Entry::Began { errand: by, at: now(), registry, steps: plan.steps.len() };
@@ -188,7 +189,7 @@ fn planned(plan: &Plan) -> impl Iterator<Item = PlannedStep> {
     })
 }
 
-/// A change without texts that would not fit into a record.
+/// A copy of a change in which schemas that exceed the record size are replaced by a placeholder.
 fn remembered(change: &Change) -> Change {
     let mut change = change.clone();
     if let Change::RegisterSchema(RegisterSchema { schema, before, .. }) = &mut change {

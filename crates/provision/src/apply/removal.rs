@@ -13,11 +13,11 @@ use crate::desired::Subject;
 use crate::plan::{DeleteTopic, Step};
 use crate::registry::{Client, Refusal};
 
-/// How long brokers may take to forget a topic; a later plan may still see it otherwise.
+/// How long to wait until a deleted topic has left the metadata. Until then, a new plan could still see the topic.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Deletes topics. One that is gone already is as good as deleted.
+/// Deletes one batch of topics. A topic that no longer exists counts as deleted.
 pub(super) async fn topics<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a DeleteTopic)>, journal: &mut Journal<'a>) {
     for batch in batches(steps, |_| 1) {
         let batch = recheck::admit(cluster, batch, journal).await;
@@ -50,14 +50,14 @@ async fn wait_until_gone(cluster: &Cluster, names: &[&str]) {
     }
 }
 
-/// What goes from the registry.
+/// A subject or a version to delete.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Gone<'a> {
     Subject(&'a Subject),
     Version(&'a Subject, u32),
 }
 
-/// Deletes subjects and versions, those to which others refer after these.
+/// Deletes subjects and versions. A deletion that fails because of a schema reference is retried after the others.
 pub(super) async fn subjects<'a>(client: &Client, mut left: Vec<(&'a Step, Gone<'a>)>, journal: &mut Journal<'a>) {
     journal.start(left.iter().map(|(step, _)| *step)).await;
     while !left.is_empty() {

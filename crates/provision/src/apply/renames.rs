@@ -12,22 +12,22 @@ use crate::error::Error;
 use crate::observed::{ObservedRename, Stretch};
 use crate::plan::{CopyRecords, Step};
 
-/// How many offsets a batch spans at most.
+/// The maximum number of offsets that a batch spans.
 const BATCH: i64 = 10_000;
 
-/// A partition on its way.
+/// The copy of one partition.
 struct Partition<'a> {
     cluster: &'a Cluster,
     change: &'a CopyRecords,
     destination: Destination<'a>,
     number: i32,
-    /// The group whose positions are the notes.
+    /// The group whose committed offsets store the checkpoints.
     notes: &'a str,
-    /// The groups that have a position in the old partition and none in the new one, each with that.
+    /// The groups that have a committed offset in the old partition and none in the new one, each with that offset.
     waiting: Vec<(&'a str, i64)>,
 }
 
-/// How far a partition is.
+/// The progress of a partition: the next offset to copy, and the offset that its record gets.
 #[derive(Clone, Copy, Debug)]
 struct Note {
     old: i64,
@@ -61,7 +61,7 @@ pub(super) async fn carry_out<'a>(
     }
 }
 
-/// Copies the remaining records. If the old topic is still in use, returns a phrase that says by whom.
+/// Copies the remaining records. If the old topic is still in use, returns a description of its clients.
 async fn copy(cluster: &Cluster, change: &CopyRecords, tell: &(impl Fn(u64) + Sync)) -> Result<Option<String>, Error> {
     let (old, new) = (change.from.as_str(), change.topic.as_str());
     let found = cluster.look_again(&[old, new]).await?;
@@ -96,7 +96,7 @@ fn user(now: &ObservedRename, planned: &CopyRecords) -> Option<String> {
 }
 
 impl Partition<'_> {
-    /// `noted` is where the new partition ended at the last note, if there was one.
+    /// `checkpointed_end` is the end offset of the new partition at the last checkpoint, if there is one.
     async fn copy(mut self, stretch: Stretch, noted: Option<i64>, tell: &(impl Fn(u64) + Sync)) -> Result<(), Error> {
         let (cluster, CopyRecords { from, topic, .. }) = (self.cluster, self.change);
         let written = cluster.end_of(topic.as_str(), self.number).await?;
@@ -118,7 +118,8 @@ impl Partition<'_> {
         Ok(())
     }
 
-    /// What was written after the last note. A run writes one batch between two notes, so the rest is not its own.
+    /// The records that were written after the last checkpoint. A run writes one batch between two checkpoints, so only
+    /// the last records can be copies.
     async fn unnoted(&self, noted: i64, written: i64) -> Result<Fingerprints, Error> {
         if noted >= written {
             return Ok(Fingerprints::default());
@@ -132,12 +133,14 @@ impl Partition<'_> {
         Ok(self.waiting.iter().map(|(_, position)| *position).fold(full, i64::min))
     }
 
-    /// Notes how far the partition is. Groups come first: nobody looks at them again once the notes say that all is copied.
+    /// Commits a checkpoint. The offsets of groups are translated first, because no run revisits them once the
+    /// checkpoints show a complete copy.
     async fn write(&mut self, note: Note) -> Result<(), Error> {
         let (old, new) = (self.change.from.as_str(), self.change.topic.as_str());
         for (group, position) in self.waiting.extract_if(.., |(_, position)| *position <= note.old).collect::<Vec<_>>()
         {
-            // One that has come to a place that was copied before cannot be followed there, and misses nothing from the start.
+            // An offset in an earlier batch cannot be translated. Such a group restarts at offset 0, so that it misses
+            // no record.
             let position = if position == note.old { note.new } else { 0 };
             self.cluster.set_positions(group, self.number, &[(new, position)]).await?;
         }

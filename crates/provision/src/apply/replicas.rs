@@ -14,19 +14,19 @@ use super::{Event, Outcome};
 use crate::cluster::{Answer, Changed, Cluster, Place};
 use crate::plan::{CancelReassignment, LiftThrottle, MIN_IN_SYNC, Reassign, ReassignedPartition, ReplicaChange, Step};
 
-/// How often is looked how far it is: soon at first, and then seldom.
+/// The interval between progress checks, which doubles up to the maximum.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 
-/// How long brokers may take to learn where partitions have arrived.
+/// How long to wait until every broker has the new replica assignment.
 const SETTLING: Duration = Duration::from_secs(15);
 
-/// How long nobody may answer while partitions are on their way.
+/// How long the cluster may be unreachable while reassignments are running.
 const OUTAGE_TIMEOUT: Duration = Duration::from_mins(2);
 
 type Steps<'a, C> = Vec<(&'a Step, &'a C)>;
 
-/// Begins what these steps say, and returns those whose partitions are on their way.
+/// Starts these steps, and returns the reassignments that are now running.
 pub(super) async fn begin<'a>(
     cluster: &Cluster,
     throttler: &mut Throttler<'_>,
@@ -74,7 +74,7 @@ async fn cancel(cluster: &Cluster, throttler: &mut Throttler<'_>, change: &Cance
     throttler.lift(&[&change.topic]).await
 }
 
-/// Sets what holds while partitions copy.
+/// Sets the throttles and the lowered `min.insync.replicas` that apply while replicas are copied.
 async fn prepare(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: &Steps<'_, Reassign>) -> Result<(), Answer> {
     let changes: Vec<&Reassign> = steps.iter().map(|(_, change)| *change).collect();
     throttler.set(&changes).await?;
@@ -85,7 +85,7 @@ async fn prepare(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: &Steps
     if lowered.is_empty() { Ok(()) } else { all_done(cluster.alter_configs(&lowered).await) }
 }
 
-/// Asks for those reassignments that do not run already.
+/// Requests the reassignments that are not running yet.
 async fn send<'a>(
     cluster: &Cluster,
     throttler: &mut Throttler<'_>,
@@ -137,7 +137,7 @@ pub(super) async fn finish<'a>(
                     .into_iter()
                     .partition(|(_, change)| places(change).any(|(place, _)| running.contains_key(&place)));
                 left = on_their_way;
-                // Brokers are held back for all of them together.
+                // The broker rates are shared by all reassignments, so they are removed after the last one.
                 let lifted = if left.is_empty() { throttler.lift(&topics).await } else { Ok(()) };
                 for (step, change) in arrived {
                     journal.finish(step, outcome(settle(cluster, change).await.and(lifted.clone())));
@@ -161,7 +161,8 @@ pub(super) async fn finish<'a>(
     }
 }
 
-/// Ends a reassignment that does not run any more: every broker knows of it, and its preferred leaders lead.
+/// Completes a finished reassignment: waits until every broker has the new assignment, and elects the preferred
+/// leaders.
 async fn settle(cluster: &Cluster, change: &Reassign) -> Result<(), Answer> {
     let wanted = places(change).map(|(place, partition)| (place, partition.after.clone())).collect();
     let has_arrived = cluster.wait_until_placed(&wanted, SETTLING).await;
@@ -176,13 +177,13 @@ async fn settle(cluster: &Cluster, change: &Reassign) -> Result<(), Answer> {
     let led_by_others: Vec<Place> =
         places(change).filter(|(_, partition)| has_other_leader(partition)).map(|(place, _)| place).collect();
     if !led_by_others.is_empty() {
-        // Where this fails, brokers do it by themselves within minutes.
+        // If the election fails, automatic leader rebalancing does the same within minutes.
         drop(cluster.elect(&led_by_others).await);
     }
     Ok(())
 }
 
-/// Tells how much has been copied.
+/// Reports the number of bytes copied so far.
 async fn tell<'a>(cluster: &Cluster, steps: &Steps<'a, Reassign>, journal: &Journal<'a>) {
     if steps.is_empty() {
         return;
@@ -202,7 +203,7 @@ async fn tell<'a>(cluster: &Cluster, steps: &Steps<'a, Reassign>, journal: &Jour
     }
 }
 
-/// Lets the topic ask for as many replicas in sync as it is meant to. Where this fails, the next plan finds it.
+/// Restores the declared `min.insync.replicas`. If that fails, the next plan finds the difference.
 async fn restore(cluster: &Cluster, change: &Reassign) {
     if let Some(value) = &change.min_in_sync {
         let change = (change.topic.as_str(), Changed::from([(MIN_IN_SYNC, value.after.as_deref())]));
@@ -218,7 +219,7 @@ fn topics<'a>(steps: &Steps<'a, Reassign>) -> Vec<&'a str> {
     steps.iter().map(|(_, change)| change.topic.as_str()).collect()
 }
 
-/// The first refusal, if there is one.
+/// The first failure among the responses, if there is one.
 pub(super) fn all_done(answers: Vec<Answer>) -> Result<(), Answer> {
     let refusal = answers.into_iter().find(|answer| matches!(answer, Answer::Refused { .. } | Answer::Lost { .. }));
     refusal.map_or(Ok(()), Err)

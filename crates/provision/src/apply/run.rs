@@ -27,11 +27,11 @@ use crate::runs::Invocation;
 const NO_REGISTRY: &str = "the environment has no schema registry";
 const STILL_NEEDED: &str = "an earlier step failed, and it may have been meant to replace this resource";
 
-/// How a plan is carried out.
+/// How a plan is executed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Manner<'a> {
     pub(super) parallelism: Parallelism,
-    /// On whose behalf, where the cluster is to remember it.
+    /// The manifest, user and purpose of the run, if the run is to be recorded.
     pub(super) errand: Option<&'a Invocation>,
 }
 
@@ -115,7 +115,8 @@ async fn carry_out(
     } else {
         journal.skip(plan.steps.iter().filter(|step| step.change.destroys()), STILL_NEEDED);
     }
-    // Before the claims: releasing a topic deletes the list of dependents that these records replace.
+    // Written before the ownership records: releasing a topic deletes the list of dependents that these records
+    // replace.
     let recorded =
         if plan.external_uses.is_empty() { Ok(()) } else { cluster.write_external_uses(&plan.external_uses).await };
     memory.settle(cluster, work.notes, journal).await;
@@ -143,7 +144,7 @@ async fn remove<'a>(
     }
 }
 
-/// The registry of the connection, which must be the plan's.
+/// A client for the registry of the connection, which must be the registry of the plan.
 fn registry(connection: &Connection, plan: &Plan) -> Result<Option<Client>, Error> {
     let Some(planned) = &plan.registry else {
         return Ok(None);

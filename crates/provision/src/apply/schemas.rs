@@ -5,7 +5,7 @@ use crate::desired::DesiredSubject;
 use crate::plan::{PlannedReference, RegisterSchema};
 use crate::registry::{Client, Refusal, SchemaReference, request};
 
-/// Registers a schema. What it refers to has the version of the plan, or the one that this run has registered.
+/// Registers a schema. Each reference gets the version from the plan, or else the version that this run has registered.
 pub(super) fn register(
     change: RegisterSchema,
     known: &Versions,
@@ -18,7 +18,7 @@ pub(super) fn register(
         for (to, version) in contract.references.into_iter().zip(versions) {
             let version = match version {
                 Some(version) => Some(version),
-                // A registry that tells only ids.
+                // Old registries return only the id of a registered schema, not its version.
                 None => client.latest(to.subject.as_str())?.map(|latest| latest.version),
             };
             let version = version.and_then(|version| i32::try_from(version).ok()).unwrap_or(-1);

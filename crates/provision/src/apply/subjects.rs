@@ -18,13 +18,13 @@ pub(super) enum SubjectChange<'a> {
     Schema(&'a RegisterSchema),
 }
 
-/// The registry's code for a subject to which another one refers.
+/// The registry's error code for deleting a schema that another schema references.
 pub(super) const REFERRED_TO: u32 = 42_206;
 
 /// The versions that this run has registered.
 pub(super) type Versions = HashMap<Subject, u32>;
 
-/// What there is to say about a success.
+/// The data that a successful registry request returns.
 pub(super) enum Said {
     Nothing,
     Registered { id: u32, version: Option<u32> },
@@ -43,7 +43,7 @@ impl<'a> SubjectChange<'a> {
         }
     }
 
-    /// The subjects that come first: those that its schema refers to, and the one that pins its id.
+    /// The subjects that must be registered first: the schema's references, and the subject that pins its id.
     fn references(self) -> impl Iterator<Item = &'a Subject> {
         let (references, pin) = match self {
             Self::Schema(change) => (change.contract.references.as_slice(), change.pinned_by.as_ref()),
@@ -109,7 +109,7 @@ pub(super) async fn carry_out<'a>(
 
 type Wave<'a> = Vec<(&'a Step, SubjectChange<'a>)>;
 
-/// Steps that may run side by side: those of one phase, and a schema after those that it refers to.
+/// Groups steps into waves that can run concurrently: by phase, with each schema after its references.
 fn waves(mut steps: Wave<'_>) -> Vec<Wave<'_>> {
     steps.sort_by_key(|(step, _)| step.change.phase());
     let phases = steps.chunk_by(|(one, _), (other, _)| one.change.phase() == other.change.phase());
@@ -123,7 +123,7 @@ fn by_reference(mut left: Wave<'_>) -> Vec<Wave<'_>> {
         let (waiting, ready): (Vec<_>, Vec<_>) =
             left.into_iter().partition(|(_, change)| change.references().any(|subject| open.contains(subject)));
         if ready.is_empty() {
-            // Subjects that refer to each other: the registry refuses them in its own words.
+            // The references form a cycle. The registry rejects these steps with its own message.
             waves.push(waiting);
             return waves;
         }

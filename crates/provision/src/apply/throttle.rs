@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The throttles of one run.
 pub(super) struct Throttler<'c> {
     cluster: &'c Cluster,
-    /// What this run has set. It is all that is known where the principal may not use the claims topic.
+    /// The throttles that this run has set. No others are known if the principal cannot access the ownership topic.
     own: Throttles,
 }
 
@@ -30,7 +30,7 @@ impl<'c> Throttler<'c> {
         Self { cluster, own: Throttles::default() }
     }
 
-    /// Throttles those of the reassignments that have a rate.
+    /// Throttles the reassignments that have a rate.
     pub(super) async fn set(&mut self, changes: &[&Reassign]) -> Result<(), Answer> {
         let changes: Vec<&Reassign> = changes.iter().copied().filter(|change| change.throttle.is_some()).collect();
         let Some(rate) = changes.iter().find_map(|change| change.throttle) else { return Ok(()) };
@@ -61,7 +61,7 @@ impl<'c> Throttler<'c> {
         self.set_rates(&rates).await
     }
 
-    /// Removes this program's throttles from these topics, and restores the rates that no other topic needs.
+    /// Removes this program's throttles from these topics, and restores the broker rates that no other topic needs.
     pub(super) async fn lift(&mut self, names: &[&str]) -> Result<(), Answer> {
         if names.is_empty() {
             return Ok(());
@@ -85,7 +85,8 @@ impl<'c> Throttler<'c> {
                 recorded.brokers.retain(|broker, _| !other.brokers.contains(broker));
             }
         }
-        // The topic settings go even if a rate cannot be restored; that broker's record then stays for a later run.
+        // The topic configs are removed even if a rate cannot be restored. That broker's record then stays for a later
+        // run.
         let restored = self.restore_rates(&recorded, names).await;
         let lists = lifted.iter().filter_map(|(name, own)| {
             let list = throttled_replicas(&topics.get(name)?.config);
@@ -147,7 +148,7 @@ impl<'c> Throttler<'c> {
         self.cluster.rates(brokers).await.map_err(|error| Answer::untold(&error))
     }
 
-    /// Waits until brokers report the rates: a stale value would be taken for that of an operator.
+    /// Sets rates, and waits until brokers report them: a stale value would be mistaken for an operator's.
     async fn set_rates(&self, rates: &BTreeMap<i32, Rates>) -> Result<(), Answer> {
         all_done(vec![self.cluster.set_rates(rates).await])?;
         let (brokers, deadline) = (rates.keys().copied().collect(), Instant::now() + PROPAGATION_TIMEOUT);
@@ -158,7 +159,7 @@ impl<'c> Throttler<'c> {
         Ok(())
     }
 
-    /// Waits until brokers report the lists, for the same reason.
+    /// Sets the lists of throttled replicas, and waits until brokers report them, as [`Self::set_rates`] does.
     async fn set_lists(&self, lists: &BTreeMap<&str, [BTreeSet<String>; 2]>) -> Result<(), Answer> {
         let joined = |list: &BTreeSet<String>| (!list.is_empty()).then(|| Vec::from_iter(list.clone()).join(","));
         let values: Vec<_> = lists.iter().map(|(topic, lists)| (*topic, lists.each_ref().map(joined))).collect();
@@ -173,7 +174,7 @@ impl<'c> Throttler<'c> {
     }
 }
 
-/// The replicas that send and those that receive, as Kafka names them in settings.
+/// The leader list and the follower list of throttled replicas, with entries of the form `partition:broker`.
 fn replicas_to_throttle(change: &Reassign) -> [BTreeSet<String>; 2] {
     let named = |partition: &ReassignedPartition, broker: i32| format!("{}:{broker}", partition.partition);
     let copying = || change.partitions.iter().filter(|partition| partition.copies().next().is_some());
@@ -182,7 +183,8 @@ fn replicas_to_throttle(change: &Reassign) -> [BTreeSet<String>; 2] {
     [sending.collect(), receiving.collect()]
 }
 
-/// A principal without access to the claims topic can still throttle; only recovery after a kill is lost.
+/// Ignores authorization errors. A principal without access to the ownership topic can still throttle; only recovery
+/// after a kill is lost.
 fn unless_forbidden<T: Default>(result: Result<T, Error>) -> Result<T, Answer> {
     match result {
         Err(Error::Cluster { reason: Reason::Authorization(_), .. }) => Ok(T::default()),

@@ -15,14 +15,14 @@ use crate::setting::same_config;
 
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// A kind of change of topics.
+/// A change that is sent to the controller in batches of topics.
 pub(super) trait TopicChange: Sized {
     fn topic(&self) -> &TopicName;
 
-    /// How many metadata records the controller writes for it.
+    /// The number of metadata records that the controller writes for the change.
     fn records(&self) -> usize;
 
-    /// Sends these in one request; an answer for each.
+    /// Sends changes in one request, and returns a response for each.
     async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<Answer>;
 
     /// If this response leaves the outcome open, returns how to determine it from the topic. Another client, or an
@@ -30,10 +30,10 @@ pub(super) trait TopicChange: Sized {
     fn in_doubt(answer: &Answer) -> Option<Tell<Self>>;
 }
 
-/// Whether a topic is as a change wants it.
+/// Checks whether a topic already reflects a change.
 pub(super) type Tell<C> = fn(&C, &ObservedTopic) -> bool;
 
-/// The controller of a cluster, until it stops answering.
+/// Sends batches to the controller, and skips the remaining batches once a request gets no response.
 pub(super) struct Controller<'r, 'a> {
     cluster: &'r Cluster,
     journal: &'r mut Journal<'a>,
@@ -45,8 +45,8 @@ impl<'r, 'a> Controller<'r, 'a> {
         Self { cluster, journal, is_reachable: true }
     }
 
-    /// Sends the steps of one kind. Returns those that the controller carried out: they are finished when every broker
-    /// knows of them.
+    /// Sends steps of one kind, and returns those that the controller accepted. The caller completes them once every
+    /// broker has the change.
     pub(super) async fn send<C: TopicChange>(&mut self, steps: Vec<(&'a Step, &'a C)>) -> Vec<(&'a Step, &'a C)> {
         let mut done = Vec::new();
         for batch in batches(steps, |(_, change)| change.records()) {
@@ -71,8 +71,8 @@ impl<'r, 'a> Controller<'r, 'a> {
     }
 }
 
-/// The answers, after another look at the topics for which they leave open whether the wish is fulfilled. A controller that
-/// has not answered in time may still be at it, so that look is repeated.
+/// Resolves ambiguous responses by describing their topics. A request that has timed out may still be in progress on
+/// the controller, so its topics are polled.
 async fn settled<C: TopicChange>(cluster: &Cluster, changes: &[&C], mut answers: Vec<Answer>) -> Vec<Answer> {
     let deadline = Instant::now() + cluster.timeouts().longest_request();
     loop {
@@ -107,7 +107,7 @@ async fn settled<C: TopicChange>(cluster: &Cluster, changes: &[&C], mut answers:
     }
 }
 
-/// A topic to create exists, and could not be found to be as planned.
+/// The outcome of creating a topic that already exists and cannot be shown to match the plan.
 async fn conflict(cluster: &Cluster, topic: &TopicName) -> Outcome {
     if cluster.hidden_topics(&[topic.as_str()]).await.is_ok_and(|hidden| !hidden.is_empty()) {
         return Outcome::Failed {

@@ -9,7 +9,8 @@ use crate::cluster::{Answer, Cluster, Credential, CredentialChange};
 use crate::passwords::Passwords;
 use crate::plan::{SetUser, Step};
 
-/// Carries out these steps. The controller takes one change of a user in a request, so those who log in in two ways take two.
+/// Applies changes to users. The controller accepts one change per user in a request, so a user with two mechanisms
+/// takes two requests.
 pub(super) async fn carry_out<'a>(
     cluster: &Cluster,
     passwords: &Passwords,
@@ -39,7 +40,8 @@ pub(super) async fn carry_out<'a>(
                 _ => true,
             });
         }
-        // Brokers learn of changes in their order, and tell of a new password nothing.
+        // Brokers apply metadata changes in order, so waiting for the last one is enough. A changed password is not
+        // observable.
         if let Some((_, last)) = done.iter().rfind(|(_, change)| change.adds() || change.destroys()) {
             cluster.wait_until_user_known(&last.user, !last.destroys()).await;
         }
@@ -49,7 +51,8 @@ pub(super) async fn carry_out<'a>(
     }
 }
 
-/// What is done for a user, one after the other: nobody who may log in is kept from it in between.
+/// The credential changes of a user, in order. New credentials are set before old ones are removed, so valid clients
+/// can always authenticate.
 fn credentials<'p>(change: &SetUser, passwords: &'p Passwords) -> VecDeque<Credential<'p>> {
     let password = change.password.as_ref().and_then(|_| passwords.get(&change.user));
     let set = change.credentials.iter().filter_map(|(mechanism, iterations)| {

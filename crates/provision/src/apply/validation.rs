@@ -21,7 +21,7 @@ use crate::plan::{AddPartitions, AlterConfig, Change, Notice, Plan, Problem};
 ///
 /// If the plan has such changes and the cluster cannot be reached.
 pub async fn validate(connection: &Connection, plan: &mut Plan) -> Result<(), Error> {
-    // The brokers would judge these topics by the replicas that they have before the plan runs.
+    // The brokers would validate these topics against the replicas that they have before the plan runs.
     let reassigned = plan.steps.iter().filter(|step| matches!(step.change, Change::Replicas(_)));
     let reassigned: BTreeSet<Claimed> = reassigned.map(|step| step.change.subject_matter()).collect();
     let (mut created, mut grown, mut altered) = (Vec::new(), Vec::new(), Vec::new());

@@ -27,7 +27,7 @@ pub enum Applied {
 }
 
 impl Applied {
-    /// Which password a user has, by its claim.
+    /// The password revision in a user's ownership record.
     pub(crate) fn revision_of(claim: &Claim) -> Option<u32> {
         match &claim.applied {
             Some(Self::User { revision, .. }) => *revision,
@@ -35,7 +35,7 @@ impl Applied {
         }
     }
 
-    /// What is declared of something.
+    /// The declared state of a resource.
     pub(crate) fn declared(claimed: &Claimed, desired: &Desired) -> Option<Self> {
         let access = desired.access.as_ref()?;
         match claimed {
@@ -51,7 +51,7 @@ impl Applied {
         }
     }
 
-    /// What a cluster has of something.
+    /// The current state of a resource; `None` if it does not exist or was not read.
     pub(crate) fn seen(claimed: &Claimed, observed: &Observed) -> Option<Self> {
         let clients = &observed.clients;
         match claimed {

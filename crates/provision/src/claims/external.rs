@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-/// The version of the stored form. It is not called `format_version`: earlier releases take that for a claim's version.
+/// The version of the stored format. It is not called `format_version`, which earlier releases would read as the
+/// version of an ownership record.
 const EXTERNAL_FORMAT: u32 = 1;
 
-/// A manifest's declaration of a topic with `external: true`, or of one that has no owner.
+/// A record that a manifest declares a topic with `external: true`, or declares a topic that has no owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ExternalUse {
@@ -18,13 +19,14 @@ pub struct ExternalUse {
     pub topic: String,
     /// The name of the topology that declares it.
     pub manifest: String,
-    /// Tells manifests of the same name apart, as in a [`Claim`](super::Claim).
+    /// Distinguishes manifests of the same name, as [`Claim::origin`](crate::claims::Claim::origin) does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
     /// The subjects of the schemas that it declares for the topic. Not every strategy names them after the topic.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub subjects: BTreeSet<String>,
-    /// Whether it is declared without `external`. Once the topic has a claim, that lists the manifest instead.
+    /// Whether the topic is declared without `external`. Once the topic has an ownership record, that record lists the
+    /// manifest instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unowned: bool,
 }

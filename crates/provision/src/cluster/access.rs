@@ -21,17 +21,18 @@ mod authorized;
 
 pub(crate) use authorized::Operations;
 
-/// How long brokers may take to learn of a change, and how often they are asked.
+/// How long to wait until every broker has an ACL change.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Cluster {
-    /// Every right that the cluster knows, or why it does not say.
+    /// Lists all ACLs, or returns the reason why the cluster refuses.
     pub(crate) async fn access(&self) -> Result<ObservedAccess, Error> {
         self.access_naming(|_| false).await
     }
 
-    /// The same for a caller that may refer to principals of Confluent Cloud by numeric ID: `is_named` tells which.
+    /// Like [`Self::access`]. `is_named` selects the Confluent Cloud principals that the caller refers to by numeric
+    /// ID.
     pub(crate) async fn access_naming(&self, is_named: impl Fn(&str) -> bool) -> Result<ObservedAccess, Error> {
         let code = match self.acls(is_named).await {
             Ok(rights) => return Ok(ObservedAccess::Told(rights)),
@@ -67,7 +68,7 @@ impl Cluster {
         self.change(ApiKey::CreateAcls, rights, wire::granted).await
     }
 
-    /// Revokes exactly these; one that is gone already is no error.
+    /// Deletes exactly these ACLs. A missing ACL is not an error.
     pub(crate) async fn revoke(&self, rights: &[&ObservedRight]) -> Vec<Answer> {
         self.change(ApiKey::DeleteAcls, rights, wire::revoked).await
     }
@@ -84,7 +85,7 @@ impl Cluster {
         }
     }
 
-    /// Waits until every live broker knows that this right is there, or is gone.
+    /// Waits until every live broker reports the ACL as present or as absent, according to `should_exist`.
     pub(crate) async fn wait_until_known(&self, right: &ObservedRight, is_there: bool) {
         let deadline = Instant::now() + PROPAGATION_TIMEOUT;
         let Ok(question) = wire::about(right) else { return };

@@ -10,16 +10,16 @@ use crate::error::{Error, Reason};
 #[cfg(test)]
 mod tests;
 
-/// What the cluster said to one item of a request.
+/// The cluster's response to one item of an admin request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
-    /// It is done.
+    /// The change was made.
     Done,
-    /// What should be made is there already; it may differ from what was asked.
+    /// The resource already exists, possibly with other settings than requested.
     Exists,
-    /// It was refused: nothing changed.
+    /// The change was rejected, and nothing changed.
     Refused { why: String, help: String },
-    /// Nobody answered: it may have been done or not.
+    /// There was no response, so the change may or may not have been made.
     Lost { why: String, help: String },
 }
 
@@ -39,7 +39,7 @@ impl Answer {
         }
     }
 
-    /// Nobody can say what has become of it.
+    /// The response for an error that leaves the outcome unknown.
     pub(crate) fn untold(error: &Error) -> Self {
         Self::Lost { why: error.to_string(), help: error.help() }
     }
@@ -50,7 +50,7 @@ impl Answer {
     }
 }
 
-/// The broker's own sentence, with Kafka's name of the error where the sentence says nothing.
+/// The broker's error message, or the name of the error code if there is no message.
 fn refusal(code: ErrorCode, message: &str) -> String {
     if message.is_empty() || message == format!("{code:?}") {
         format!("Kafka returned {code:?}")
@@ -80,7 +80,7 @@ fn help(code: ErrorCode) -> &'static str {
     }
 }
 
-/// What happened, from the whole chain of causes.
+/// Classifies an error by its whole chain of causes.
 pub(super) fn reason(error: &KrafkaError) -> Reason {
     match error {
         KrafkaError::Timeout { .. } | KrafkaError::DeliveryTimeout { .. } => Reason::Timeout,
@@ -101,8 +101,8 @@ pub(super) fn reason(error: &KrafkaError) -> Reason {
     }
 }
 
-/// The library reads the first four bytes of an answer as its length; a TLS alert (RFC 8446, section 5.1) starts with
-/// the byte 21 and the version 3.
+/// Detects a TLS listener. The library reads the first four bytes of a response as its length, and a TLS alert (RFC
+/// 8446, section 5.1) starts with the byte 21 and the version 3.
 fn other_protocol(message: &str) -> Reason {
     let mut lengths = message.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse::<u32>().ok());
     if lengths.any(|length| length >> 16 == 0x1503) {
@@ -119,7 +119,7 @@ fn authentication(message: &str) -> Reason {
     if is_tls { Reason::Tls(message.to_owned()) } else { Reason::Authentication(message.to_owned()) }
 }
 
-/// The first cause that has a name, from the outermost inwards.
+/// Classifies an I/O error by its outermost recognized cause.
 fn network(error: &io::Error) -> Reason {
     // With TLS 1.3, the rejection of a client certificate arrives after the handshake, as a read error.
     if let Some((_, alert)) = error.to_string().split_once("received fatal alert") {

@@ -16,13 +16,13 @@ const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
 /// A topic name that no ACL is expected to match. Its metadata is requested; it is never created.
 const UNMATCHED_TOPIC: &str = "__topology_no_acl";
 
-/// How many topics one metadata request names.
+/// The maximum number of topics in one Metadata request.
 const TOPICS_PER_REQUEST: usize = 2_000;
 
 impl Cluster {
-    /// Those of `topics` that this principal may not describe, whether they exist or not.
+    /// The topics among `topics` that this principal may not describe, whether they exist or not.
     ///
-    /// A listing of all topics omits them silently; only a request by name is answered with an authorization error.
+    /// A listing of all topics omits them silently; only a request by name returns an authorization error.
     pub(crate) async fn hidden_topics(&self, topics: &[&str]) -> Result<BTreeSet<String>, Error> {
         let mut hidden = BTreeSet::new();
         for names in topics.chunks(TOPICS_PER_REQUEST) {
@@ -34,7 +34,7 @@ impl Cluster {
         Ok(hidden)
     }
 
-    /// How the authorizer behaves. Nothing is requested unless `access` has the cluster's ACLs.
+    /// Determines how the authorizer behaves. Sends no request unless `access` has the cluster's ACLs.
     pub(crate) async fn authorizer(&self, access: Option<&ObservedAccess>) -> ObservedAuthorizer {
         let Some(ObservedAccess::Told(acls)) = access else { return ObservedAuthorizer::default() };
         let may_allow_everyone = match self.allows_everyone().await {
@@ -45,7 +45,7 @@ impl Cluster {
         ObservedAuthorizer { principal: reported.or_else(|| Some(self.principal.clone())), may_allow_everyone }
     }
 
-    /// The brokers' setting; `None` if it is set to a value that they do not reveal, or may not be described.
+    /// The value of `allow.everyone.if.no.acl.found`; `None` if the broker hides it or its configs cannot be described.
     async fn allows_everyone(&self) -> Option<bool> {
         let broker = krafka::__private::kafka_metadata(&self.kafka).brokers().first()?.id();
         let options = DescribeConfigsOptions::default().config_names(vec![ALLOW_EVERYONE.to_owned()]);

@@ -16,10 +16,10 @@ use super::{CLIENT_ID, answer::reason, configs::DYNAMIC_TOPIC_CONFIG};
 use crate::connection::Connection;
 use crate::error::{Attempt, Error, Reason};
 
-/// How long a failed connection is looked into, to say what happened at each address.
+/// The timeout for finding out why each bootstrap server is unreachable.
 const DIAGNOSIS: Duration = Duration::from_secs(2);
 
-/// Whether each bootstrap server answers and knows at least `brokers` live brokers and a controller.
+/// Checks that each bootstrap server responds, and reports a controller and at least `brokers` live brokers.
 pub(crate) async fn probe(connection: &Connection, brokers: usize, deadline: Duration) -> Result<(), String> {
     let mut failures = each_server(connection, deadline, move |metadata| {
         let known = metadata.brokers.len();
@@ -39,12 +39,12 @@ pub(crate) async fn probe(connection: &Connection, brokers: usize, deadline: Dur
     Err(failures.iter().map(Attempt::to_string).collect::<Vec<_>>().join("; "))
 }
 
-/// Why no connection came about, address by address.
+/// The error for a failed connection, with the cause at each bootstrap server.
 pub(super) async fn unreachable(connection: &Connection, error: Option<&KrafkaError>) -> Error {
     let mut attempts = each_server(connection, DIAGNOSIS, |_| Ok(())).await;
     attempts.sort_by(|one, other| one.server.cmp(&other.server));
     if attempts.is_empty() {
-        // The servers answer now, or the settings did not get as far as an address.
+        // The servers respond by now, or the client failed on its settings before it tried an address.
         let reason = error.map_or(Reason::Timeout, reason);
         attempts.push(Attempt { server: connection.bootstrap_servers.join(", "), reason });
     }
@@ -60,7 +60,7 @@ pub(super) async fn unreachable(connection: &Connection, error: Option<&KrafkaEr
     Error::Unreachable { attempts }
 }
 
-/// Asks every bootstrap server for itself at once; the failures.
+/// Requests metadata from all bootstrap servers concurrently, and returns the failures.
 async fn each_server(
     connection: &Connection,
     deadline: Duration,
@@ -81,7 +81,7 @@ async fn each_server(
     asked.join_all().await.into_iter().flatten().collect()
 }
 
-/// A connection to this server, which stays open.
+/// Opens a connection to one server.
 pub(super) async fn connect(
     server: &str,
     connection: &Connection,
@@ -92,7 +92,7 @@ pub(super) async fn connect(
     BrokerConnection::connect(server, config).await
 }
 
-/// Connects to this server, asks it and closes.
+/// Requests metadata from one server, over a temporary connection.
 async fn ask(server: &str, config: Result<ConnectionConfig, KrafkaError>) -> Result<MetadataResponse, KrafkaError> {
     let mut config = config?;
     config.init_tls().await?;
@@ -115,7 +115,7 @@ fn config(connection: &Connection, deadline: Duration) -> Result<ConnectionConfi
     builder.build()
 }
 
-/// This broker's view of the brokers and of these topics.
+/// Requests one broker's metadata of the cluster and of these topics.
 pub(super) async fn metadata(
     connection: &BrokerConnection,
     topics: Vec<&str>,
@@ -129,7 +129,7 @@ pub(super) async fn metadata(
     MetadataResponse::decode_versioned(version, &mut answer)
 }
 
-/// The overrides of a topic as this broker knows them; `None` if it does not know the topic.
+/// The config overrides of a topic as one broker reports them; `None` if the broker does not know the topic.
 pub(super) async fn overrides(
     connection: &BrokerConnection,
     topic: &str,

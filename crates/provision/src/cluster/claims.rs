@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::plan::ExternalUses;
 
 impl Cluster {
-    /// Every claim, and the open runs of this manifest.
+    /// Reads all ownership records, and the unfinished runs of a manifest.
     pub(crate) async fn claims(&self, manifest: &str) -> Result<Claims, Error> {
         if !self.has_memory() {
             let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
@@ -30,7 +30,7 @@ impl Cluster {
         }
     }
 
-    /// Writes claims, and forgets those that are `None`. The first one makes the topic.
+    /// Writes ownership records, with a tombstone for each `None`. Creates the topic if necessary.
     pub(crate) async fn write_claims(&self, claims: &[(&Claimed, Option<&Claim>)]) -> Result<(), Error> {
         self.make_memory().await?;
         let lines = claims.iter().map(|(claimed, claim)| (claimed.to_bytes(), claim.map(Claim::to_bytes)));

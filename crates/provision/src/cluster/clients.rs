@@ -26,7 +26,7 @@ impl Cluster {
     }
 }
 
-/// Why a cluster does not tell something, unless it does not answer at all.
+/// Converts an error response to [`Reply::Withheld`]. Other failures, such as a timeout, remain errors.
 pub(super) fn withheld<T>(error: KrafkaError, action: &'static str) -> Result<Reply<T>, Error> {
     Ok(Reply::Withheld(match error {
         KrafkaError::Broker { code: ErrorCode::ClusterAuthorizationFailed, .. } => {
@@ -40,7 +40,7 @@ pub(super) fn withheld<T>(error: KrafkaError, action: &'static str) -> Result<Re
     }))
 }
 
-/// What became of a change of `things`.
+/// Converts the result of a change that needs permissions on the cluster. `resources` names their kind for the message.
 pub(super) fn answer_of(outcome: Result<(), KrafkaError>, things: &str) -> Answer {
     match outcome {
         Err(KrafkaError::Broker { code: ErrorCode::ClusterAuthorizationFailed, .. }) => Answer::Refused {

@@ -11,28 +11,29 @@ use super::{Answer, Cluster, answer_for, failed};
 use crate::error::Error;
 use crate::observed::{Defaults, ObservedTopic};
 
-/// Kafka's number for an override that was set on the topic itself (`DescribeConfigsResponse.ConfigSource`).
+/// The `ConfigSource` of a topic-level override in a DescribeConfigs response.
 pub(super) const DYNAMIC_TOPIC_CONFIG: i8 = 1;
 
 const RETENTION: &str = "retention.ms";
 
-/// The settings of brokers behind [`RETENTION`], in the order in which they count, and how many milliseconds their unit
-/// has. Kafka tells of them beside a topic's override only if the first one is set.
+/// The broker configs behind [`RETENTION`], in order of precedence, each with its unit in milliseconds. Kafka lists
+/// them as synonyms of a topic's override only if the first one is set.
 const BROKER_RETENTION: [(&str, i64); 3] =
     [("log.retention.ms", 1), ("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)];
 
-/// How many topics one request for settings names: up to 6 KB of answer for each, so that a slow broker still answers
-/// within the request timeout.
+/// The maximum number of topics in one DescribeConfigs request. Each adds up to 6 KB to the response, which a slow
+/// broker must still send within the request timeout.
 const TOPICS_PER_CONFIG_REQUEST: usize = 250;
 
 /// How long a broker may take to learn of a new topic that another broker has already listed.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 
-/// Overrides by key, each with the value that it shall have; back to the broker's default if absent.
+/// The new value of each changed override. `None` resets a config to the broker's default.
 pub(crate) type Changed<'a> = BTreeMap<&'a str, Option<&'a str>>;
 
-/// Topics that override the same settings, and have the same values of all others. Thousands of topics are of a few kinds.
+/// Topics that override the same configs and inherit the same values for all others. Thousands of topics form a few
+/// groups.
 struct Kind {
     inherited: Vec<ConfigEntry>,
     /// Never empty.
@@ -40,7 +41,7 @@ struct Kind {
 }
 
 impl Cluster {
-    /// Fills in the settings of these topics, which must exist: their overrides, and what holds without one.
+    /// Fills in the config overrides and the defaults of these topics, which must exist.
     pub(crate) async fn describe(
         &self,
         names: &[String],
@@ -65,8 +66,8 @@ impl Cluster {
         self.fill_in_defaults(kinds, topics).await
     }
 
-    /// What an override hides is told only with the synonyms of settings, which are most of an answer. So they are asked for
-    /// one topic of each kind.
+    /// The default behind an override is reported only among its synonyms, which make up most of a response. Synonyms
+    /// are therefore requested for only one topic of each group.
     async fn fill_in_defaults(
         &self,
         kinds: Vec<Kind>,
@@ -97,7 +98,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// The settings of each of these topics; none of one that this principal may not ask about.
+    /// The config entries of each topic; `None` for a topic whose configs this principal may not describe.
     async fn entries(
         &self,
         names: &[String],
@@ -123,8 +124,7 @@ impl Cluster {
         told.collect()
     }
 
-    /// The `retention.ms` of topics that do not set it, in the words of a broker. `None` if it does not tell: on some
-    /// platforms nobody may ask.
+    /// The broker's default for `retention.ms`; `None` if it cannot be read, as on platforms that hide broker configs.
     async fn default_retention(&self) -> Option<String> {
         let broker = krafka::__private::kafka_metadata(&self.kafka).brokers().first()?.id();
         let keys = BROKER_RETENTION.iter().map(|(key, _)| (*key).to_owned()).collect();
@@ -139,7 +139,7 @@ impl Cluster {
         Some(milliseconds.to_string())
     }
 
-    /// Sets and resets overrides of topics in one request; an answer for each.
+    /// Sets and resets overrides of topics in one request, and returns a response for each topic.
     pub(crate) async fn alter_configs(&self, topics: &[(&str, Changed<'_>)]) -> Vec<Answer> {
         let changes = topics.iter().map(|(name, changes)| (ConfigResource::topic(*name), operations(changes)));
         let result = self.admin.incremental_alter_configs(changes, IncrementalAlterConfigsOptions::default()).await;
@@ -161,12 +161,12 @@ fn is_override(entry: &ConfigEntry) -> bool {
     entry.config_source == DYNAMIC_TOPIC_CONFIG
 }
 
-/// The value that holds where the topic has none of its own.
+/// The value that applies if the topic has no override.
 fn inherited(entry: &ConfigEntry) -> Option<String> {
     if !is_override(entry) {
         return entry.value.clone();
     }
-    // The places that have a value, the nearest first.
+    // Synonyms are listed in order of precedence.
     entry.synonyms.iter().find(|synonym| synonym.source != DYNAMIC_TOPIC_CONFIG)?.value.clone()
 }
 

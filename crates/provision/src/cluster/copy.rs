@@ -38,7 +38,7 @@ pub(crate) struct Destination<'a> {
     batch_bytes: usize,
 }
 
-/// Some offsets of a partition, which are read one after the other.
+/// Reads a range of offsets of one partition in order.
 pub(crate) struct Records {
     consumer: Consumer,
     topic: String,
@@ -48,11 +48,11 @@ pub(crate) struct Records {
     patience: Duration,
 }
 
-/// Records that are there already, each as often as it is.
+/// The records that the destination already has, with the number of occurrences of each.
 #[derive(Debug, Default)]
 pub(crate) struct Fingerprints(HashMap<Fingerprint, usize>);
 
-/// What a record holds, and its time unless the broker has given it that.
+/// A hash of the key, value and headers of a record, and its timestamp unless the broker assigned it.
 type Fingerprint = ([u8; 32], Option<i64>);
 
 impl<'a> Destination<'a> {
@@ -64,7 +64,7 @@ impl<'a> Destination<'a> {
 }
 
 impl Cluster {
-    /// Begins to read these offsets of a partition.
+    /// Starts reading a range of offsets of a partition.
     pub(crate) async fn records(&self, topic: &str, partition: i32, offsets: Range<i64>) -> Result<Records, Error> {
         let opened = async {
             let builder = self.kafka.consumer_without_group().metrics_push(false).enable_auto_commit(false);
@@ -80,7 +80,8 @@ impl Cluster {
         Ok(Records { consumer, topic, partition, end: offsets.end, fetched: VecDeque::new(), patience })
     }
 
-    /// Writes the next records before an offset to a topic, but for those that are `there`. Returns when brokers have them all.
+    /// Copies the records before offset `until`, except those in `existing`. Returns once the brokers have acknowledged
+    /// all of them.
     pub(crate) async fn copy(
         &self,
         (records, until): (&mut Records, i64),
@@ -98,7 +99,8 @@ impl Cluster {
                 sent.push(producer.enqueue(copy_of(record, destination.topic)).await.map_err(fail)?);
                 continue;
             }
-            // A record that may be refused travels alone: if later ones overtook it, a second run would reorder them.
+            // A record that may be rejected is sent alone: if later records overtook it, a second run would reorder
+            // them.
             for earlier in sent.drain(..) {
                 drop(earlier.await.map_err(fail)?);
             }
@@ -151,11 +153,11 @@ impl Cluster {
 }
 
 impl Records {
-    /// The offset of the next record; the end if there is none.
+    /// The offset of the next record, or the end of the range if there is none.
     pub(crate) async fn peek(&mut self) -> Result<i64, Error> {
         let (mut known, mut deadline) = (None, Instant::now() + self.patience);
         while self.fetched.is_empty() {
-            // Records of aborted transactions, and the marks that end transactions, only move the position.
+            // Aborted records and transaction markers advance the position without being returned.
             let position = self.consumer.position(&self.topic, self.partition).await;
             if position.is_some_and(|position| position >= self.end) {
                 return Ok(self.end);
@@ -170,7 +172,7 @@ impl Records {
         Ok(self.fetched[0].offset.min(self.end))
     }
 
-    /// What is left of them.
+    /// Reads the remaining records, and returns their fingerprints.
     pub(crate) async fn fingerprints(mut self) -> Result<Fingerprints, Error> {
         let mut there = Fingerprints::default();
         while let Some(record) = self.next_before(self.end).await? {
@@ -182,7 +184,7 @@ impl Records {
     }
 
     pub(crate) async fn close(self) {
-        // What was read is whole, whatever becomes of the connection.
+        // A failure to close does not affect the records that were read.
         drop(self.consumer.close().await);
     }
 
@@ -192,7 +194,7 @@ impl Records {
 }
 
 impl Fingerprints {
-    /// Whether a copy of this record is there; each copy answers for one record.
+    /// Whether a copy of this record exists. Each copy matches only one record.
     fn take(&mut self, record: &ConsumerRecord) -> bool {
         if self.0.is_empty() {
             return false;
@@ -224,7 +226,7 @@ fn digest(record: &ConsumerRecord) -> [u8; 32] {
 fn copy_of(record: ConsumerRecord, topic: &str) -> Record {
     let mut copy = Record::new(topic, Bytes::new()).partition(record.partition);
     (copy.key, copy.value, copy.headers) = (record.key, record.value, record.headers);
-    // Records of Kafka before 0.10 have no time.
+    // Records written by Kafka before 0.10 have no timestamp.
     copy.timestamp = (record.timestamp >= 0).then_some(record.timestamp);
     copy
 }

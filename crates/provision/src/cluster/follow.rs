@@ -21,24 +21,24 @@ use crate::error::Error;
 use crate::observed::{GroupStatus, PartitionLag};
 use crate::subscription::Subscription;
 
-/// So many groups are in one question for positions, so that the answer stays small.
+/// The maximum number of groups in one OffsetFetch request, which keeps the response small.
 const GROUPS_PER_REQUEST: usize = 500;
 
-/// Who is in groups is asked again after so many times as long as the answer took.
+/// The members of all groups are described again after this multiple of the time that the last such request took.
 const REST: u32 = 100;
 
 /// The cached members of the groups, and when they were last described in full.
 #[derive(Debug, Default)]
 pub(crate) struct Members {
     known: BTreeMap<String, Result<Described, KrafkaError>>,
-    /// When all were asked for, and how long that took.
+    /// When all groups were last described, and how long that took.
     asked: Option<(Instant, Duration)>,
 }
 
 /// A group as its coordinator lists it.
 struct Listed {
     broker: BrokerId,
-    /// Kafka's word, if it tells.
+    /// The group state, if the broker reports it.
     state: Option<String>,
 }
 
@@ -117,7 +117,7 @@ impl Cluster {
         }
     }
 
-    /// The ends of the partitions of each topic together; a topic is left out unless all its leaders tell.
+    /// The sum of the end offsets of each topic. A topic is omitted unless all its leaders respond.
     pub(crate) async fn written(&self, topics: &[String]) -> BTreeMap<String, i64> {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
         let topics: Vec<_> = topics.iter().filter_map(|name| metadata.topic_arc(name)).collect();
@@ -133,13 +133,13 @@ impl Cluster {
         sums.collect()
     }
 
-    /// Reads the metadata of every topic again; whether a broker has told it.
+    /// Refreshes the metadata of every topic, and returns whether that succeeded.
     pub(crate) async fn refresh(&self) -> bool {
         let refreshed = krafka::__private::kafka_metadata(&self.kafka).refresh();
         matches!(timeout(self.timeouts.call, refreshed).await, Ok(Ok(())))
     }
 
-    /// Every group with the broker that coordinates it; and why a broker does not tell its own, if one does not.
+    /// Lists every group with its coordinator. Also returns the error of a broker that did not list its groups, if any.
     async fn listed(&self) -> Result<(BTreeMap<String, Listed>, Option<KrafkaError>), Error> {
         let answers = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;
         let (mut listed, mut problem) = (BTreeMap::new(), None);
@@ -155,7 +155,7 @@ impl Cluster {
         Ok((listed, problem))
     }
 
-    /// Asks for the members of groups of which they may be others than those that are known.
+    /// Describes the groups whose cached members may be out of date.
     async fn describe_members(&self, listed: &BTreeMap<String, Listed>, members: &mut Members) -> Result<(), Error> {
         let is_due = members.asked.is_none_or(|(asked, took)| asked.elapsed() >= took * REST);
         members.known.retain(|name, _| listed.get(name).is_some_and(|group| !group.is_empty()));
@@ -194,7 +194,7 @@ impl Cluster {
         positions
     }
 
-    /// The positions of groups that one broker coordinates.
+    /// Fetches the committed offsets of groups that one broker coordinates.
     async fn positions_at(
         &self,
         broker: BrokerId,
@@ -219,7 +219,7 @@ impl Cluster {
     }
 }
 
-/// Why nobody lists a group: there is none, unless a broker that may have it says nothing.
+/// The error for a group that no broker lists: it does not exist, unless a broker failed to list its groups.
 fn absent(problem: Option<&KrafkaError>) -> KrafkaError {
     let is_gone = || KrafkaError::broker(ErrorCode::GroupIdNotFound, "no broker lists it");
     problem.cloned().unwrap_or_else(is_gone)

@@ -20,8 +20,8 @@ use crate::subscription::Subscription;
 type Committed = HashMap<TopicPartition, Result<GroupOffset, KrafkaError>>;
 
 impl Cluster {
-    /// How far these groups are, in the given order: one request for all descriptions of a coordinator, one for each
-    /// group's offsets, one for the ends of a leader's partitions.
+    /// The status of these groups, in the given order. Sends one request per coordinator for the descriptions, one per
+    /// group for the committed offsets, and one per leader for the end offsets.
     pub(crate) async fn groups(
         &self,
         names: &[&str],
@@ -73,7 +73,7 @@ impl Cluster {
         groups
     }
 
-    /// The names of all groups that some coordinator tells.
+    /// The names of all groups whose coordinator responds.
     pub(crate) async fn group_names(&self) -> Result<BTreeSet<String>, Error> {
         let answers = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;
         let answers = answers.map_err(|error| failed("list its consumer groups", error))?;
@@ -114,7 +114,7 @@ impl Cluster {
     }
 }
 
-/// The positions of these groups, which are asked for side by side.
+/// Fetches the committed offsets of these groups concurrently.
 pub(super) async fn committed(
     admin: &Arc<AdminClient>,
     names: &[&str],
@@ -135,13 +135,13 @@ pub(super) fn silent() -> KrafkaError {
     KrafkaError::broker(ErrorCode::UnknownServerError, "the coordinator returned no result for it")
 }
 
-/// What a coordinator says of the members of a group.
+/// The state and the members of a group, as its coordinator describes them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Described {
-    /// Kafka's word.
+    /// The group state, such as `Stable`.
     pub(super) state: String,
     consumers: Vec<GroupMember>,
-    /// The partitions that members have been given, which may have no committed offset yet.
+    /// The assigned partitions, which may have no committed offset yet.
     pub(super) assigned: Vec<(String, i32)>,
 }
 
@@ -160,7 +160,7 @@ impl From<ConsumerGroupDescription> for Described {
     }
 }
 
-/// Where each of these groups is, asked for one by one.
+/// Fetches the committed offsets of these groups, with one request for each group.
 pub(super) async fn each_positions(
     admin: &Arc<AdminClient>,
     names: &[&str],

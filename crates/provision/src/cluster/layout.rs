@@ -37,7 +37,8 @@ type Topics = BTreeMap<String, Vec<Partition>>;
 type Folders = Result<HashMap<String, Result<LogDirDescription, KrafkaError>>, KrafkaError>;
 
 impl Cluster {
-    /// The brokers and every partition. What a broker does not answer is missing, and its `problem` says why.
+    /// Reads the brokers and every partition. If a broker does not respond, its data is missing and its `problem` has
+    /// the reason.
     pub(crate) async fn layout(self: Arc<Self>) -> Result<Layout, Error> {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
         let mut topics: Topics =
@@ -77,7 +78,7 @@ impl Cluster {
         })
     }
 
-    /// Who controls the cluster. What brokers call the controller is one only where there is no quorum to ask.
+    /// The controller quorum. The controller id in broker metadata is reliable only on clusters without a quorum.
     pub(crate) async fn controllers(&self) -> Option<Controllers> {
         match self.admin.describe_metadata_quorum(DescribeMetadataQuorumOptions::default()).await {
             Ok(quorum) => {
@@ -93,7 +94,7 @@ impl Cluster {
         }
     }
 
-    /// Adds where partitions begin and end, as far as their leaders tell.
+    /// Adds the log start offset and the end offset of each partition whose leader responds.
     async fn add_offsets(&self, topics: &mut Topics) {
         let mut all = BTreeMap::new();
         for (topic, partitions) in &*topics {
@@ -126,7 +127,7 @@ fn partitions(topic: &TopicInfo) -> Vec<Partition> {
     partitions
 }
 
-/// The folders of a broker; adds the sizes of partitions to these.
+/// The log directories of a broker, and the error if one cannot be read. Adds the size of each replica to `topics`.
 fn sizes(folders: Folders, topics: &mut Topics) -> (Vec<Folder>, Option<String>) {
     let folders = match folders {
         Ok(folders) => folders,
@@ -159,7 +160,7 @@ fn sizes(folders: Folders, topics: &mut Topics) -> (Vec<Folder>, Option<String>)
     (found, problem)
 }
 
-/// The release that each broker speaks as, by what it could make of the cluster's metadata.
+/// The Kafka release of each broker, inferred from the highest `metadata.version` that it supports.
 async fn releases(cluster: &Arc<Cluster>, brokers: &[BrokerInfo]) -> HashMap<i32, String> {
     let mut asked = JoinSet::new();
     for id in brokers.iter().map(BrokerInfo::id) {

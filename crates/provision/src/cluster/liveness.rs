@@ -22,20 +22,20 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a broker is still reported after it has left the cluster metadata. After that it counts as decommissioned.
 const MEMORY: Duration = Duration::from_mins(10);
 
-/// The brokers of a cluster, and connections to them.
+/// Probes the brokers of a cluster over persistent connections.
 pub(crate) struct Beats {
     connection: Connection,
     brokers: BTreeMap<i32, Known>,
-    /// The broker that clients send changes to. With a quorum of controllers, that is any one.
+    /// The broker that clients send admin requests to. With a controller quorum, this can be any broker.
     controller: Option<i32>,
-    /// The addresses that gave no answer when no broker was known by another one.
+    /// The bootstrap servers that failed in the last probe. They are tried only when no known broker responds.
     unreached: Vec<(String, Reason)>,
 }
 
 struct Known {
     address: String,
     line: Option<BrokerConnection>,
-    /// Since when it has been silent; while it answers, when it was asked last.
+    /// When the broker stopped responding or, while it responds, when it was last probed.
     since: Instant,
     problem: Option<Reason>,
 }
@@ -45,11 +45,11 @@ impl Beats {
         Self { connection: connection.clone(), brokers: BTreeMap::new(), controller: None, unreached: Vec::new() }
     }
 
-    /// Asks all of them at once.
+    /// Probes all brokers concurrently.
     pub(crate) async fn probe(&mut self) -> ClusterLiveness {
         self.unreached.clear();
         if self.brokers.values().all(|known| known.problem.is_some()) {
-            // Nobody is known yet, or all have other addresses by now.
+            // No broker is known yet, or all of them may have new addresses.
             let asked = self.connection.bootstrap_servers.iter().cloned().map(|server| {
                 let answer = ask(self.connection.clone(), server.clone(), None);
                 async move { (server, answer.await) }
@@ -88,7 +88,7 @@ impl Beats {
         self.liveness()
     }
 
-    /// Takes what a broker says of itself and the others.
+    /// Updates the known brokers from a Metadata response.
     fn learn(&mut self, told: &MetadataResponse) {
         self.controller = Some(told.controller_id).filter(|id| *id >= 0);
         for broker in &told.brokers {
@@ -102,7 +102,7 @@ impl Beats {
         }
     }
 
-    /// Who gave no answer when they were asked last.
+    /// The brokers that did not respond to the last probe.
     pub(super) fn silent(self) -> Vec<SilentBroker> {
         let Self { brokers, controller, unreached, .. } = self;
         if brokers.is_empty() {
@@ -130,7 +130,7 @@ impl Beats {
     }
 }
 
-/// What the server at an address says, and the connection to it.
+/// Requests metadata from an address, and returns the response with the connection for reuse.
 async fn ask(
     connection: Connection,
     address: String,

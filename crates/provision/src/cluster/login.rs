@@ -19,11 +19,11 @@ use crate::error::Error;
 /// How often the library reads the client certificate and the CA certificates again.
 pub(super) const CERTIFICATE_RELOAD: Duration = Duration::from_secs(5);
 
-/// The lifetime that the library is told. It refuses a token within 30 s of its expiry, and caches it until then. With this
-/// value it asks our cache every two seconds, and short-lived tokens work.
+/// The token lifetime that is reported to the library, which caches a token and rejects it within 30 s of its expiry.
+/// With this value the library consults our cache every two seconds, so short-lived tokens work.
 const REPORTED_LIFETIME: Duration = Duration::from_secs(32);
 
-/// The library's form of the security settings; `None` is plain text. If there is a tunnel, that provides TLS.
+/// The security settings in the library's types; `None` means plaintext. A tunnel, if there is one, provides TLS.
 pub(super) fn config(connection: &Connection) -> (Option<AuthConfig>, Option<ProxyConfig>) {
     #[cfg(feature = "tls")]
     if let Some(tunnel) = super::Tunnel::of(connection) {
@@ -38,8 +38,8 @@ pub(super) fn config(connection: &Connection) -> (Option<AuthConfig>, Option<Pro
     (auth, None)
 }
 
-/// Loads the credentials, whose failures the library would report as those of a broker. Returns the principal that Kafka
-/// derives from them by default.
+/// Loads the credentials up front, because the library would blame their failures on a broker. Returns the principal
+/// that Kafka derives from them by default.
 pub(super) async fn prepare(connection: &Connection) -> Result<String, Error> {
     if let Some(file) = connection.ca_file() {
         std::fs::read(file).map_err(|source| Error::Certificates { file: file.to_owned(), source })?;

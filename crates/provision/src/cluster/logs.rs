@@ -9,7 +9,8 @@ use crate::error::Error;
 use crate::observed::TopicLog;
 
 impl Cluster {
-    /// What is in these topics now; one that the cluster does not have, or tells only a part of, is left out.
+    /// Reads the sizes of these topics. A topic is omitted if it does not exist or one of its partitions does not
+    /// respond.
     pub(crate) async fn logs(&self, topics: &BTreeSet<&str>) -> Result<BTreeMap<String, TopicLog>, Error> {
         let sizes = self.sizes(topics).await?;
         let begins = self.offsets(&sizes, OffsetSpec::Earliest).await?;
@@ -30,7 +31,7 @@ impl Cluster {
         Ok(logs)
     }
 
-    /// The bytes of each partition, at the replica that has most.
+    /// The size in bytes of the largest replica of each partition.
     async fn sizes(&self, topics: &BTreeSet<&str>) -> Result<BTreeMap<(String, i32), u64>, Error> {
         let brokers: Vec<_> =
             krafka::__private::kafka_metadata(&self.kafka).brokers().iter().map(krafka::BrokerInfo::id).collect();
@@ -48,7 +49,7 @@ impl Cluster {
         Ok(sizes)
     }
 
-    /// Where these partitions begin or end, as far as their leaders tell.
+    /// Lists an offset of each of these partitions whose leader responds.
     pub(super) async fn offsets(
         &self,
         partitions: &BTreeMap<(String, i32), u64>,

@@ -18,10 +18,10 @@ use crate::error::{Error, Reason};
 use crate::runs::lease::Place;
 use crate::runs::stored::{Book, Kept};
 
-/// How many copies it has, where there are as many brokers.
+/// The replication factor of the topic, if the cluster has enough brokers.
 const REPLICAS: u32 = 3;
 
-/// How long the new topic may take until it can be written.
+/// How long to wait until the new topic has a leader.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 const POLL: Duration = Duration::from_millis(500);
@@ -32,22 +32,22 @@ const LATEST: i64 = -1;
 /// A version of Fetch that names topics, and that Kafka supports from 2.3 on.
 const FETCH_VERSION: i16 = 11;
 
-/// A key and its value; the key is forgotten where there is none.
+/// The key and the value of a record. A value of `None` is a tombstone.
 pub(crate) type Line = (Vec<u8>, Option<Vec<u8>>);
 
-/// The memory, kept open to see what others write.
+/// A consumer of the ownership topic, with the latest value of each key.
 pub(crate) struct Reader {
     consumer: Consumer,
     table: CompactedTable,
 }
 
-/// The memory, kept open for writing.
+/// A producer for the ownership topic.
 pub(crate) struct Writer {
     producer: Producer,
 }
 
 impl Cluster {
-    /// What the cluster has written down of runs; nothing where no manifest was applied yet.
+    /// Reads the run log, which is empty if no manifest has been applied yet.
     pub(crate) async fn book(&self) -> Result<Book, Error> {
         let fail = |error| failed("return its run history", error);
         if !self.has_memory() {
@@ -60,27 +60,28 @@ impl Cluster {
         Ok(book)
     }
 
-    /// Whether there is a memory that this principal may see.
+    /// Whether the ownership topic exists and this principal may describe it.
     pub(super) fn has_memory(&self) -> bool {
         krafka::__private::kafka_metadata(&self.kafka).topic_arc(CLAIMS_TOPIC).is_some()
     }
 
-    /// Reads all that is there.
+    /// Reads the whole topic, and keeps the consumer open for further records.
     pub(crate) async fn reader(&self) -> Result<Reader, KrafkaError> {
         let mut table = CompactedTable::new();
         let consumer = self.scan(|records| table.ingest(records)).await?;
         Ok(Reader { consumer, table })
     }
 
-    /// Passes on all records of the topic in order, and returns the consumer, which the caller must close.
+    /// Calls `visit` with all records of the topic in order, and returns the consumer, which the caller must close.
     ///
-    /// A key or a value that is kept without being copied holds its whole fetch response in memory.
+    /// Retaining a key or a value without copying it keeps its whole fetch response in memory.
     pub(super) async fn scan(&self, visit: impl FnMut(&[ConsumerRecord])) -> Result<Consumer, KrafkaError> {
         // With a limit on records, the consumer discards the rest of a response and fetches it again.
         let builder =
             self.kafka.consumer_without_group().metrics_push(false).max_poll_records(-1).max_buffered_records(0);
         let (consumer, _) = CompactedTopicConsumer::from_consumer_builder(builder, CLAIMS_TOPIC).await?.into_parts();
-        // The consumer retries an unauthorized fetch until its deadline, so a fetch of our own looks for that error meanwhile.
+        // The consumer retries an unauthorized fetch until its deadline, so a separate fetch checks for that error
+        // meanwhile.
         let scanned = tokio::select! {
             scanned = read_to_end(&consumer, visit) => scanned,
             Ok(true) = self.denies_fetch() => Err(read_denied()),
@@ -110,14 +111,14 @@ impl Cluster {
         Ok(partitions.any(|partition| partition.error_code == ErrorCode::TopicAuthorizationFailed))
     }
 
-    /// Opens it for writing; each line has this long to get there, and is there once: a lease that came again later would
-    /// lose its place.
+    /// Creates a producer with this delivery timeout. It is idempotent, because a late duplicate of a lease request
+    /// would lose its position in the queue.
     pub(crate) async fn writer(&self, patience: Duration) -> Result<Writer, KrafkaError> {
         let producer = self.kafka.producer().idempotent(true).metrics_push(false);
         Ok(Writer { producer: producer.delivery_timeout(patience).build().await? })
     }
 
-    /// Makes the topic if there is none.
+    /// Creates the ownership topic if it does not exist.
     pub(crate) async fn make_memory(&self) -> Result<(), Error> {
         if self.has_memory() {
             return Ok(());
@@ -132,7 +133,7 @@ impl Cluster {
             Some(Answer::Refused { why, .. }) => {
                 return Err(fail(Reason::Authorization(format!("cannot create topic {CLAIMS_TOPIC}: {why}"))));
             }
-            // A controller that has not answered in time, as right after its start, may still be at it.
+            // The controller may still create the topic after a timeout, which happens right after it has started.
             Some(Answer::Lost { why, .. }) => {
                 let topic = BTreeMap::from([(CLAIMS_TOPIC.to_owned(), 1)]);
                 if !self.wait_until_usable(topic, self.timeouts.longest_request(), |_| {}).await.is_empty() {
@@ -142,7 +143,7 @@ impl Cluster {
             // The write shows whether a topic that is hidden from this principal can be used.
             Some(Answer::Exists) if !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty() => {}
             None => {}
-            // If a concurrent run has just created it, it has no leader yet either.
+            // A topic that a concurrent run has just created has no leader yet either.
             Some(Answer::Done | Answer::Exists) => {
                 let topic = BTreeMap::from([(CLAIMS_TOPIC.to_owned(), 1)]);
                 self.wait_until_usable(topic, PROPAGATION_TIMEOUT, |_| {}).await;
@@ -157,7 +158,7 @@ impl Reader {
         &self.table
     }
 
-    /// What it has of runs, as far as it was read.
+    /// The run records that have been read so far.
     pub(crate) fn book(&self) -> Book {
         let records = self.table().iter().map(|(key, entry)| Kept {
             key: key.clone(),
@@ -167,20 +168,20 @@ impl Reader {
         Book::new(records, now())
     }
 
-    /// Reads what has been written since, and waits a moment for more.
+    /// Reads new records, waiting briefly if there are none.
     pub(crate) async fn read_on(&mut self) -> Result<(), KrafkaError> {
         self.table.ingest(&self.consumer.poll(POLL).await?);
         Ok(())
     }
 
     pub(crate) async fn close(self) {
-        // What was read is whole, whatever becomes of the connection.
+        // A failure to close does not affect the records that were read.
         drop(self.consumer.close().await);
     }
 }
 
 impl Writer {
-    /// Writes lines in this order, and returns where the last one is.
+    /// Writes records in order, and returns the offset of the last one.
     pub(crate) async fn write(&self, lines: Vec<Line>) -> Result<i64, KrafkaError> {
         let mut sent = Vec::with_capacity(lines.len());
         for (key, value) in lines {
@@ -202,7 +203,7 @@ impl Writer {
     }
 }
 
-/// Passes on the records up to the current end of the topic.
+/// Calls `visit` with the records up to the current end offset.
 async fn read_to_end(consumer: &Consumer, mut visit: impl FnMut(&[ConsumerRecord])) -> Result<(), KrafkaError> {
     for (partition, end) in consumer.offsets_for_times_for_topic(CLAIMS_TOPIC, LATEST).await? {
         let end = end?;
@@ -213,7 +214,7 @@ async fn read_to_end(consumer: &Consumer, mut visit: impl FnMut(&[ConsumerRecord
     Ok(())
 }
 
-/// Now, in milliseconds since 1970.
+/// The current time in epoch milliseconds.
 pub(crate) fn now() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
@@ -226,7 +227,7 @@ fn read_denied() -> KrafkaError {
     )
 }
 
-/// Whether the cluster keeps this principal from its memory.
+/// Whether the error means that this principal may not access the ownership topic.
 pub(crate) fn is_refusal(error: &KrafkaError) -> bool {
     matches!(error, KrafkaError::Broker { code: ErrorCode::TopicAuthorizationFailed, .. })
 }

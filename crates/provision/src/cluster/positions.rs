@@ -10,10 +10,10 @@ use krafka::error::{ErrorCode, KrafkaError};
 /// The first version of OffsetFetch that takes several groups: that of Kafka 3.0.
 pub(super) const VERSION: i16 = 8;
 
-/// Where a group is, by topic and partition; without an offset where it has committed nothing.
+/// The committed offsets of a group, by topic and partition; `None` for a partition without a commit.
 pub(super) type Positions = BTreeMap<(String, i32), Option<i64>>;
 
-/// The question for everything that these groups have committed.
+/// Encodes an OffsetFetch request for all committed offsets of these groups.
 pub(super) fn question(groups: &[String]) -> Result<Vec<u8>, KrafkaError> {
     let mut question = Vec::new();
     encode_unsigned_varint(u32::try_from(groups.len()).unwrap_or(u32::MAX - 1) + 1, &mut question);
@@ -22,12 +22,12 @@ pub(super) fn question(groups: &[String]) -> Result<Vec<u8>, KrafkaError> {
         // No list of topics, which means all of them, and no tagged fields.
         question.extend([0, 0]);
     }
-    // Offsets of transactions that go on may be left out; no tagged fields.
+    // `require_stable` is false, so pending transactional offsets are ignored; no tagged fields.
     question.extend([0, 0]);
     Ok(question)
 }
 
-/// The positions of each group, or why they are not told.
+/// Decodes an OffsetFetch response into the committed offsets or the error of each group.
 pub(super) fn told(answer: &mut Bytes) -> Result<HashMap<String, Result<Positions, KrafkaError>>, KrafkaError> {
     let _throttled = i32::decode(answer)?;
     let mut groups = HashMap::new();
@@ -58,7 +58,7 @@ fn positions(answer: &mut Bytes) -> Result<Positions, KrafkaError> {
     Ok(positions)
 }
 
-/// The length of a list.
+/// Decodes the length of a compact array.
 fn count(answer: &mut Bytes) -> Result<u32, KrafkaError> {
     Ok(decode_unsigned_varint(answer)?.saturating_sub(1))
 }

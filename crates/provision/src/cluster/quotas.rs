@@ -14,11 +14,11 @@ use crate::error::Error;
 use crate::observed::Reply;
 use crate::plan::SetQuota;
 
-/// Kafka's words.
+/// Kafka's names of the entity types.
 const TRAITS: [(Trait, &str); 2] = [(Trait::User, "user"), (Trait::ClientId, "client-id")];
 
 impl Cluster {
-    /// Every quota of users and client ids.
+    /// Lists the quotas of all users and client ids.
     pub(crate) async fn quotas(&self) -> Result<Reply<Vec<Quota>>, Error> {
         let options = DescribeClientQuotasOptions::default();
         let told = match self.admin.describe_client_quotas(ClientQuotaFilter::all(), options).await {
@@ -34,7 +34,7 @@ impl Cluster {
         Ok(Reply::Told(sorted.into_iter().map(|(clients, limits)| Quota { clients, limits }).collect()))
     }
 
-    /// Changes quotas in one request; an answer for each.
+    /// Changes quotas in one request, and returns a response for each.
     pub(crate) async fn set_quotas(&self, changes: &[&SetQuota]) -> Vec<Answer> {
         let alterations = changes.iter().map(|change| {
             let limit = |(usage, limit): (&Usage, &crate::plan::LimitChange)| {
@@ -59,7 +59,7 @@ fn entity(clients: &Clients) -> ClientQuotaEntity {
     clients.0.iter().map(|(kind, name)| (word(*kind), name.clone())).collect()
 }
 
-/// None where it is about something else.
+/// `None` if the entity has another type, such as an IP address.
 fn clients(entity: &ClientQuotaEntity) -> Option<Clients> {
     let known = |word: &str| TRAITS.iter().find(|(_, known)| *known == word).map(|(kind, _)| *kind);
     let parts = entity.0.iter().map(|(word, name)| Some((known(word)?, name.clone())));

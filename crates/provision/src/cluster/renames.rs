@@ -16,11 +16,12 @@ use super::{Cluster, failed};
 use crate::error::Error;
 use crate::observed::{ObservedRename, Stretch};
 
-/// How the names of these groups begin. It is a stored format: it never changes.
+/// The name prefix of the groups that store copy progress. It is a stored format, and must never change.
 pub(super) const PROGRESS: &str = "__topology_rename.1.";
 
 impl Cluster {
-    /// What an old topic has, and how much of it is in the new one, which need not be there yet.
+    /// Reads the state of the old topic of a rename, and how much of it has been copied. The new topic need not exist
+    /// yet.
     pub(crate) async fn rename(&self, old: &str, new: &str) -> Result<ObservedRename, Error> {
         let count = self.partition_count(old);
         let ends = self.bounds(old, OffsetSpec::Latest, ListOffsetsOptions::default()).await?;
@@ -39,7 +40,7 @@ impl Cluster {
         let new_begins = self.bounds(new, OffsetSpec::Earliest, ListOffsetsOptions::default()).await?;
         let deleted = (0..).zip(partitions.iter().zip(new_begins)).filter_map(|(number, (stretch, new_begin))| {
             let retained = (progress.get(&(new.to_owned(), number)).copied()?? - new_begin).max(0);
-            // Offsets have gaps in the old topic only, so no more copies are missing than the new one has dropped.
+            // Only the old topic has offset gaps, so the number of missing copies is at most the new log start offset.
             u64::try_from((stretch.next() - stretch.begin - retained).min(new_begin)).ok()
         });
         let mut described: BTreeMap<_, _> = self.overview().topics.remove_entry(old).into_iter().collect();
@@ -55,14 +56,14 @@ impl Cluster {
         })
     }
 
-    /// The group whose positions say how far the copy to this topic is.
+    /// The group whose committed offsets store the progress of the copy to this topic.
     pub(crate) fn progress_group(&self, new: &str) -> String {
         let id = krafka::__private::kafka_metadata(&self.kafka).topic_id_for_name(new).filter(|id| *id != [0; 16]);
         let name = id.map_or_else(|| new.to_owned(), |id| format!("{:032x}", u128::from_be_bytes(id)));
         format!("{PROGRESS}{name}")
     }
 
-    /// Where a group is.
+    /// Fetches the committed offsets of a group.
     pub(crate) async fn positions_of(&self, group: &str) -> Result<Positions, Error> {
         let positions = each_positions(&self.admin, &[group]).await.remove(group);
         positions
@@ -70,7 +71,7 @@ impl Cluster {
             .map_err(|error| failed("return the committed offsets of a group", error))
     }
 
-    /// Sets the positions of a group in one partition of these topics, in one request.
+    /// Commits offsets of a group for the same partition of several topics, in one request.
     pub(crate) async fn set_positions(
         &self,
         group: &str,
@@ -85,19 +86,19 @@ impl Cluster {
         set.map_err(|error| failed("commit the offsets of a group", error))
     }
 
-    /// The offset that the next record of a partition gets.
+    /// The end offset of a partition.
     pub(crate) async fn end_of(&self, topic: &str, partition: i32) -> Result<i64, Error> {
         let place = (topic.to_owned(), partition);
         self.ends(&[place.clone()].into()).await?.remove(&place).ok_or_else(|| silent(&place))
     }
 
-    /// None for a topic that is not there.
+    /// 0 for a topic that does not exist.
     fn partition_count(&self, topic: &str) -> u32 {
         let count = krafka::__private::kafka_metadata(&self.kafka).partition_count(topic);
         count.and_then(|count| count.try_into().ok()).unwrap_or_default()
     }
 
-    /// An offset of each partition of a topic, in their order.
+    /// Lists an offset of each partition of a topic, in partition order.
     async fn bounds(&self, topic: &str, spec: OffsetSpec, options: ListOffsetsOptions) -> Result<Vec<i64>, Error> {
         let numbers = (0..self.partition_count(topic)).map(u32::cast_signed);
         let specs = numbers.clone().map(|number| (TopicPartition::new(topic, number), spec));

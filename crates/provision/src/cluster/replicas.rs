@@ -15,16 +15,16 @@ use super::{Answer, Cluster, broker, failed};
 use crate::error::Error;
 use crate::observed::{PlacedBroker, PlacedPartition, Placement};
 
-/// How long a broker may take to say how large partitions are, or where they are. A frozen one takes all of it.
+/// The timeout for asking one broker about replica sizes or assignments. A frozen broker uses all of it.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// A partition by its topic and its number.
+/// A topic name and a partition number.
 pub(crate) type Place = (String, i32);
 
 impl Cluster {
-    /// The brokers, and where those topics are of which a partition is chosen.
+    /// Reads the brokers, and the replica assignments and sizes of the topics that have a chosen partition.
     pub(crate) async fn placement(&self, is_chosen: impl Fn(&str, &PlacedPartition) -> bool) -> Placement {
         let mut placement = self.assignments(is_chosen).await;
         if !placement.topics.is_empty() {
@@ -33,10 +33,10 @@ impl Cluster {
         placement
     }
 
-    /// The same without sizes, for which every broker has to be asked.
+    /// Like [`Self::placement`], but without the sizes, which cost a request to every broker.
     pub(crate) async fn assignments(&self, is_chosen: impl Fn(&str, &PlacedPartition) -> bool) -> Placement {
         let running = self.reassignments().await;
-        // Where nobody tells, there may be some.
+        // If reassignments cannot be listed, assume that some are running.
         let is_reassigning = running.as_ref().map_or(true, |running| !running.is_empty());
         let running = running.unwrap_or_default();
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
@@ -73,7 +73,7 @@ impl Cluster {
         }
     }
 
-    /// How many bytes of these partitions each broker has, of those that answer in time.
+    /// The size in bytes of these partitions on each broker that responds in time.
     pub(crate) async fn replica_sizes(&self, places: Vec<Place>) -> BTreeMap<Place, BTreeMap<i32, u64>> {
         let brokers: Vec<i32> =
             krafka::__private::kafka_metadata(&self.kafka).brokers().iter().map(krafka::BrokerInfo::id).collect();
@@ -97,13 +97,13 @@ impl Cluster {
         running.map_err(|error| failed("list its partition reassignments", error))
     }
 
-    /// Where the partitions that are being reassigned go.
+    /// The target replicas of the partitions that are being reassigned.
     pub(crate) async fn targets(&self) -> Result<BTreeMap<Place, Vec<i32>>, Error> {
         let running = self.reassignments().await?.into_iter();
         Ok(running.map(|(place, running)| ((place.topic, place.partition), target(&running))).collect())
     }
 
-    /// Waits until every live broker knows that partitions are there; `false` if that does not come about within `deadline`.
+    /// Waits until every live broker reports these replica assignments. Returns `false` on timeout.
     pub(crate) async fn wait_until_placed(&self, wanted: &BTreeMap<Place, Vec<i32>>, deadline: Duration) -> bool {
         let deadline = Instant::now() + deadline;
         while !self.is_placed_everywhere(wanted).await {
@@ -123,7 +123,7 @@ impl Cluster {
                     krafka::__private::kafka_pool(&self.kafka).get_connection(broker.address()).await.ok()?;
                 broker::metadata(&connection, names.iter().copied().collect()).await.ok()
             };
-            // One that is down or does not answer learns of it when it is back.
+            // A broker that is down or unresponsive gets the assignment when it returns.
             let Ok(Some(known)) = timeout(RESPONSE_TIMEOUT, asking).await else { continue };
             let partitions = known.topics.iter().flat_map(|topic| {
                 let name = topic.name.clone().unwrap_or_default();
@@ -140,7 +140,7 @@ impl Cluster {
         true
     }
 
-    /// Lets partitions go to these brokers, or back to where they were if there are none, in one request; an answer for each.
+    /// Reassigns partitions in one request, and returns a response for each. A target of `None` cancels a reassignment.
     pub(crate) async fn reassign(&self, targets: &[(Place, Option<Vec<i32>>)]) -> Vec<Answer> {
         let wanted = targets.iter().map(|(place, brokers)| (partition(place), brokers.clone()));
         let options = AlterPartitionReassignmentsOptions::default();
@@ -148,7 +148,7 @@ impl Cluster {
         answers(targets.iter().map(|(place, _)| place), answer)
     }
 
-    /// Lets the preferred leaders of these partitions lead; an answer for each.
+    /// Elects the preferred leaders of these partitions, and returns a response for each.
     pub(crate) async fn elect(&self, places: &[Place]) -> Vec<Answer> {
         let partitions = places.iter().map(partition).collect();
         let answer =
@@ -157,7 +157,7 @@ impl Cluster {
     }
 }
 
-/// The partitions of a topic in the order of their numbers.
+/// The replica assignment of a topic, in partition order.
 fn placed(topic: &TopicInfo, running: &HashMap<TopicPartition, PartitionReassignment>) -> Vec<PlacedPartition> {
     let mut partitions: Vec<&PartitionInfo> = topic.partitions_iter().collect();
     partitions.sort_by_key(|partition| partition.partition);

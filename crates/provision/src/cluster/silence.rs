@@ -30,7 +30,7 @@ impl fmt::Display for SilentBroker {
     }
 }
 
-/// The brokers that do not answer.
+/// Lists the brokers that do not respond.
 pub(crate) async fn silent(connection: &Connection) -> Vec<SilentBroker> {
     let mut beats = Beats::new(connection);
     beats.probe().await;

@@ -12,7 +12,8 @@ use super::{Cluster, Place};
 use crate::plan::{Change, Measurement, Scope, Step};
 
 impl Cluster {
-    /// Measures each step's scope with ages taken at the given time, by step id. A step is absent if a partition does not answer.
+    /// Counts the records in each step's scope, with record ages taken at the given time. The result is keyed by step
+    /// id, and omits a step if one of its partitions does not respond.
     pub(crate) async fn measure(&self, questions: Vec<(&Step, Scope, i64)>) -> BTreeMap<String, Measurement> {
         if questions.is_empty() {
             return BTreeMap::new();
@@ -48,7 +49,7 @@ impl Cluster {
             let mut measurement = Measurement { at: *at, records: 0, written: 0, topic_id: topic.id.clone() };
             for place in places {
                 let (begin, end) = (*begins.get(place)?, *ends.get(place)?);
-                // Kafka answers -1 where every record is older than the timestamp.
+                // Kafka returns -1 if every record is older than the timestamp.
                 let first_retained = if cutoff.is_some() { *retained.get(place)? } else { -1 };
                 let until = if first_retained < 0 { end } else { first_retained };
                 measurement.records += u64::try_from(until - begin).unwrap_or_default();
@@ -59,7 +60,8 @@ impl Cluster {
         measured.collect()
     }
 
-    /// Asks a leader directly: the client takes "no such record" for a transient error, and retries it until its deadline.
+    /// Sends ListOffsets directly to a leader: the library treats "no such record" as a transient error, and retries
+    /// until its deadline.
     async fn offsets_for_times(&self, leader: i32, times: BTreeMap<&Place, i64>) -> Option<BTreeMap<Place, i64>> {
         let broker = krafka::__private::kafka_metadata(&self.kafka).broker(leader)?;
         let connection = krafka::__private::kafka_pool(&self.kafka).get_connection(broker.address()).await.ok()?;
@@ -86,7 +88,7 @@ impl Cluster {
     }
 }
 
-/// The topic that has the records at stake.
+/// The topic whose records a step can delete.
 fn source(step: &Step) -> Option<&str> {
     match &step.change {
         Change::AlterConfig(change) => Some(change.topic.as_str()),

@@ -12,7 +12,7 @@ use crate::throttles::{Rates, Throttles};
 
 const RATES: [&str; 2] = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
 
-/// Kafka's number for a setting of one broker (`DescribeConfigsResponse.ConfigSource`).
+/// The `ConfigSource` of a per-broker dynamic config in a DescribeConfigs response.
 const DYNAMIC_BROKER_CONFIG: i8 = 2;
 
 impl Cluster {
@@ -27,7 +27,7 @@ impl Cluster {
         Ok(throttles)
     }
 
-    /// The observed topics that have a throttle of this program. None where that cannot be read.
+    /// The observed topics that have a throttle of this program; empty if the throttle records cannot be read.
     pub(crate) async fn throttled_topics(&self, observed: &Observed) -> BTreeSet<String> {
         if observed.topics.values().all(|topic| held_back(&topic.config).is_empty()) {
             return BTreeSet::new();
@@ -48,8 +48,8 @@ impl Cluster {
         written.await.map_err(|error| failed("record its throttles", error))
     }
 
-    /// The rates of those of these brokers that are live: only a broker itself reads and changes its settings.
-    /// A broker that hides the value of a rate is absent too, because that rate could not be restored.
+    /// The throttle rates of the live brokers among `brokers`; only a broker itself can describe and alter its configs.
+    /// A broker that hides the value of a rate is omitted too, because that rate could not be restored.
     pub(crate) async fn rates(&self, brokers: &BTreeSet<i32>) -> Result<BTreeMap<i32, Rates>, Error> {
         let live = krafka::__private::kafka_metadata(&self.kafka).brokers();
         let live: Vec<i32> = live.iter().map(krafka::BrokerInfo::id).filter(|id| brokers.contains(id)).collect();
@@ -74,7 +74,7 @@ impl Cluster {
         Ok(rates)
     }
 
-    /// Gives brokers these rates, and deletes those that are absent.
+    /// Sets the throttle rates of brokers. A rate of `None` is deleted.
     pub(crate) async fn set_rates(&self, brokers: &BTreeMap<i32, Rates>) -> Answer {
         if brokers.is_empty() {
             return Answer::Done;

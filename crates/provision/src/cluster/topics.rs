@@ -24,13 +24,13 @@ pub(crate) struct TopicToCreate<'a> {
 }
 
 impl<'a> TopicToCreate<'a> {
-    /// One as it is declared.
+    /// The topic as the manifest declares it.
     pub(crate) fn of(name: &'a str, declared: &'a DesiredTopic) -> Self {
         let DesiredTopic { partitions, replication_factor, config, .. } = declared;
         Self { name, partitions: *partitions, replication_factor: *replication_factor, config }
     }
 
-    /// One as a step creates it.
+    /// The topic as a step creates it.
     pub(crate) fn planned(change: &'a CreateTopic) -> Self {
         let CreateTopic { topic, partitions, replication_factor, config } = change;
         Self { name: topic.as_str(), partitions: *partitions, replication_factor: *replication_factor, config }
@@ -38,7 +38,7 @@ impl<'a> TopicToCreate<'a> {
 }
 
 impl Cluster {
-    /// The brokers and topics that the connection's metadata names, without settings.
+    /// The brokers and topics in the cached metadata, without topic configs.
     pub(crate) fn overview(&self) -> Observed {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
         let brokers = u32::try_from(metadata.brokers().len()).unwrap_or(u32::MAX);
@@ -56,7 +56,7 @@ impl Cluster {
         }
     }
 
-    /// These topics as they are now, with their settings; those that do not exist are left out.
+    /// Fetches the current metadata and configs of these topics. Topics that do not exist are omitted.
     pub(crate) async fn look_again(&self, topics: &[&str]) -> Result<BTreeMap<String, ObservedTopic>, Error> {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
         let action = "describe its topics";
@@ -72,7 +72,8 @@ impl Cluster {
         Ok(found)
     }
 
-    /// Creates topics in one request, which the caller keeps below the controller's limit; an answer for each.
+    /// Creates topics in one request, which the caller keeps below the controller's limit. Returns a response for each
+    /// topic.
     pub(crate) async fn create_topics(&self, topics: &[TopicToCreate<'_>]) -> Vec<Answer> {
         self.send_topics(topics, CreateTopicsOptions::default()).await.into_iter().map(Answer::of).collect()
     }
@@ -107,13 +108,13 @@ impl Cluster {
         topics.into_iter().map(|topic| result_for(&topic?.name, &mut result)).collect()
     }
 
-    /// Deletes topics with their records. One that is gone already is no error.
+    /// Deletes topics with their records. A missing topic is not an error.
     pub(crate) async fn delete_topics(&self, topics: &[String]) -> Result<(), Error> {
         let deleted = self.deleted(topics).await.and_then(|answers| answers.into_values().collect());
         deleted.map_err(|error| failed("delete topics", error))
     }
 
-    /// The same with an answer for each.
+    /// Like [`Self::delete_topics`], but returns a response for each topic.
     pub(crate) async fn delete_each(&self, topics: &[&str]) -> Vec<Answer> {
         let mut result = self.deleted(topics).await;
         topics.iter().map(|name| answer_for(name, &mut result)).collect()
@@ -131,19 +132,19 @@ impl Cluster {
         Ok(answers)
     }
 
-    /// Kafka's ids of these topics, as far as the cluster tells.
+    /// The topic ids of these topics, where the cluster reports them.
     pub(crate) async fn topic_ids(&self, topics: &[&str]) -> BTreeMap<String, String> {
         if topics.is_empty() {
             return BTreeMap::new();
         }
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
-        // Without an answer, the topics are known by their names alone.
+        // If the refresh fails, the topics are identified by name only.
         drop(timeout(self.timeouts.call, metadata.force_refresh(Some(topics))).await);
         let found = topics.iter().filter_map(|name| metadata.topic_arc(name));
         found.filter_map(|topic| Some((topic.name.clone(), observed(&topic).id?))).collect()
     }
 
-    /// Raises the numbers of partitions to these totals in one request; an answer for each.
+    /// Increases the partition counts of topics to these totals in one request, and returns a response for each.
     pub(crate) async fn add_partitions(&self, totals: &[(&str, u32)]) -> Vec<Answer> {
         let requested = totals.iter().map(|(name, total)| (*name, i32::try_from(*total).unwrap_or(i32::MAX)));
         let mut result = self.admin.create_partitions(requested, CreatePartitionsOptions::default()).await;
@@ -164,7 +165,8 @@ fn observed(topic: &TopicInfo) -> ObservedTopic {
     }
 }
 
-/// The configuration without the setting that `error` reports as unknown, if brokers that lack it behave as it says.
+/// The config without the key that `error` reports as unknown, if brokers that lack the key already behave as its value
+/// says.
 fn without_unknown(config: &BTreeMap<String, String>, error: &KrafkaError) -> Option<BTreeMap<String, String>> {
     let KrafkaError::Broker { code: ErrorCode::InvalidConfig, message } = error else { return None };
     let unknown = message.strip_prefix("Unknown topic config name: ")?.trim();

@@ -43,7 +43,7 @@ struct Dialer {
     credentials: Credentials,
     timeout: Duration,
     password: String,
-    /// Why the last connection to an address has failed. SOCKS cannot tell the library.
+    /// Why the last connection to each address failed. SOCKS cannot pass this on to the library.
     failures: Mutex<BTreeMap<String, Reason>>,
     /// Whether the tunnel has been dropped.
     is_closed: AtomicBool,
@@ -62,7 +62,7 @@ pub(super) async fn start_after(mut error: Error, connection: &Connection) -> Re
             connection.passwords.connection.tunnel.set(tunnel).ok();
             return Ok(());
         }
-        // Services fail for this reason too, whereas that of rustls may be no fault at all.
+        // Services, which use OpenSSL, fail with this error too, whereas the rustls error may not affect them.
         Ok(Err(reason @ Reason::Tls(_))) => attempt.reason = reason,
         _ => {}
     }
@@ -79,7 +79,7 @@ impl Tunnel {
         ProxyConfig::with_credentials(self.address.to_string(), "topology", self.dialer.password.clone())
     }
 
-    /// Why the last connection to a broker has failed, if the tunnel knows.
+    /// Why the last connection to a broker failed, if the tunnel recorded a reason.
     pub(super) fn failure(&self, server: &str) -> Option<Reason> {
         locked(&self.dialer.failures).get(server).cloned()
     }
@@ -125,7 +125,7 @@ fn serve(mut client: TcpStream, dialer: &Dialer) -> Option<()> {
         socks::confirm(&mut client).and_then(|()| client.set_read_timeout(None)).map_err(other)?;
         relay::run(&client, stream)
     });
-    // The client sees the end of the connection only after this.
+    // The failure is recorded before the client sees its connection close.
     let reason = relayed.err()?;
     locked(&dialer.failures).insert(server, reason);
     Some(())
@@ -177,7 +177,7 @@ impl Dialer {
         Err(failure)
     }
 
-    /// A session with the certificates that are current now.
+    /// Creates a TLS session with the current certificates.
     fn session(&self, host: &str) -> Result<Ssl, Box<dyn std::error::Error>> {
         let mut context = SslContext::builder(SslMethod::tls_client())?;
         context.set_verify(SslVerifyMode::PEER);

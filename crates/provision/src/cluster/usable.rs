@@ -12,18 +12,17 @@ use tokio::time::{Instant, sleep};
 use super::{Changed, Cluster, broker};
 use crate::setting::same_value;
 
-/// How long to wait before the second look; each pause is twice as long, so that looking costs brokers little.
+/// The first poll interval. It doubles after each poll, to limit the load on brokers.
 const FIRST_PAUSE: Duration = Duration::from_millis(25);
 
-/// The longest pause.
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
-/// How many topics one request names.
+/// The maximum number of topics in one Metadata request.
 const TOPICS_PER_REQUEST: usize = 2_000;
 
 impl Cluster {
-    /// Waits until every live broker knows a leader for each of at least this many partitions of each topic, and
-    /// returns the topics for which that did not come about within `deadline`.
+    /// Waits until every live broker knows leaders for the given number of partitions of each topic. Returns the topics
+    /// that are still not usable after the timeout.
     pub(crate) async fn wait_until_usable(
         &self,
         mut topics: BTreeMap<String, u32>,
@@ -43,9 +42,10 @@ impl Cluster {
         }
     }
 
-    /// Waits until every live broker knows these overrides of a topic, at most until `deadline`.
+    /// Waits until every live broker reports these overrides of a topic, or until the timeout.
     ///
-    /// Brokers learn of changes in the order in which the controller made them, so the last one stands for all.
+    /// Brokers apply metadata changes in the controller's order, so waiting for the last change covers all earlier
+    /// ones.
     pub(crate) async fn wait_until_altered(&self, topic: &str, changes: &Changed<'_>, deadline: Duration) {
         let deadline = Instant::now() + deadline;
         let mut pause = FIRST_PAUSE;
@@ -78,7 +78,7 @@ impl Cluster {
     async fn not_usable(&self, topics: &BTreeMap<String, u32>) -> BTreeMap<String, u32> {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
         let pool = krafka::__private::kafka_pool(&self.kafka);
-        // A broker that is down leaves the metadata within its session timeout; until then it cannot be asked.
+        // A broker that is down stays in the metadata until its session times out, and is skipped until then.
         if tokio::time::timeout(self.call_timeout(), metadata.refresh_for_topics(Some(&[]))).await.is_err() {
             return topics.clone();
         }

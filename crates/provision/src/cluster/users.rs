@@ -22,27 +22,27 @@ use super::{Answer, Cluster};
 use crate::error::Error;
 use crate::observed::Reply;
 
-/// How many random bytes are mixed into a password, so that equal ones look different.
+/// The length of the random salt in bytes.
 const SALT: usize = 32;
 
-/// How long brokers may take to learn of a user, and how often they are asked.
+/// How long to wait until every broker has a change to a user.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What becomes of one way to log in.
+/// A change to one SCRAM credential of a user.
 #[derive(Clone, Copy)]
 pub(crate) enum Credential<'p> {
-    /// It takes this password.
+    /// Sets the password for a mechanism.
     Set { mechanism: ScramMechanism, iterations: u32, password: &'p str },
-    /// It ends.
+    /// Removes the credential of a mechanism.
     Remove(ScramMechanism),
 }
 
-/// The name of a user, and what becomes of one way in which it logs in.
+/// A user name, and a change to one of that user's credentials.
 pub(crate) type CredentialChange<'a> = (&'a str, Credential<'a>);
 
 impl Cluster {
-    /// Every user with a password, and how it can log in.
+    /// Lists all SCRAM users with their mechanisms and iterations.
     pub(crate) async fn users(&self) -> Result<Reply<BTreeMap<String, Credentials>>, Error> {
         // A null list also means all users, but Apache Kafka then sends no response instead of an authorization error.
         let everybody = Some(Vec::new());
@@ -61,8 +61,8 @@ impl Cluster {
         Ok(Reply::Told(told.into_iter().filter_map(credentials).collect()))
     }
 
-    /// Changes one way to log in for each of these users, in one request; an answer for each. One that is gone already is no
-    /// error.
+    /// Changes one credential of each of these users in one request, and returns a response for each. Removing a
+    /// missing credential is not an error.
     pub(crate) async fn change_credentials(&self, changes: &[CredentialChange<'_>]) -> Vec<Answer> {
         let (mut deletions, mut upsertions) = (Vec::new(), Vec::new());
         for (user, credential) in changes {
@@ -100,7 +100,7 @@ impl Cluster {
 }
 
 impl Cluster {
-    /// Waits until every live broker knows that this user is there, or is gone.
+    /// Waits until every live broker reports the user as present or as absent, according to `should_exist`.
     pub(crate) async fn wait_until_user_known(&self, user: &str, is_there: bool) {
         let deadline = Instant::now() + PROPAGATION_TIMEOUT;
         while !self.is_user_known(user, is_there).await && Instant::now() < deadline {
@@ -127,7 +127,7 @@ impl Cluster {
     }
 }
 
-/// A salt, and the password as a cluster learns it: hashed many times (RFC 5802).
+/// Generates a salt, and returns it with the salted password that SCRAM stores (RFC 5802).
 fn salted(mechanism: ScramMechanism, iterations: u32, password: &str) -> Result<(Vec<u8>, Vec<u8>), getrandom::Error> {
     let mut salt = vec![0; SALT];
     getrandom::fill(&mut salt)?;
@@ -161,7 +161,7 @@ fn theirs(mechanism: ScramMechanism) -> krafka::auth::ScramMechanism {
     }
 }
 
-/// None for one of a later Kafka.
+/// `None` for a mechanism of a newer Kafka version.
 fn mechanism(theirs: krafka::auth::ScramMechanism) -> Option<ScramMechanism> {
     match theirs {
         krafka::auth::ScramMechanism::Sha256 => Some(ScramMechanism::Sha256),

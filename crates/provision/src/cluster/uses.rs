@@ -14,16 +14,16 @@ use super::{Cluster, failed};
 use crate::claims::{TopicReader, TopicUse};
 use crate::error::Error;
 
-/// Who has to do with some topics.
+/// The consumer groups of some topics.
 #[derive(Default)]
 struct Readers {
     by_topic: BTreeMap<String, Vec<TopicReader>>,
-    /// The groups that this principal may not look at.
+    /// The groups that this principal may not describe.
     hidden: Vec<String>,
 }
 
 impl Cluster {
-    /// What is in these topics, given with their numbers of partitions, and who reads them.
+    /// Reads the record counts and consumer groups of these topics, which are given with their partition counts.
     pub(crate) async fn uses(&self, topics: &BTreeMap<String, u32>) -> Result<BTreeMap<String, TopicUse>, Error> {
         let (records, readers) = tokio::join!(self.records_in(topics), self.readers_of(topics));
         let (records, Readers { mut by_topic, hidden }) = (records?, readers?);
@@ -34,7 +34,8 @@ impl Cluster {
         Ok(uses.collect())
     }
 
-    /// Where a partition does not answer, nobody knows what is in it, and nothing may go.
+    /// Counts the records of each topic. Fails if a partition does not respond, because its topic must then not be
+    /// deleted.
     async fn records_in(&self, topics: &BTreeMap<String, u32>) -> Result<BTreeMap<String, u64>, Error> {
         let numbers = |partitions: u32| (0..partitions).filter_map(|number| i32::try_from(number).ok());
         let partitions: BTreeMap<(String, i32), u64> = topics
@@ -53,7 +54,7 @@ impl Cluster {
         Ok(records)
     }
 
-    /// A group that does not answer may read anything, and then nothing may go.
+    /// Finds the groups of each topic. Fails if a group cannot be read, because it might consume any topic.
     async fn readers_of(&self, topics: &BTreeMap<String, u32>) -> Result<Readers, Error> {
         let mut groups = self.listed_groups().await?;
         groups.retain(|group| !group.group_id.starts_with(PROGRESS));
@@ -82,7 +83,7 @@ impl Cluster {
             let description = described.remove(name).map(known).transpose()?.flatten();
             let mut members = description.as_ref().map(members_by_topic).unwrap_or_default();
             if members.is_empty() && is_alive(&group) {
-                // It is about to share its partitions out, or is of a kind that does not say who has what.
+                // The group is about to rebalance, or its protocol does not expose assignments.
                 members = positions.iter().map(|topic| (topic.clone(), 1)).collect();
             }
             let touched: BTreeSet<String> = positions.into_iter().chain(members.keys().cloned()).collect();
@@ -94,7 +95,7 @@ impl Cluster {
         Ok(readers)
     }
 
-    /// Every group of every kind; an error if a broker does not tell its own.
+    /// Lists the groups of every type. Fails if a broker does not list its groups.
     async fn listed_groups(&self) -> Result<Vec<ConsumerGroupListing>, Error> {
         let answers = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;
         let answers = answers.and_then(|answers| answers.into_values().collect::<Result<Vec<_>, _>>());
@@ -102,7 +103,7 @@ impl Cluster {
     }
 }
 
-/// What is said of a group; `None` where it is gone, or of a kind that is not asked in this way.
+/// Maps the errors for a deleted group, and for a group type that the request does not support, to `None`.
 fn known<T>(answer: Result<T, KrafkaError>) -> Result<Option<T>, Error> {
     match answer {
         Ok(found) => Ok(Some(found)),
@@ -127,7 +128,7 @@ fn topics_of<T>(partitions: impl IntoIterator<Item = (TopicPartition, T)>) -> BT
     partitions.into_iter().map(|(partition, _)| partition.topic).collect()
 }
 
-/// How many members have partitions of each topic.
+/// The number of members that are assigned partitions of each topic.
 fn members_by_topic(group: &ConsumerGroupDescription) -> BTreeMap<String, usize> {
     let mut members = BTreeMap::new();
     for member in &group.members {

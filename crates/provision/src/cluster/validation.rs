@@ -8,16 +8,16 @@ use krafka::error::{ErrorCode, KrafkaError};
 use super::configs::operations;
 use super::{Answer, Changed, Cluster, TopicToCreate, result_for};
 
-/// What the controller says about a change that was not made.
+/// The result of validating a change without making it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Validation {
     Accepted,
-    /// It would be rejected for any principal.
+    /// The change would be rejected for any principal.
     Rejected {
         why: String,
         help: String,
     },
-    /// It was not checked, for this reason: a phrase.
+    /// The change was not checked, for this reason.
     Unchecked(String),
 }
 
@@ -58,7 +58,7 @@ impl Validation {
     }
 }
 
-/// Whether an error is about the change itself, rather than about the principal or the moment.
+/// Whether an error is caused by the change itself, and not by missing permissions or a transient condition.
 fn is_rejection(code: ErrorCode) -> bool {
     matches!(
         code,

@@ -17,9 +17,9 @@ const MECHANISMS: [SaslMechanism; 3] = [SaslMechanism::Plain, SaslMechanism::Scr
 #[derive(Clone, Default)]
 pub(crate) struct ConnectionCredentials {
     brokers: Credentials,
-    /// With the URL that they are for, so that they are never sent to another registry.
+    /// The registry's credentials with its URL, so that they are never sent to another registry.
     registry: Option<(String, Credentials)>,
-    /// Shared by the clones of a connection, once one of them has needed it.
+    /// The TLS tunnel, which is started on first need and shared by the clones of a connection.
     #[cfg(feature = "tls")]
     pub(crate) tunnel: std::sync::Arc<std::sync::OnceLock<crate::cluster::Tunnel>>,
 }
@@ -56,7 +56,7 @@ impl Connection {
     ) -> Result<Self, Error> {
         let [username, password] = ["USERNAME", "PASSWORD"].map(|name| lookup(&Server::Registry.variable(name)));
         let endpoint = RegistryEndpoint::at(&url.into(), username.zip(password));
-        // The CA file of this connection comes before that of the variables for brokers.
+        // The CA file of this connection takes precedence over the variable for brokers.
         let ca_file = |name: &str| self.ca_file().filter(|_| name == "TOPOLOGY_SSL_CA_FILE").map(str::to_owned);
         let credentials = Credentials::read(Server::Registry, |name| ca_file(name).or_else(|| lookup(name)))?;
         self.passwords.connection.registry = Some((endpoint.url.clone(), credentials));

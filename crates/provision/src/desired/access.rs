@@ -84,14 +84,14 @@ impl DesiredAccess {
         self.acls.contains_key(acl) || (acl.is_plain() && self.needs(&acl.principal, &acl.right))
     }
 
-    /// The principals that the manifest allows something. A denial alone does not make the manifest responsible for the
-    /// other ACLs of its principal.
+    /// The principals that have an ALLOW ACL in the manifest. A DENY ACL alone does not make the manifest responsible
+    /// for the other ACLs of its principal.
     pub fn principals(&self) -> BTreeSet<&str> {
         let listed = self.acls.keys().filter(|acl| !acl.is_denial).map(|acl| acl.principal.as_str());
         self.rights.iter().map(|need| need.principal.as_str()).chain(listed).collect()
     }
 
-    /// Whether a service or a grant needs exactly this right.
+    /// Whether a service or a grant needs exactly this ACL.
     pub(crate) fn needs(&self, principal: &str, right: &Right) -> bool {
         self.rights.binary_search_by(|known| (known.principal.as_str(), &known.right).cmp(&(principal, right))).is_ok()
     }

@@ -14,9 +14,9 @@ pub struct DesiredEnvironment {
     pub(crate) prefix: String,
     /// The environments that have the same prefix, including this one.
     pub(crate) peers: BTreeSet<String>,
-    /// The environments that have another prefix, each after the name under which it owns resources.
+    /// The environments with another prefix: the name under which each owns resources, and its own name.
     pub(crate) others: BTreeSet<(String, String)>,
-    /// Whether several of those have an external cluster, which may be the same.
+    /// Whether several of the `peers` have an external cluster, which may be the same cluster.
     pub(crate) may_share: bool,
     /// Whether it lacks topics or services that other environments have.
     pub(crate) is_partial: bool,

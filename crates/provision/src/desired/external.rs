@@ -45,7 +45,7 @@ pub struct ExternalSubject {
     pub schema: DesiredSubject,
     /// Whether records are decoded with it.
     pub is_read: bool,
-    /// Why exactly this schema must be registered, if so: a sentence.
+    /// If exactly this schema must be registered, a sentence that explains why.
     pub needs_id: Option<String>,
 }
 
@@ -132,7 +132,7 @@ impl Desired {
         }
     }
 
-    /// Whether a resource is an external topic or one of its subjects.
+    /// Whether a resource is an external topic or a subject of one.
     pub(crate) fn is_external(&self, claimed: &Claimed) -> bool {
         match claimed {
             Claimed::Topic(name) => self.external.has_topic(name),

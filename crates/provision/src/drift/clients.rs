@@ -7,7 +7,7 @@ use crate::claims::{Applied, Claimed};
 use crate::observed::Observed;
 use crate::plan::Override;
 
-/// None where something is as it was applied, as the manifest has it now, or where nobody tells.
+/// `None` if the resource matches its last applied state or the current manifest, or could not be read.
 pub(super) fn fate(
     claimed: &Claimed,
     applied: Option<&Applied>,
@@ -32,7 +32,7 @@ pub(super) fn fate(
     Some(Fate::Changed { settings: changed.collect() })
 }
 
-/// What a cluster tells of it, as texts. Which password a user has is not among that.
+/// The settings that a cluster reports, as strings. Passwords cannot be read, so they are not included.
 fn settings(applied: &Applied) -> BTreeMap<String, String> {
     match applied {
         Applied::User { credentials, .. } => {

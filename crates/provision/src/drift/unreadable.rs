@@ -11,12 +11,12 @@ use crate::observed::{Observed, ObservedAccess, Reply};
 pub struct Unreadable {
     /// The resource.
     pub claimed: Claimed,
-    /// Why it could not be read: a phrase.
+    /// Why it could not be read.
     pub why: String,
 }
 
 impl Unreadable {
-    /// `None` if everything that drift compares of the resource was read.
+    /// `None` if all compared settings of the resource were read.
     pub(super) fn of(claimed: &Claimed, observed: &Observed, claims: &Claims) -> Option<Self> {
         let why = match claimed {
             Claimed::Topic(name) if observed.hidden_topics.contains(name) => {

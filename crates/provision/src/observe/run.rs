@@ -70,7 +70,7 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
     Ok((observed, claims))
 }
 
-/// The registry of the connection, which must be the run's.
+/// A client for the registry of the connection, which must be the registry of the run.
 fn registry(connection: &Connection, run: &Run) -> Result<Client, Error> {
     match &connection.registry {
         Some(endpoint) if run.registry.as_ref().is_none_or(|url| *url == endpoint.url) => {

@@ -7,9 +7,9 @@ use topology::access::{Acl, Right};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ObservedAccess {
-    /// All ACLs.
+    /// Available: all ACLs.
     Told(Vec<ObservedRight>),
-    /// Not available to this principal, for this reason: a phrase.
+    /// Unavailable to this principal, with the reason.
     Withheld(String),
 }
 

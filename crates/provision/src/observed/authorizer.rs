@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The reason in [`ObservedAccess::Withheld`](super::ObservedAccess::Withheld) when the cluster has no ACLs to read.
+/// The reason in [`ObservedAccess::Withheld`] when the cluster has no authorizer.
 pub(crate) const NO_AUTHORIZER: &str = "the cluster has no authorizer, so every client has full access";
 
-/// What decides the effect of an ACL besides the other ACLs.
+/// The settings of the authorizer that determine the effect of an ACL.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ObservedAuthorizer {

@@ -21,9 +21,9 @@ pub enum Reply<T> {
     /// Not requested.
     #[default]
     Unasked,
-    /// The complete response.
+    /// Available: the complete response.
     Told(T),
-    /// Not available to this principal, for this reason: a phrase.
+    /// Unavailable to this principal, with the reason.
     Withheld(String),
 }
 

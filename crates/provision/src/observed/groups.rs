@@ -29,7 +29,7 @@ pub struct GroupStatus {
     pub partitions: Vec<PartitionLag>,
     /// The total lag; `None` if no partition has both a committed offset and an end offset.
     pub lag: Option<u64>,
-    /// Why other fields are incomplete: a phrase.
+    /// Why other fields are incomplete, if they are.
     pub problem: Option<String>,
 }
 
@@ -53,6 +53,7 @@ pub struct PartitionLag {
     pub committed: Option<i64>,
     /// The end offset; `None` if the leader does not respond.
     pub end: Option<i64>,
-    /// `end` minus `committed`, at least 0. A [`Follower`](crate::Follower) may report lag even without a commit.
+    /// `end` minus `committed`, at least 0. A [`ClusterPoller`](crate::ClusterPoller) may report lag even without a
+    /// commit.
     pub lag: Option<u64>,
 }

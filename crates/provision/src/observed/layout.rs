@@ -63,7 +63,7 @@ pub struct Broker {
     pub release: Option<String>,
     /// Its log directories.
     pub folders: Vec<Folder>,
-    /// Why other fields are incomplete: a phrase.
+    /// Why other fields are incomplete, if they are.
     pub problem: Option<String>,
 }
 
@@ -107,7 +107,7 @@ impl Layout {
     }
 }
 
-/// Writes the partitions of each topic as an object, by their numbers.
+/// Serializes the partitions of each topic as an object with partition numbers as keys.
 fn by_number<S: Serializer>(topics: &BTreeMap<String, Vec<Partition>>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(topics.iter().map(|(name, partitions)| {
         (name, partitions.iter().map(|partition| (partition.number, partition)).collect::<BTreeMap<_, _>>())

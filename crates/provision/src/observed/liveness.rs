@@ -16,7 +16,7 @@ pub struct BrokerLiveness {
     pub id: i32,
     /// Its advertised address.
     pub address: String,
-    /// Why it does not respond: a phrase.
+    /// Why it does not respond, if it does not.
     pub problem: Option<String>,
     /// How long it has been unresponsive, in milliseconds.
     pub silent_ms: u64,

@@ -8,9 +8,9 @@ use crate::claims::TopicUse;
 /// The old topic of a rename, and the copy progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedRename {
-    /// The old partitions, in their order.
+    /// The offsets of the old partitions, in partition order.
     pub partitions: Vec<Stretch>,
-    /// Whether a transaction is open in one of them.
+    /// Whether a transaction is open in one of the old partitions.
     pub is_in_transaction: bool,
     /// The size and the consumers of the old topic.
     pub seen: TopicUse,
@@ -19,7 +19,7 @@ pub struct ObservedRename {
     /// The name of the old topic.
     #[serde(default)]
     pub from: String,
-    /// Its settings.
+    /// The settings of the old topic.
     #[serde(default)]
     pub old: ObservedTopic,
     /// The approximate number of copied records that have since been deleted from the new topic.
@@ -62,12 +62,12 @@ impl ObservedRename {
 }
 
 impl Stretch {
-    /// Where copying goes on.
+    /// The offset at which copying resumes.
     pub(crate) fn next(self) -> i64 {
         self.within(self.copied.unwrap_or(self.begin))
     }
 
-    /// The nearest offset that the partition has.
+    /// Clamps an offset to the range of the partition.
     pub(crate) fn within(self, offset: i64) -> i64 {
         offset.max(self.begin).min(self.end)
     }

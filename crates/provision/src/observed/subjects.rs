@@ -59,13 +59,13 @@ pub struct ObservedSubject {
     /// The result of the registry's own compatibility check, if it was requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verdict: Option<Verdict>,
-    /// Why this principal cannot read the subject or one of its references: a phrase. All other fields are then empty.
+    /// Why this principal cannot read the subject or one of its references. All other fields are then empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub withheld: Option<String>,
 }
 
 impl ObservedSubject {
-    /// The newest version, if the declared schema is not registered yet and will follow it.
+    /// The latest version, if the declared schema is not registered yet and will supersede it.
     pub(crate) fn outgoing(&self) -> Option<&Registered> {
         self.latest.as_ref().filter(|_| self.declared_version.is_none())
     }

@@ -25,7 +25,7 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, log: &ClaimLog, fi
 fn compare_rights(wanted: &DesiredAccess, seen: &[ObservedRight], log: &ClaimLog, findings: &mut Findings) {
     let (held, others): (Vec<&ObservedRight>, Vec<&ObservedRight>) = seen.iter().partition(|row| wanted.declares(row));
     let held: BTreeSet<&ObservedRight> = held.into_iter().collect();
-    // A denial that the manifest declares is intended, so only the others are reported.
+    // A DENY ACL that the manifest declares is intended, so only the others are reported.
     let denials: Vec<&ObservedRight> = others.iter().copied().filter(|row| row.is_denial).collect();
     for (acl, reason) in wanted.all() {
         if !acl.is_denial && denials.iter().any(|row| row.keeps(&acl.principal, &acl.right)) {
@@ -54,8 +54,8 @@ fn compare_rights(wanted: &DesiredAccess, seen: &[ObservedRight], log: &ClaimLog
     }
 }
 
-/// Whether a manifest owns an ACL; `claims` then leaves those of other manifests alone. A caller of the library that does not track
-/// ownership manages every ACL of the principals that it names.
+/// Whether any manifest owns an ACL; the ownership rules later exclude the ACLs of other manifests. A caller that does
+/// not track ownership manages every ACL of the principals that it names.
 fn has_owner(acl: &ObservedRight, log: &ClaimLog) -> bool {
     *log == ClaimLog::Unasked || log.told().is_some_and(|claims| claims.contains_key(&Claimed::Right(acl.clone())))
 }

@@ -262,7 +262,7 @@ pub enum CompatibilityOrder {
     AfterSchema,
 }
 
-/// Steps of one phase do not depend on each other; a phase runs after the one before it.
+/// The execution order of steps. Steps of one phase do not depend on each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Phase {
     CreateTopics,
@@ -288,7 +288,7 @@ pub(crate) enum Phase {
 }
 
 impl Change {
-    /// Whether something comes into being, as opposed to being changed.
+    /// Whether the change creates a resource.
     pub(crate) fn adds(&self) -> bool {
         match self {
             Self::CreateTopic(_) | Self::GrantRight(_) => true,
@@ -299,17 +299,17 @@ impl Change {
         }
     }
 
-    /// Whether nothing changes but what the cluster remembers.
+    /// Whether the change affects only an ownership record.
     pub(crate) fn is_note(&self) -> bool {
         matches!(self, Self::ProtectTopic(_) | Self::HandOver(_))
     }
 
-    /// Whether a topic that is there gets other partitions, replicas or settings.
+    /// Whether the change alters the partitions, replicas or configs of an existing topic.
     pub(super) fn alters_topic(&self) -> bool {
         matches!(self, Self::AddPartitions(_) | Self::Replicas(_) | Self::AlterConfig(_))
     }
 
-    /// Whether something goes.
+    /// Whether the change deletes a resource.
     pub(crate) fn destroys(&self) -> bool {
         match self {
             Self::RevokeRight(_) | Self::DeleteTopic(_) | Self::DeleteSubject(_) | Self::DeleteVersion(_) => true,
@@ -319,8 +319,8 @@ impl Change {
         }
     }
 
-    /// Whether this is the same change. What one of the two does not tell, such as one that an older version planned, is
-    /// not compared.
+    /// Whether a review of `other` also covers this change. A field that one side lacks, as in a plan of an earlier
+    /// release, is not compared.
     pub(super) fn is_covered_by(&self, other: &Self) -> bool {
         if let (Self::DeleteTopic(one), Self::DeleteTopic(other)) = (self, other) {
             return one.topic == other.topic && (other.accepted || !one.accepted);
@@ -380,7 +380,7 @@ impl Change {
         }
     }
 
-    /// What it changes.
+    /// The resource that is changed.
     pub(crate) fn subject_matter(&self) -> Claimed {
         match self {
             Self::CreateTopic(CreateTopic { topic, .. })

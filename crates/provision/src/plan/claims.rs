@@ -27,15 +27,15 @@ pub struct PlannedClaim {
     pub step: String,
     /// The resource.
     pub claimed: Claimed,
-    /// The claim before the step.
+    /// The ownership record before the step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<Claim>,
-    /// The claim after the step; `None` if the resource then has no owner.
+    /// The ownership record after the step; `None` if the resource then has no owner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<Claim>,
 }
 
-/// What is compared here.
+/// The inputs of the ownership rules: the manifest, the cluster, and the cluster's ownership records.
 pub(super) struct View<'a> {
     pub(super) desired: &'a Desired,
     pub(super) observed: &'a Observed,
@@ -45,7 +45,7 @@ pub(super) struct View<'a> {
     pub(super) lineage: Lineage,
 }
 
-/// Adds what claims say to what was found without them.
+/// Applies the ownership rules to the findings of the diff, and returns the ownership changes of the steps.
 pub(super) fn compare(
     desired: &Desired,
     observed: &Observed,
@@ -84,7 +84,7 @@ pub(super) fn compare(
 }
 
 impl<'a> View<'a> {
-    /// None where nobody has asked for claims, or the cluster does not tell them.
+    /// `None` if ownership is not tracked, or the ownership records could not be read.
     pub(super) fn of(desired: &'a Desired, observed: &'a Observed, claims: &'a Claims) -> Option<Self> {
         let ClaimLog::Told(claimed) = &claims.log else { return None };
         let claimant = desired.claimant.as_ref()?;
@@ -93,12 +93,12 @@ impl<'a> View<'a> {
 }
 
 impl View<'_> {
-    /// The other manifest whose this is, if it is still there.
+    /// The owner of a resource, if that is another manifest.
     pub(super) fn other(&self, claimed: &Claimed) -> Option<&str> {
         self.manifest(claimed).filter(|manifest| *manifest != self.claimant.manifest)
     }
 
-    /// The manifest whose this is, if it is still the same thing.
+    /// The manifest that owns a resource. A topic that was deleted or recreated has no owner.
     pub(super) fn manifest(&self, claimed: &Claimed) -> Option<&str> {
         let claim = self.claimed.get(claimed)?;
         let is_same = match claimed {
@@ -114,7 +114,7 @@ impl View<'_> {
         told.iter().collect()
     }
 
-    /// What another manifest has made is changed by that one only.
+    /// Keeps the plan from changing resources that another manifest owns.
     fn leave_to_others(&self, findings: &mut Findings) {
         let is_others_right = |right: &ObservedRight| self.other(&Claimed::Right(right.clone())).is_some();
         findings.steps.retain(|step| !matches!(&step.change, Change::RevokeRight(right) if is_others_right(right)));
@@ -155,7 +155,7 @@ impl View<'_> {
             .extend(shared.map(|(manifest, things)| Notice::MadeByOther { manifest: manifest.to_owned(), things }));
     }
 
-    /// Says which topics are changed that no manifest has made, and which records cannot be read.
+    /// Adds notices for changed topics that have no owner, and for damaged ownership records.
     fn tell_unclaimed(&self, findings: &mut Findings) {
         let changed = findings.steps.iter().filter(|step| step.change.alters_topic());
         let unclaimed = changed.map(|step| step.change.subject_matter()).filter(|topic| self.manifest(topic).is_none());
@@ -165,12 +165,12 @@ impl View<'_> {
         findings.notices.extend((!things.is_empty()).then_some(Notice::ClaimsDamaged { things }));
     }
 
-    /// The claim of this manifest on something, if that is still the same thing.
+    /// The ownership record of a resource, if this manifest owns it.
     pub(super) fn ours(&self, claimed: &Claimed) -> Option<&Claim> {
         self.claimed.get(claimed).filter(|_| self.manifest(claimed) == Some(&self.claimant.manifest))
     }
 
-    /// What is owned under this manifest's name by another manifest.
+    /// The undeclared resources that another manifest owns under this manifest's name.
     pub(super) fn of_namesake(&self) -> impl Iterator<Item = &Claimed> {
         let left = self.claims.log.left(self.desired).map(|(claimed, _)| claimed);
         left.filter(|claimed| self.ours(claimed).is_some_and(|claim| self.lineage.is_foreign(claim)))
@@ -187,7 +187,7 @@ impl View<'_> {
         }
     }
 
-    /// What this manifest has made and does not declare any more goes, if that is asked for.
+    /// Lists the owned resources that were removed from the manifest, or plans their deletion if that is requested.
     fn take_leave(&self, findings: &mut Findings) {
         let topics: Vec<(&str, &Claim)> =
             self.claims.left_topics(self.desired, self.observed).map(|(name, claim, _)| (name, claim)).collect();
@@ -241,13 +241,13 @@ impl View<'_> {
         );
     }
 
-    /// Whether a topic is the earlier name of another, which is still to get its records.
+    /// Whether a topic is the old topic of a rename whose records still have to be copied.
     fn is_to_be_copied(&self, topic: &str) -> bool {
         let heirs = self.desired.renamed.iter().filter(|(_, from)| from.as_str() == topic);
         heirs.filter_map(|(heir, _)| self.observed.renames.get(heir.as_str())).any(ObservedRename::is_due)
     }
 
-    /// The subjects that left the manifest, whether they are still there or not.
+    /// The owned subjects that were removed from the manifest, whether or not they still exist.
     fn undeclared_subjects(&self) -> impl Iterator<Item = &String> {
         let left = self.claims.log.left(self.desired);
         left.filter_map(|(claimed, _)| if let Claimed::Subject(name) = claimed { Some(name) } else { None })
@@ -262,7 +262,8 @@ impl View<'_> {
         Some(Notice::SubjectsNotCompared { subjects: self.undeclared_subjects().cloned().collect(), why })
     }
 
-    /// Denials, and the ACLs of principals that the manifest does not name any more: others are compared with what they need.
+    /// The removed DENY ACLs, and the ACLs of principals that the manifest no longer names. The ACL diff covers all
+    /// others.
     fn left_rights(&self) -> impl Iterator<Item = &ObservedRight> {
         let seen = self.granted();
         let named = self.desired.access.as_ref().map(DesiredAccess::principals).unwrap_or_default();
@@ -273,7 +274,7 @@ impl View<'_> {
             .filter(move |right| seen.contains(right) && (right.is_denial || !named.contains(right.principal.as_str())))
     }
 
-    /// The steps that remove users and quotas.
+    /// The steps that delete removed resources other than topics, subjects and ACLs.
     fn left_clients(&self) -> impl Iterator<Item = Step> {
         self.claims.log.left(self.desired).filter_map(|(claimed, _)| match claimed {
             Claimed::User(name) => users::removal(name, self.observed),
@@ -288,12 +289,12 @@ impl View<'_> {
         for (name, claim) in topics {
             let seen = self.claims.uses.get(*name).cloned().unwrap_or_default();
             let loss = seen.loss();
-            // A topic that is handed over keeps its protections.
+            // A topic that is handed over keeps its protections, so they do not block the handover.
             let is_protected_by_other = claim.needed_by.is_empty() && !claim.protected_by.is_empty();
             if claim.protected || is_protected_by_other || self.claimant.protected.contains(*name) {
                 findings.problems.push(protection::refusal(name, claim));
             } else if !claim.needed_by.is_empty() {
-                // `hand_on` turns this step into a change of owner, so nothing in the topic is at stake.
+                // `transfer_shared` turns this step into a change of owner, so no record of the topic is deleted.
                 findings.steps.push(delete_topic(name, 0, None));
             } else if let Some(problem) = self.still_declared(name) {
                 findings.problems.push(problem);
@@ -314,7 +315,7 @@ impl View<'_> {
         findings.notices.extend((!unknown.is_empty()).then_some(Notice::ReadersNotKnown { topics: unknown, groups }));
     }
 
-    /// What is to be remembered of these steps.
+    /// The ownership changes that accompany these steps.
     pub(super) fn planned(&self, steps: &[Step]) -> Vec<PlannedClaim> {
         let recorded = |planned: PlannedClaim| {
             let after = planned.after.map(|claim| self.with_environment(&planned.claimed, claim));
@@ -345,7 +346,7 @@ impl View<'_> {
                 let Some(ours) = ours else {
                     return self.with_previous_protection(&claimed, self.as_it_is(&claimed, claim));
                 };
-                // This manifest no longer declares it, so the claim is the only record of its settings.
+                // This manifest no longer declares the resource, so only the ownership record has its settings.
                 let origin = claim.origin.filter(|_| *manifest == self.claimant.manifest);
                 let Claim { manifest, needed_by, protected_by, .. } = claim;
                 Claim {
@@ -376,7 +377,7 @@ impl View<'_> {
                 before?;
                 None
             }
-            // Only a claim remembers which password a user has.
+            // The password revision is stored only in the ownership record.
             Change::SetUser(change) if change.password.is_some() && change.revision.is_some() => Some(new()),
             change @ (Change::SetUser(_) | Change::SetQuota(_)) if change.adds() => Some(new()),
             Change::SetUser(_) | Change::SetQuota(_) => Some(ours?.clone()),
@@ -393,7 +394,7 @@ impl View<'_> {
         Some(PlannedClaim { step: step.id.clone(), claimed, before: before.cloned(), after })
     }
 
-    /// What was there before is remembered as it is, and a user's password as the one that is declared.
+    /// Records the current settings of an adopted resource. A user gets the declared password revision.
     fn as_it_is(&self, claimed: &Claimed, claim: Claim) -> Claim {
         let Claimed::Topic(name) = claimed else {
             let applied = match (Applied::seen(claimed, self.observed), Applied::declared(claimed, self.desired)) {
@@ -415,13 +416,13 @@ impl View<'_> {
         Claim { protected, topic_id: seen.id.clone(), topic: Some(topic), ..claim }
     }
 
-    /// A claim on a topic that is there, with the id of that.
+    /// Adds the id of an existing topic to an ownership record that lacks it.
     pub(super) fn with_id(&self, topic: &Claimed, claim: &Claim) -> Claim {
         let seen = topic.name().and_then(|name| self.observed.topics.get(name)?.id.clone());
         Claim { topic_id: claim.topic_id.clone().or(seen), ..claim.clone() }
     }
 
-    /// Everything is remembered as it is declared.
+    /// Records the declared settings of a resource.
     pub(super) fn with_settings(&self, claimed: &Claimed, claim: Claim) -> Claim {
         let Claimed::Topic(name) = claimed else {
             return Claim { applied: Applied::declared(claimed, self.desired), ..claim };
@@ -505,7 +506,7 @@ fn quoted(claimed: &Claimed) -> String {
     }
 }
 
-/// A topic is to do something, such as to `go`, and groups read it.
+/// The problem that a topic has active consumers. `action` is a participle, such as `deleted`.
 pub(super) fn still_read(name: &str, is_to: &str, seen: &TopicUse) -> Problem {
     let readers = seen.reading();
     Problem {

@@ -41,7 +41,7 @@ pub(super) fn compare(
     });
 }
 
-/// The overrides that differ, whatever their spelling; none where nobody tells them.
+/// The overrides that differ, ignoring their spelling. Empty if the topic's configs cannot be read.
 pub(crate) fn overrides(desired: &DesiredTopic, observed: &ObservedTopic) -> BTreeMap<String, Override> {
     if observed.withheld {
         return BTreeMap::new();

@@ -18,7 +18,7 @@ mod protobuf;
 #[cfg(test)]
 mod tests;
 
-/// One difference between two versions of a schema, as a phrase.
+/// One difference between two versions of a schema, described for a reviewer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Difference {
@@ -30,14 +30,14 @@ pub enum Difference {
     Changed(String),
 }
 
-/// A part of a schema: where it is, and what stands there.
+/// An element of a schema: its path and its definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Part {
     path: String,
     text: String,
 }
 
-/// What differs, in the order of the new schema, and what is gone at the end.
+/// The differences in the order of the new schema, followed by the removed elements.
 pub(super) fn between(old: &Document, new: &Document) -> Vec<Difference> {
     let texts = [old.canonical(), new.canonical()];
     if texts[0] == texts[1] {
@@ -52,7 +52,7 @@ pub(super) fn between(old: &Document, new: &Document) -> Vec<Difference> {
     if found.is_empty() { vec![Difference::Changed("the order of its elements".to_owned())] } else { found }
 }
 
-/// A schema in a few words: its name and how many fields it has, or how long it is.
+/// A short description of a schema: its name and field count for Avro, and otherwise its format and line count.
 pub(crate) fn title(schema: &str, format: Format) -> String {
     let count = |count: usize, what: &str| if count == 1 { format!("1 {what}") } else { format!("{count} {what}s") };
     if format != Format::Avro {
@@ -93,7 +93,7 @@ impl std::fmt::Display for Part {
     }
 }
 
-/// The path of something inside of `path`, which is empty at the root.
+/// Appends a name to a path, which is empty at the root.
 fn below(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }

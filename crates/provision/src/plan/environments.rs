@@ -29,7 +29,7 @@ impl View<'_> {
                     own.name
                 ));
             }
-            // A user, a quota or a topic with `prefixed: false` has one name under all prefixes.
+            // A resource such as a user, or a topic with `prefixed: false`, has the same name under all prefixes.
             let claim = self.ours(&claimed).filter(|_| !matches!(step.change, Change::HandOver(_)));
             let sharing = own.others.iter().filter(|(owner, _)| claim.is_some_and(|it| it.needed_by.contains(owner)));
             let sharing: Vec<String> = sharing.map(|(_, name)| format!("`{name}`")).collect();
@@ -67,7 +67,7 @@ impl View<'_> {
         }
     }
 
-    /// The remedy for a change to what another environment of this manifest owns.
+    /// The help text for a change to a resource that another environment of this manifest owns.
     pub(super) fn help_for_shared(&self, claimed: &Claimed) -> Option<String> {
         let (own, claim) = (self.desired.environment.as_ref()?, self.claimed.get(claimed)?);
         let (_, name) = own.others.iter().find(|(owner, name)| {
@@ -92,7 +92,8 @@ impl View<'_> {
         topics.collect()
     }
 
-    /// A claim after a step of this environment. The plan has named the others, so those that no longer use the name are forgotten.
+    /// Adds this environment to an ownership record. Environments that no longer share its prefix are removed; the plan
+    /// has warned about them.
     pub(super) fn with_environment(&self, claimed: &Claimed, claim: Claim) -> Claim {
         let Some(own) = &self.desired.environment else { return claim };
         if claim.manifest != self.claimant.manifest {
@@ -104,7 +105,7 @@ impl View<'_> {
         Claim { environments: recorded.chain([&own.name]).cloned().collect(), ..claim }
     }
 
-    /// Adds this environment and its protection to the claims on declared resources that need no step.
+    /// Adds this environment and its protection to the ownership records of declared resources that need no step.
     pub(super) fn record_environment(&self, findings: &mut Findings) {
         let Some(own) = self.desired.environment.as_ref().filter(|_| findings.problems.is_empty()) else { return };
         let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.subject_matter()).collect();

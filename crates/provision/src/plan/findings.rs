@@ -14,13 +14,13 @@ use crate::runs::{Invocation, RunId};
 /// One change that `apply` makes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Step {
-    /// Its identity in this plan, such as `topic/orders/create`.
+    /// Its id in this plan, such as `topic/orders/create`.
     pub id: String,
-    /// Why it is needed: a phrase.
+    /// Why the step is needed.
     pub reason: String,
     /// Whether applying the old manifest again would fail to restore the old state.
     pub irreversible: bool,
-    /// What may go wrong for data or services: full sentences.
+    /// What may go wrong for data or services, in full sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub risks: Vec<String>,
     /// The schema diff; empty for other steps and for the first schema of a subject.
@@ -43,13 +43,13 @@ impl Step {
 pub struct Problem {
     /// The resource, such as `topic/orders`.
     pub about: String,
-    /// The problem: a phrase with the relevant numbers.
+    /// The problem, with the relevant numbers.
     pub what: String,
-    /// Why it cannot be done: a sentence.
+    /// Why the change cannot be made, as a sentence.
     pub why: String,
-    /// What to do: an imperative sentence.
+    /// What to do, as an imperative sentence.
     pub help: String,
-    /// The details, such as each incompatibility of a schema: phrases.
+    /// Further details, such as each incompatibility of a schema.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
 }
@@ -85,14 +85,14 @@ pub enum Notice {
     NotValidated {
         /// Their names, sorted.
         topics: Vec<String>,
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
     /// This principal may not read these subjects. They are left alone.
     SubjectsNotCompared {
         /// Their names, sorted.
         subjects: Vec<String>,
-        /// The registry's message: a phrase.
+        /// The registry's message.
         why: String,
     },
     /// Topics are not deleted, because groups that cannot be described may consume them.
@@ -115,15 +115,15 @@ pub enum Notice {
         from: String,
         /// The name in the manifest.
         topic: String,
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
-    /// Topics have a replication throttle that this program did not set. It stays.
+    /// Topics have a replication throttle that this program did not set. The throttle is not removed.
     ForeignThrottles {
         /// Their names, sorted.
         topics: Vec<String>,
     },
-    /// Resources are owned under this manifest's name, and appear to be those of another manifest.
+    /// Resources are owned under this manifest's name, but appear to belong to another manifest.
     NameShared {
         /// The name of the topology.
         manifest: String,
@@ -200,13 +200,13 @@ pub enum Notice {
         /// What has changed.
         reason: String,
     },
-    /// A flow has lost a stage whose results are not all emitted, so its processor will not start.
+    /// A stage was removed from a flow before it emitted all its results, so the processor will not start.
     ResultsStranded {
         /// The processor.
         processor: String,
-        /// Which results.
+        /// Which results are affected.
         reason: String,
-        /// The step after which it can start.
+        /// What to do so that the processor can start.
         remedy: String,
     },
     /// The state of a processor has no identity, so an edit of its flow cannot be detected.
@@ -214,14 +214,14 @@ pub enum Notice {
         /// The processor.
         processor: String,
     },
-    /// An aggregation has groups from a release that did not delete them with their last row.
+    /// An aggregation has state from a release that did not delete a group together with its last row.
     EmptyGroupsRemain {
         /// The processor.
         processor: String,
         /// The stage.
         stage: String,
     },
-    /// The state of a stage or an aggregate has other schemas than it declares now, which its changelog has recorded.
+    /// The changelog of a stage or an aggregate records other state schemas than are declared now.
     StateSchemaChanged {
         /// The processor or aggregate.
         service: String,
@@ -241,7 +241,7 @@ pub enum Notice {
         processor: String,
         /// The old partition count.
         before: u32,
-        /// The new one.
+        /// The new partition count.
         after: u32,
     },
     /// An aggregate retracts the updates of its input, and its state was accumulated without retractions.
@@ -282,7 +282,7 @@ pub enum Notice {
         processor: String,
         /// The topic.
         topic: String,
-        /// Why: a phrase.
+        /// The reason.
         why: String,
         /// How to avoid losing records: an imperative sentence without a period.
         help: String,
@@ -296,22 +296,22 @@ pub enum Notice {
     },
     /// The manifest needs ACLs, but the cluster refuses to list them.
     AccessNotCompared {
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
     /// The manifest declares users, but the cluster refuses to list them.
     UsersNotCompared {
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
     /// The manifest declares password revisions, but the applied revisions cannot be read.
     PasswordsNotCompared {
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
     /// The manifest declares quotas, but the cluster refuses to list them.
     QuotasNotCompared {
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
     /// Principals of the manifest have ACLs that they do not need. These ACLs are left alone.
@@ -336,7 +336,7 @@ pub enum Notice {
         /// Each with its kind, such as `topic orders`.
         things: Vec<String>,
     },
-    /// The same in an environment that lacks some declarations, which other environments may still have.
+    /// Like [`Notice::LeftManifest`], in an environment that omits some declarations of the manifest.
     NotInEnvironment {
         /// The name of the environment.
         environment: String,
@@ -352,7 +352,7 @@ pub enum Notice {
     },
     /// The ownership records cannot be read.
     ClaimsNotKnown {
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
     /// A run of this manifest was interrupted. The next run finishes it.
@@ -387,7 +387,7 @@ pub enum Notice {
     ExternalNotVerified {
         /// Each with its kind, such as `topic orders`.
         things: Vec<String>,
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
     /// An external topic is declared as compacted, but is not.
@@ -418,7 +418,7 @@ pub enum Notice {
     },
 }
 
-/// What the comparisons find.
+/// Collects the steps, problems and notices of a plan while it is computed.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     pub(super) steps: Vec<Step>,
@@ -432,7 +432,7 @@ pub(super) struct Findings {
 }
 
 impl Findings {
-    /// The plan that follows.
+    /// Adds the risks, orders the steps, and builds the plan.
     pub(super) fn into_plan(
         mut self,
         desired: &Desired,
@@ -470,7 +470,7 @@ impl Findings {
         }
     }
 
-    /// Whether `compare` finds a step or a problem; if not, what it compared counts as unchanged.
+    /// Runs `compare`, and counts its resource as unchanged if it adds neither a step nor a problem.
     pub(super) fn count_unchanged(&mut self, compare: impl FnOnce(&mut Self)) {
         let before = (self.steps.len(), self.problems.len());
         compare(self);

@@ -42,7 +42,8 @@ pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: 
             if before.as_ref() == Some(&view.claimant.manifest) {
                 findings.unchanged += 1;
             } else if before.is_none() || before == adoption.from {
-                // The claim replaces this manifest's record of the topic, under its current and its previous name.
+                // The ownership record replaces the record that this manifest uses the topic, under the manifest's
+                // current and previous name.
                 let is_replaced = |used: &&ExternalUse| {
                     used.unowned
                         && matches!(&claimed, Claimed::Topic(topic) if *topic == used.topic)
@@ -71,7 +72,8 @@ pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &
         findings
             .problems
             .extend(ours.iter().find_map(|claimed| view.namesake_conflict(claimed)).filter(|_| names.is_empty()));
-        // The claim is deleted with its list of the other manifests that declare the topic.
+        // Deleting the ownership record also deletes its list of other manifests that declare the topic, so each gets
+        // its own record.
         for claimed in &ours {
             let Claimed::Topic(topic) = claimed else { continue };
             let others = view.claimed[*claimed].needed_by.iter();
@@ -82,8 +84,8 @@ pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &
     })
 }
 
-/// Plans to delete the records that `manifest` declares these topics as external, or any topic if `names` is empty. Their
-/// owners can then delete them. The next `apply` of that manifest writes the records again.
+/// Plans to delete the records that say that `manifest` declares these topics as external; all of its records if
+/// `names` is empty. The owners can then delete the topics. The next `apply` of that manifest writes the records again.
 pub fn release_external(
     (desired, observed, claims): (&Desired, &Observed, &Claims),
     manifest: &str,
@@ -95,7 +97,7 @@ pub fn release_external(
         let undeclared = names.iter().filter(|name| uses.iter().all(|used| used.topic != **name));
         let why = format!("is not recorded as an external topic of manifest `{manifest}`");
         findings.problems.extend(undeclared.map(|name| unknown(name, &why)));
-        // A plan does not list the routine changes to records of unowned topics, but these are what was asked for.
+        // A plan does not display routine changes to the records of unowned topics, but these changes were requested.
         findings.external_uses.removed = uses.into_iter().map(|used| ExternalUse { unowned: false, ..used }).collect();
     })
 }
@@ -116,7 +118,7 @@ fn is_named(claimed: &Claimed, names: &BTreeSet<String>) -> bool {
     claimed.name().is_some_and(|name| names.contains(name))
 }
 
-/// What is declared and there.
+/// The declared resources that exist.
 fn present(view: &View<'_>) -> Vec<Claimed> {
     let View { desired, observed, .. } = view;
     let topics = desired.topics.keys().map(ToString::to_string).filter(|name| observed.topics.contains_key(name));

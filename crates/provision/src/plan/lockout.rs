@@ -25,10 +25,10 @@ mod tests;
 pub(crate) use index::AclIndex;
 use index::Client;
 
-/// How the risk of an ordinary revocation begins.
+/// The prefix of the risk of deleting an ordinary ALLOW ACL.
 const REVOKED: &str = "Clients that authenticate as";
 
-/// How the reason of a revocation ends that takes no access away.
+/// The suffix of the reason for deleting an ACL whose access other ACLs still allow.
 const REDUNDANT: &str = "; the access is allowed without this ACL";
 
 /// The ACLs of a cluster before and after some of them change.
@@ -38,12 +38,12 @@ pub(crate) struct AclTransition<'a> {
     may_allow_everyone: bool,
     /// The principal of this connection, unless the ACLs evidently do not apply to it.
     own: Option<&'a str>,
-    /// The risks that an earlier step has stated: several steps share a resource.
+    /// The risks that earlier steps already show. Several steps can affect the same resource.
     stated: BTreeSet<String>,
 }
 
-/// Adds their risks to the steps that change ACLs or this connection's user, and drops revocations that it could not recover from.
-/// Returns the IDs of the dropped steps.
+/// Adds risks to the steps that change ACLs or this connection's user. Drops deletions of ACLs that this connection
+/// could not restore, and returns the ids of the dropped steps.
 pub(super) fn assess(desired: &Desired, observed: &Observed, findings: &mut Findings) -> BTreeSet<String> {
     let Some(ObservedAccess::Told(acls)) = &observed.access else { return BTreeSet::new() };
     let mut authorizer = observed.authorizer.clone();
@@ -85,17 +85,18 @@ pub(super) fn assess(desired: &Desired, observed: &Observed, findings: &mut Find
 
 /// Whether a step that changes an ACL has a risk that its reviewer was not shown.
 pub(super) fn exceeds(step: &Step, reviewed: &Step) -> bool {
-    // Plans saved by earlier releases state no risk for a revocation, though it is what a revocation means.
+    // Plans saved by earlier releases state no risk for deleting an ACL, although the loss of access is implied.
     let is_implied = |risk: &str| risk.starts_with(REVOKED) && !reviewed.reason.ends_with(REDUNDANT);
     matches!(step.change, Change::GrantRight(_) | Change::RevokeRight(_))
         && step.risks.iter().any(|risk| !reviewed.risks.contains(risk) && !is_implied(risk))
 }
 
 impl<'a> AclTransition<'a> {
-    /// These ACLs, with no change yet.
+    /// Starts from these ACLs, with no change yet.
     pub(crate) fn new(acls: impl IntoIterator<Item = &'a ObservedRight>, authorizer: &'a ObservedAuthorizer) -> Self {
         let (before, may_allow_everyone) = (AclIndex::of(acls), authorizer.may_allow_everyone);
-        // This connection has read the ACLs. If none of them lets it, it is a super user or has another principal than its login.
+        // This connection has read the ACLs. If no ACL allows that, it is a super user, or its principal differs from
+        // its login.
         let describe = Right::of(Resource::Cluster, Resource::CLUSTER_NAME, Operation::Describe);
         let has_acl =
             |principal: &&str| before.allows_from_some_host(principal, &describe).unwrap_or(may_allow_everyone);
@@ -113,7 +114,7 @@ impl<'a> AclTransition<'a> {
         self
     }
 
-    /// The risks of creating one of the new ACLs: full sentences.
+    /// The risks of creating one of the new ACLs, in full sentences.
     pub(crate) fn risks_of_creating(&mut self, acl: &ObservedRight) -> Vec<String> {
         let closes = (self.may_allow_everyone && !self.before.covers(&acl.right)).then(|| {
             format!(
@@ -133,7 +134,7 @@ impl<'a> AclTransition<'a> {
         self.unstated([closes, denies, own])
     }
 
-    /// The risks of deleting one of the ACLs that go: full sentences.
+    /// The risks of deleting one of the deleted ACLs, in full sentences.
     pub(crate) fn risks_of_deleting(&mut self, acl: &ObservedRight) -> Vec<String> {
         let effect = if acl.is_denial {
             Some(format!("Without the denial, any ACL that allows `{}` {} takes effect.", acl.principal, action(acl)))
@@ -164,7 +165,8 @@ impl<'a> AclTransition<'a> {
         self.is_own(acl) && essentials().iter().any(|need| acl.right.allows(need) && self.loses(need, &acl.host))
     }
 
-    /// A resource without ACLs may be open before, and cannot be relied on to be open afterwards.
+    /// Whether this connection loses a permission. A resource without ACLs may be open now, but is not assumed to be
+    /// open after a change.
     fn loses(&self, need: &Right, host: &str) -> bool {
         self.own.is_some_and(|principal| {
             let client = Client { principal, host };
@@ -174,7 +176,8 @@ impl<'a> AclTransition<'a> {
         })
     }
 
-    /// What `plan` and `apply` can no longer do on the resource of an ACL, from its host or from any other.
+    /// Describes the operations of `plan` and `apply` that this connection loses on the resource of an ACL, from the
+    /// ACL's host or any other.
     fn own_loss(&self, acl: &ObservedRight) -> Option<String> {
         let own = self.own?;
         let on_resource = |operation: &Operation| Right { operation: *operation, ..acl.right.clone() };
@@ -215,7 +218,7 @@ fn is_user(authorizer: &ObservedAuthorizer, user: &str) -> bool {
     authorizer.principal.as_deref().and_then(|principal| principal.strip_prefix("User:")) == Some(user)
 }
 
-/// What it takes to change ACLs, and to finish a run.
+/// The permissions that are needed to change ACLs and to finish a run.
 fn essentials() -> [Right; 3] {
     [
         Right::of(Resource::Cluster, Resource::CLUSTER_NAME, Operation::Alter),

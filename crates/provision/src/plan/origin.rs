@@ -18,22 +18,22 @@ use crate::desired::Desired;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
     id: String,
-    /// The id that claims of earlier releases have for the same location.
+    /// The id that ownership records of earlier releases have for the same location.
     alias: Option<String>,
     /// The declarations of the manifest, if the plan destroys it.
     destroyed: Option<Box<Desired>>,
 }
 
-/// The origins that are this manifest's.
+/// Classifies the origins that are recorded under this manifest's name.
 #[derive(Debug, Default)]
 pub(super) struct Lineage {
-    /// The origin of new claims.
+    /// The origin to store in new ownership records.
     pub(super) current: Option<String>,
     foreign: BTreeSet<String>,
     doubtful: BTreeSet<String>,
 }
 
-/// What the claims of one origin have to do with a manifest.
+/// How much the resources of one origin overlap with the declarations of a manifest.
 #[derive(Default)]
 struct Overlap {
     topics: usize,
@@ -49,7 +49,7 @@ impl Origin {
         Self { id, alias: None, destroyed: None }
     }
 
-    /// Also recognises the claims that were made from another name of the same location.
+    /// Also recognises the ownership records that were written under another name of the same location.
     #[must_use]
     pub fn also_at(self, location: &str) -> Self {
         Self { alias: Some(Self::at(location).id), ..self }
@@ -83,7 +83,7 @@ impl Lineage {
                 overlap.shared_topics += usize::from(is_declared || named.contains(name.as_str()));
             }
         }
-        // Unrelated manifests often grant the same ACL, so topics decide where there are any.
+        // Unrelated manifests often grant the same ACL, so only topics are compared if the origin has any.
         let is_own =
             |overlap: &Overlap| if overlap.topics > 0 { overlap.shared_topics > 0 } else { overlap.shares_any };
         let (own, others): (Vec<_>, Vec<_>) = origins.into_iter().partition(|(_, overlap)| is_own(overlap));
@@ -96,12 +96,12 @@ impl Lineage {
         }
     }
 
-    /// Whether a claim under this manifest's name is another manifest's. One without an origin never is.
+    /// Whether a record under this manifest's name belongs to another manifest. A record without an origin never does.
     pub(super) fn is_foreign(&self, claim: &Claim) -> bool {
         claim.origin.as_ref().is_some_and(|origin| self.foreign.contains(origin))
     }
 
-    /// Whether a claim that counts as this manifest's could also be that of another with the same name.
+    /// Whether a record that counts as this manifest's could also belong to another manifest of the same name.
     pub(super) fn is_doubtful(&self, claim: &Claim) -> bool {
         claim.origin.as_ref().is_some_and(|origin| self.doubtful.contains(origin))
     }

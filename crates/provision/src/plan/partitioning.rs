@@ -12,7 +12,7 @@ use super::{Change, Contract, RegisterSchema};
 use crate::desired::{Desired, Partitioning, Subject};
 use crate::observed::Observed;
 
-/// Adds to the steps that register schemas.
+/// Adds the pins and notices that changed key schemas need. Runs after the subjects have been compared.
 pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
     let Some(registry) = &observed.registry else { return };
     let outgoing = |subject: &Subject| {
@@ -37,7 +37,8 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
     }
 }
 
-/// New versions wait for the pin: once they are registered, no later plan knows which id placed the state.
+/// Registers the pin before the new versions: once they are registered, no later plan knows which id partitioned the
+/// state.
 fn insert_pin(pin: &Subject, id: u32, subjects: &BTreeSet<Subject>, steps: &mut Vec<Step>) {
     let mut first = steps.len();
     for (index, step) in steps.iter_mut().enumerate() {

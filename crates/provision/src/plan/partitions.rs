@@ -9,7 +9,7 @@ use super::{AddPartitions, Change};
 use crate::desired::DesiredTopic;
 use crate::observed::ObservedTopic;
 
-/// Compares a topic, which may have the commands or the events of an aggregate.
+/// Compares the partition count of a topic. `aggregate` names the aggregate whose commands or events the topic holds.
 pub(super) fn compare(
     (name, aggregate): (&TopicName, Option<&str>),
     desired: &DesiredTopic,

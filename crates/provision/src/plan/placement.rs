@@ -13,7 +13,7 @@ use crate::observed::{PlacedPartition, Placement};
 
 mod spread;
 
-/// The brokers of a cluster, while topics are placed one after the other.
+/// Assigns replicas topic by topic, and tracks the resulting load of each broker.
 #[derive(Debug)]
 pub(super) struct Placer<'a> {
     brokers: BTreeMap<i32, Broker<'a>>,
@@ -22,11 +22,11 @@ pub(super) struct Placer<'a> {
 #[derive(Debug)]
 struct Broker<'a> {
     rack: Option<&'a str>,
-    /// How many replicas it has, of all topics.
+    /// Its number of replicas, across all topics.
     replicas: usize,
 }
 
-/// How many partitions of one topic each broker has, or leads.
+/// The number of replicas or leaders of one topic on each broker.
 type Counts = BTreeMap<i32, usize>;
 
 impl<'a> Placer<'a> {
@@ -37,7 +37,7 @@ impl<'a> Placer<'a> {
         Self { brokers: placement.brokers.iter().map(broker).collect() }
     }
 
-    /// The brokers of each partition of a topic, the preferred leader first. `None` if there are too few brokers.
+    /// The replicas of each partition of a topic, with the preferred leader first; `None` if there are too few brokers.
     pub(super) fn place(&mut self, partitions: &[PlacedPartition], wanted: usize) -> Option<Vec<Vec<i32>>> {
         let mut counts = count(partitions.iter().flat_map(|partition| &partition.replicas));
         let placed = partitions.iter().map(|partition| self.resize(partition, wanted, &mut counts));
@@ -67,7 +67,8 @@ impl<'a> Placer<'a> {
         Some(replicas)
     }
 
-    /// Who has the fewest of this partition in its rack, then of the topic, then of all.
+    /// The broker for a new replica: the one with the fewest replicas of this partition in its rack, then of this
+    /// topic, then overall.
     fn best_for(&self, replicas: &[i32], counts: &Counts) -> Option<i32> {
         let others = self.brokers.iter().filter(|(id, _)| !replicas.contains(id));
         let rank = |(id, broker): &(&i32, &Broker<'_>)| {
@@ -76,7 +77,7 @@ impl<'a> Placer<'a> {
         others.min_by_key(rank).map(|(id, _)| *id)
     }
 
-    /// Where in the list the replica is that can go: one that lacks records, then one whose rack has others.
+    /// The index of the replica to remove. Prefers an out-of-sync replica, then one whose rack has other replicas.
     fn least_needed(
         &self,
         partition: &PlacedPartition,
@@ -109,7 +110,8 @@ impl<'a> Placer<'a> {
         self.brokers.entry(id).and_modify(|broker| broker.replicas = broker.replicas.saturating_sub(1));
     }
 
-    /// Lets another replica lead where a broker leads at least two partitions more, so that nothing goes back and forth.
+    /// Changes a preferred leader if its broker leads at least two more partitions than another replica's. The margin
+    /// prevents oscillation.
     fn even_out_leaders(&self, placed: &mut [Vec<i32>], is_free: impl Fn(usize) -> bool) {
         let mut leads = count(placed.iter().filter_map(|replicas| replicas.first()));
         let mut is_even = false;

@@ -16,7 +16,7 @@ impl View<'_> {
         (is_declared || self.desired.is_external(claimed)).then_some(is_protected)
     }
 
-    /// A claim with the protection that this environment declares.
+    /// Updates an ownership record with the protection that this environment declares.
     pub(super) fn with_declared_protection(&self, claimed: &Claimed, claim: Claim) -> Claim {
         let Some(is_protected) = self.declared_protection(claimed) else { return claim };
         self.with_protection(claim, is_protected)
@@ -36,8 +36,8 @@ impl View<'_> {
         claim.protected_by.iter().any(|entry| self.environment_in(entry).is_some_and(|name| own.has_other(name)))
     }
 
-    /// The claim after an adoption. The previous owner's protection stays, unless the new owner declares it too, as a renamed
-    /// manifest does.
+    /// The ownership record after an adoption. The previous owner's protection stays, unless the new owner declares it
+    /// too, as a renamed manifest does.
     pub(super) fn with_previous_protection(&self, claimed: &Claimed, mut claim: Claim) -> Claim {
         let Some(previous) = self.other(claimed) else { return claim };
         if claim.protected {
@@ -48,13 +48,13 @@ impl View<'_> {
         claim
     }
 
-    /// The environment of an entry of this manifest.
+    /// The environment in a `protected_by` entry, if the entry belongs to this manifest.
     fn environment_in<'e>(&self, entry: &'e str) -> Option<&'e str> {
         entry.strip_prefix(self.claimant.manifest.as_str())?.strip_prefix('/')
     }
 }
 
-/// The refusal to delete a protected topic.
+/// The problem that a protected topic cannot be deleted.
 pub(super) fn refusal(name: &str, claim: &Claim) -> Problem {
     let entries = || claim.protected_by.iter();
     let protector = |entry: &String| match entry.split_once('/') {

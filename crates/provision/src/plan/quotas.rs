@@ -30,13 +30,13 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
     }
 }
 
-/// The limits that clients have; none where nobody has asked.
+/// The current limits of a quota entity; empty if quotas were not read.
 pub(super) fn limits_of(clients: &Clients, observed: &Observed) -> Limits {
     let seen = observed.clients.quotas.told().into_iter().flatten().find(|seen| seen.clients == *clients);
     seen.map(|seen| seen.limits.clone()).unwrap_or_default()
 }
 
-/// The limits that are not the same in both.
+/// The limits that differ between `before` and `after`.
 fn changes(before: Limits, after: &Limits) -> BTreeMap<Usage, LimitChange> {
     let mut limits: BTreeMap<Usage, LimitChange> = BTreeMap::new();
     for (usage, limit) in before {
@@ -57,7 +57,7 @@ fn step(change: SetQuota) -> Step {
     }
 }
 
-/// The step after which clients have no quota of their own any more.
+/// The step that deletes the quota of an entity, if it has one.
 pub(super) fn removal(clients: &Clients, observed: &Observed) -> Option<Step> {
     let limits = changes(limits_of(clients, observed), &Limits::new());
     let change = SetQuota { clients: clients.clone(), limits };

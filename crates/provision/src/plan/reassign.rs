@@ -19,7 +19,7 @@ use crate::observed::{Observed, PlacedPartition};
 pub fn reassign(observed: &Observed, topics: &BTreeSet<String>, brokers: &BTreeSet<i32>) -> Plan {
     let mut findings = Findings::default();
     let live: BTreeSet<i32> = observed.placement.brokers.keys().copied().collect();
-    // Where no topic is found, nobody has asked for brokers.
+    // Brokers are not observed if no topic matches.
     let absent = brokers.difference(&live).filter(|_| !live.is_empty());
     findings.problems.extend(absent.map(|id| no_broker(*id, &live)));
     let is_clear = findings.problems.is_empty();
@@ -32,7 +32,7 @@ pub fn reassign(observed: &Observed, topics: &BTreeSet<String>, brokers: &BTreeS
             placer.gather(partitions)
         };
         let Some(mut placed) = gathered else {
-            // With a broker that does not answer, there may have been enough.
+            // If a selected broker is offline, that is the problem to report: with it, there may be enough brokers.
             findings.problems.extend(is_clear.then(|| too_few(topic, partitions, brokers)));
             continue;
         };

@@ -45,7 +45,7 @@ pub(super) fn only_copy(old: &str, observed: &Observed) -> Option<Problem> {
     })
 }
 
-/// Why the new topic may lack records that were copied to it: a phrase.
+/// Why the new topic may lack records that were copied to it.
 fn loss(rename: &ObservedRename, wanted: &DesiredTopic, new: Option<&ObservedTopic>) -> Option<String> {
     if rename.deleted_copies > 0 {
         return Some(format!("about {} copies have been deleted from it", rename.deleted_copies));

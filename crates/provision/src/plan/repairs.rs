@@ -18,7 +18,7 @@ use crate::setting::same_config;
 pub struct ClaimRepair {
     /// The resource.
     pub claimed: Claimed,
-    /// The new claim. If `None`, the record is deleted.
+    /// The new ownership record. If `None`, the record is deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<Claim>,
 }
@@ -46,7 +46,7 @@ impl View<'_> {
         repairs.collect()
     }
 
-    /// The claim on something that is as declared, where it does not say so yet.
+    /// The corrected ownership record of a resource that matches the manifest; `None` if the record is up to date.
     fn as_declared(&self, claimed: &Claimed, claim: &Claim) -> Option<Claim> {
         let is_right = match claimed {
             Claimed::Topic(name) => {
@@ -58,13 +58,14 @@ impl View<'_> {
                     && same_config(&applied.config, &declared.config)
             }
             Claimed::Quota(_) => claim.applied.as_ref() == Some(&Applied::seen(claimed, self.observed)?),
-            // Nothing tells whether a password was set, so that step is planned again.
+            // It cannot be observed whether a password was set, so that step is planned again instead.
             Claimed::Subject(_) | Claimed::Right(_) | Claimed::User(_) => true,
         };
         (!is_right).then(|| self.with_settings(claimed, self.with_id(claimed, claim)))
     }
 
-    /// Whether something that left the manifest is known to be gone, and either was to go or has never come.
+    /// Whether the record of an undeclared resource can be deleted: the resource is known to be absent, and either
+    /// deletion is requested or it was never created.
     fn is_forgotten(&self, claimed: &Claimed, claim: &Claim, granted: &BTreeSet<&ObservedRight>) -> bool {
         let (deletes, clients) = (self.claimant.deletion.is_some(), &self.observed.clients);
         let is_gone = || Applied::seen(claimed, self.observed).is_none();

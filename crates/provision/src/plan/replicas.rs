@@ -19,7 +19,7 @@ use crate::desired::DesiredTopic;
 use crate::observed::{Observed, ObservedTopic, PlacedPartition};
 use crate::setting::words;
 
-/// How many replicas must have a record before a producer with `acks=all` is told that it is written.
+/// The number of replicas that must have a record before a write with `acks=all` is acknowledged.
 pub(crate) const MIN_IN_SYNC: &str = "min.insync.replicas";
 
 const THROTTLED: &str = "New replicas never catch up if the topic's write rate exceeds the throttle.";
@@ -93,7 +93,8 @@ impl ReplicaChange {
         }
     }
 
-    /// Whether this is what was reviewed. Partitions grow meanwhile, and some may have arrived.
+    /// Whether a review of `reviewed` also covers this change. Since the review, partitions may have grown, and some
+    /// may have finished moving.
     pub(super) fn is_covered_by(&self, reviewed: &Self) -> bool {
         let (Self::Reassign(one), Self::Reassign(other)) = (self, reviewed) else { return self == reviewed };
         let is_reviewed = |partition: &ReassignedPartition| {
@@ -112,7 +113,7 @@ impl Reassign {
         self.partitions.iter().map(|partition| Some(partition.bytes? * partition.copies().count() as u64)).sum()
     }
 
-    /// The brokers whose rate is set; none without a throttle.
+    /// The brokers that get a throttle rate; empty if the reassignment is not throttled.
     pub(crate) fn throttled_brokers(&self) -> BTreeSet<i32> {
         let partitions = self.partitions.iter().filter(|_| self.throttle.is_some());
         partitions.flat_map(|partition| partition.before.iter().chain(&partition.after)).copied().collect()
@@ -126,7 +127,7 @@ impl ReassignedPartition {
     }
 }
 
-/// Compares a topic that is there. Returns whether its `min.insync.replicas` is left to the step that was found.
+/// Compares the replication factor of an existing topic, and returns which step is to set its `min.insync.replicas`.
 pub(super) fn compare(
     (name, wanted): (&TopicName, &DesiredTopic),
     observed: &Observed,
@@ -161,14 +162,14 @@ pub(super) fn compare(
     held
 }
 
-/// Whether a setting is changed by another step than that of the topic's settings.
+/// Which step changes the `min.insync.replicas` of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Held {
     Yes,
     No,
 }
 
-/// What happens to a partition; nothing where others move it from broker to broker.
+/// The reassignment of a partition; `None` if it is unchanged, or another tool is moving it between brokers.
 fn reassigned(partition: i32, seen: &PlacedPartition, after: Vec<i32>) -> Option<ReassignedPartition> {
     let before = seen.before();
     let is_theirs = seen.is_reassigning() && before.len() == after.len();
@@ -185,7 +186,8 @@ pub(super) fn reassign(
     let fewest = partitions.iter().map(|partition| partition.before.len()).min().unwrap_or_default();
     let before = u32::try_from(fewest).unwrap_or(u32::MAX);
     let after = wanted.replication_factor;
-    // Brokers count replicas that are still copying: from the first moment, more would have to be in sync than there are.
+    // Brokers count replicas that are still copying, so the declared minimum would immediately exceed the in-sync
+    // replicas.
     let is_held = in_sync(wanted, seen).min(after) > before;
     let min_in_sync = is_held.then(|| Override {
         before: seen.config.get(MIN_IN_SYNC).cloned(),
@@ -195,7 +197,7 @@ pub(super) fn reassign(
     Reassign { topic: name.to_string(), before, after, partitions, min_in_sync, throttle: None }
 }
 
-/// How many replicas have to be in sync for a write with `acks=all`, once everything is as declared.
+/// The effective `min.insync.replicas` once the topic matches the manifest.
 fn in_sync(wanted: &DesiredTopic, seen: &ObservedTopic) -> u32 {
     let value = wanted.config.get(MIN_IN_SYNC).or_else(|| seen.defaults.get(MIN_IN_SYNC));
     value.and_then(|value| value.trim().parse().ok()).unwrap_or(1)
@@ -237,7 +239,7 @@ impl Plan {
         self
     }
 
-    /// What [`Plan::throttled`] was given.
+    /// The rate that was passed to [`Plan::throttled`].
     pub fn throttle(&self) -> Option<u64> {
         self.steps.iter().find_map(|step| match &step.change {
             Change::Replicas(ReplicaChange::Reassign(change)) => change.throttle,
@@ -246,8 +248,8 @@ impl Plan {
     }
 }
 
-/// The brokers that are held back while they copy a topic, as its settings name them. Only reassignments name single
-/// replicas; `*` is there on purpose.
+/// The brokers in a topic's lists of throttled replicas. `*` is ignored: reassignments list single replicas, so an
+/// operator has set it on purpose.
 pub(crate) fn held_back(config: &BTreeMap<String, String>) -> BTreeSet<i32> {
     let replicas = KEPT_CONFIG.iter().filter_map(|key| config.get(*key)).flat_map(|value| words(value));
     replicas.filter_map(|replica| replica.split_once(':')?.1.parse().ok()).collect()

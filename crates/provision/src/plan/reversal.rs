@@ -11,12 +11,12 @@ use crate::claims::Claim;
 use std::collections::BTreeMap;
 use topology::ir::{Mode, Usage};
 
-/// What undoes a change.
+/// The inverse of a change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reversal {
-    /// The change that returns what was there before, if one does.
+    /// The change that restores the previous state, if there is one.
     pub(crate) by: Option<Change>,
-    /// What does not come back: a sentence.
+    /// A sentence about what cannot be restored.
     pub(crate) lost: Option<&'static str>,
 }
 
@@ -31,7 +31,7 @@ impl Reversal {
 }
 
 impl Change {
-    /// What undoes this change of something that was this claim's. A new kind of change has to say it here.
+    /// The inverse of this change. `claim` is the ownership record that the resource had before the change.
     pub(crate) fn reversal(&self, claim: Option<&Claim>) -> Reversal {
         match self {
             Self::CreateTopic(CreateTopic { topic, .. }) => {
@@ -108,7 +108,7 @@ impl Change {
     }
 }
 
-/// A topic as it was applied last, if that is known.
+/// Recreates a topic with its last applied settings, if they are known.
 fn made_again(name: &str, claim: Option<&Claim>) -> Option<CreateTopic> {
     let was = claim?.topic.as_ref()?;
     Some(CreateTopic {
@@ -119,7 +119,8 @@ fn made_again(name: &str, claim: Option<&Claim>) -> Option<CreateTopic> {
     })
 }
 
-/// To the brokers from before. What holds until they have everything depends on the cluster as it is then.
+/// Moves the replicas back to their previous brokers. A temporary `min.insync.replicas` depends on the cluster's state,
+/// and is added later.
 fn moved_back(change: &Reassign) -> Reassign {
     let back = |moved: &ReassignedPartition| {
         let ReassignedPartition { partition, before, after, .. } = moved.clone();

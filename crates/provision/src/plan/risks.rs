@@ -31,11 +31,11 @@ use settings::Values;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Risk {
     pub(super) harm: Harm,
-    /// The sentences that the plan shows; empty where another risk of the step covers this one.
+    /// The sentences that the plan shows; empty if another risk of the step covers this one.
     pub(super) text: String,
 }
 
-/// The kind of damage. A cause is a phrase that identifies the risk: it has no figure that changes with traffic.
+/// The kind of damage. A `cause` identifies the risk, so it contains no figure that changes with traffic.
 ///
 /// Saved plans store causes and `apply` compares them as strings, so a released cause must never be reworded.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(super) enum Harm {
     Disruption,
 }
 
-/// The state of a cluster, and the topic settings that a plan leads to.
+/// Assesses the risks of changes against the state of a cluster and the topic configs that the plan leads to.
 pub(crate) struct Assessor<'a> {
     observed: &'a Observed,
     uses: &'a BTreeMap<String, TopicUse>,
@@ -56,7 +56,7 @@ pub(crate) struct Assessor<'a> {
     configured: BTreeMap<&'a str, &'a Change>,
 }
 
-/// Adds its risks to each step, and returns what the steps put at stake.
+/// Adds its risks to each step, and returns the [`Stake`] of each step that has one.
 pub(super) fn assess(steps: &mut [Step], observed: &Observed, uses: &BTreeMap<String, TopicUse>) -> Vec<Stake> {
     let assessor = Assessor::new(steps, observed, uses);
     let assessed: Vec<_> = steps.iter().map(|step| (assessor.risks(&step.change), assessor.stake(step))).collect();
@@ -97,7 +97,7 @@ impl<'a> Assessor<'a> {
         Self { observed, uses, configured: configured.collect() }
     }
 
-    /// What a step puts at stake; `None` if it can neither delete data nor lock a client out.
+    /// The data loss and lockout that a step can cause; `None` if it can cause neither.
     pub(crate) fn stake(&self, step: &Step) -> Option<Stake> {
         let mut stake = Stake::of(&step.id, self.risks(&step.change))?;
         if let Change::DeleteTopic(change) = &step.change {

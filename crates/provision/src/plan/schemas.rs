@@ -53,7 +53,7 @@ fn differences(
     texts.into_iter().chain(references).collect()
 }
 
-/// A name that will mean another version than it does in the newest schema.
+/// The difference if a reference resolves to another version or subject than in the latest schema.
 fn reference(to: &DesiredReference, latest: &Earlier, registry: &ObservedRegistry) -> Option<Difference> {
     let seen = registry.subjects.get(&to.subject);
     let next = || seen.and_then(|seen| seen.latest.as_ref()).map_or(1, |latest| latest.version + 1);
@@ -69,11 +69,11 @@ fn reference(to: &DesiredReference, latest: &Earlier, registry: &ObservedRegistr
     (old.version != version).then(|| Difference::Changed(text()))
 }
 
-/// A schema is to be registered, and the mode that its subject will have by then does not let it in.
+/// The problem that the mode of a subject will forbid registering its schema.
 fn closed(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubject>) -> Option<Problem> {
     let mode = match desired.mode {
         Some(mode @ (Mode::ReadWrite | Mode::Import)) => mode.as_str(),
-        // A subject is closed after its schema is registered.
+        // A declared READONLY mode is set after the schema is registered, so the current mode applies.
         Some(Mode::ReadOnly) | None => seen.and_then(|seen| seen.effective_mode.as_deref().or(seen.mode.as_deref()))?,
     };
     let (what, why) = match mode {
@@ -95,7 +95,7 @@ fn closed(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubjec
     })
 }
 
-/// What is declared beside a schema and is not there although the schema is.
+/// The notices for declared metadata or rules that the registered version lacks.
 fn not_kept(name: &Subject, desired: &DesiredSubject, latest: &Registered) -> Vec<Notice> {
     let lacks = [
         ("metadata", desired.metadata.as_ref().is_some_and(|wanted| !wanted.is_empty()) && latest.metadata.is_none()),
@@ -165,7 +165,7 @@ pub(super) fn contract(
 ) {
     let verdict = seen.and_then(|seen| seen.verdict.as_ref());
     let refusal = verdict.filter(|verdict| !verdict.is_compatible);
-    // The schemas are shown elsewhere, and the settings come from this plan.
+    // Omits the messages that only repeat the old schema or the settings, which the plan already shows.
     let is_reason = |said: &&String| !["{oldSchema", "{validateFields"].iter().any(|start| said.starts_with(start));
     let messages = refusal.into_iter().flat_map(|verdict| &verdict.messages).filter(is_reason);
     let said = || messages.clone().map(|said| format!("the registry: {said}"));

@@ -38,8 +38,8 @@ fn mode(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubject>
 
 fn compatibility(name: &Subject, desired: &DesiredSubject, registry: &ObservedRegistry, findings: &mut Findings) {
     let before = registry.subjects.get(name).and_then(|observed| observed.compatibility);
-    // Confluent's registry holds a subject with any setting of its own to the server's level, not to the one that was
-    // set for all subjects.
+    // In Confluent's registry, a subject with any setting of its own falls back to the server's default level, not to
+    // the global level.
     let implied = desired.has_settings().then_some(registry.compatibility);
     let after = desired.compatibility.or(implied);
     if before == after {
@@ -68,7 +68,7 @@ fn compatibility(name: &Subject, desired: &DesiredSubject, registry: &ObservedRe
     });
 }
 
-/// The settings besides the level.
+/// Compares the settings other than the compatibility level and the mode.
 fn settings(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubject>, findings: &mut Findings) {
     let pairs = [
         ("compatibilityPolicy", seen.and_then(|seen| seen.policy).map(policy), desired.policy.map(policy)),
@@ -95,7 +95,7 @@ fn settings(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubj
     });
 }
 
-/// A policy by Confluent's name.
+/// Confluent's name of a compatibility policy.
 pub(super) fn policy(policy: Policy) -> String {
     match policy {
         Policy::Strict => "STRICT".to_owned(),

@@ -9,12 +9,12 @@ use super::handover::hand_over;
 use crate::claims::{Claim, Claimed};
 
 impl View<'_> {
-    /// The manifest that inherits a resource when this one drops it.
+    /// The manifest that becomes the owner of a resource when this manifest removes it.
     pub(super) fn heir(&self, claimed: &Claimed) -> Option<&String> {
         self.ours(claimed)?.needed_by.first()
     }
 
-    /// Resources that are to be deleted go to another manifest instead, where one declares them.
+    /// Replaces the deletion of a resource by a handover if another manifest declares the resource.
     pub(super) fn hand_on(&self, findings: &mut Findings) {
         for step in findings.steps.iter_mut().filter(|step| step.change.destroys()) {
             let claimed = step.change.subject_matter();
@@ -24,7 +24,7 @@ impl View<'_> {
         }
     }
 
-    /// A claim which says that this manifest needs it.
+    /// Adds this manifest to `needed_by`, unless it is the owner.
     pub(super) fn needed_here(&self, claim: &Claim) -> Claim {
         let mut claim = claim.clone();
         if claim.manifest != self.claimant.manifest {
@@ -33,7 +33,8 @@ impl View<'_> {
         claim
     }
 
-    /// Another manifest's claim as it has to be, where it is wrong about whether this one declares or protects the resource.
+    /// The corrected record of another manifest's resource, if the record is wrong about whether this manifest declares
+    /// or protects the resource.
     pub(super) fn shared(&self, claimed: &Claimed, claim: &Claim) -> Option<Claim> {
         let is_declared = claimed.is_declared(self.desired);
         let was_protected = claim.protected_by.contains(&self.claimant.manifest);

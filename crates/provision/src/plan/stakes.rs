@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::risks::{Harm, Risk, TOPIC_DELETED};
 use super::{Change, Plan, Step};
 
-/// The number of records that a retention or compaction applies to grows with ordinary traffic and with time. A step stops
-/// only if it has grown by more than this factor.
+/// The number of records that retention or compaction affects grows with ordinary traffic and with time. A step is
+/// stopped only if the number has grown by more than this factor.
 const TOLERATED_GROWTH: u64 = 2;
 
 /// The data that a step can delete and the clients that it can lock out.
@@ -19,10 +19,10 @@ const TOLERATED_GROWTH: u64 = 2;
 pub struct Stake {
     /// The [`id`](Step::id) of the step.
     pub step: String,
-    /// Each reason why data can be deleted: phrases.
+    /// Each reason why data can be deleted.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub data_loss: BTreeSet<String>,
-    /// Each reason why a client can be refused: phrases.
+    /// Each reason why a client can be rejected.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub lockout: BTreeSet<String>,
     #[serde(default)]
@@ -38,36 +38,36 @@ pub struct Stake {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Scope {
-    /// None that offsets can count.
+    /// No records that offsets can count.
     #[default]
     Unmeasured,
-    /// Those older than this many milliseconds.
+    /// The records that are older than this many milliseconds.
     OlderThan(i64),
-    /// Any, depending on sizes or keys.
+    /// Any record, depending on sizes or keys.
     Any,
-    /// All of them.
+    /// All records.
     Topic,
 }
 
 /// The records in the [`Scope`] of a step at one moment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Measurement {
-    /// In milliseconds since 1970. The moment at which ages are taken.
+    /// The time at which record ages are taken, in epoch milliseconds.
     pub(crate) at: i64,
     pub(crate) records: u64,
-    /// The sum of the end offsets, which reveals writes even while retention keeps the count level.
+    /// The sum of the end offsets, which reveals writes even while retention keeps the record count constant.
     pub(crate) written: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) topic_id: Option<String>,
 }
 
-/// A step that puts more at stake than its reviewer saw.
+/// A step that risks more than its reviewer saw.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Unreviewed {
     /// The [`id`](Step::id) of the step.
     pub step: String,
-    /// What is new: a phrase.
+    /// The new risk.
     pub why: String,
 }
 
@@ -89,7 +89,7 @@ impl Stake {
         is_at_stake.then_some(Self { step, data_loss, lockout, scope: widest, measured: None, renamed_to: None })
     }
 
-    /// How the records that are beyond a new retention by now exceed the reviewed ones: a phrase.
+    /// Describes the increase if far more records are beyond the new retention by now than at the review.
     pub(crate) fn ageing(&self, now: &Measurement) -> Option<String> {
         let (before, after) = (self.measured.as_ref()?.records, now.records);
         (after > before.saturating_mul(TOLERATED_GROWTH)).then(|| {
@@ -97,7 +97,7 @@ impl Stake {
         })
     }
 
-    /// How a new measurement, with ages taken at the time of the review, exceeds the reviewed one: a phrase.
+    /// Describes how a new measurement exceeds the reviewed one. Both take record ages at the time of the review.
     pub(crate) fn growth(&self, now: &Measurement) -> Option<String> {
         let reviewed = self.measured.as_ref()?;
         let (before, after) = (reviewed.records, now.records);
@@ -150,7 +150,8 @@ impl Plan {
         self.stakes.iter().flatten().find(|stake| stake.step == step.id)
     }
 
-    /// What a new assessment of a step has that this plan did not show: a phrase. `records` is the size of a topic to delete.
+    /// Describes a risk in a new assessment of a step that this plan did not show. `records` is the current size of a
+    /// topic to delete.
     pub(crate) fn unreviewed(&self, step: &Step, now: &Stake, records: u64) -> Option<String> {
         if let Change::DeleteTopic(change) = &step.change
             && records > change.records
@@ -165,7 +166,8 @@ impl Plan {
                 |cause| known.is_some_and(|known| known.data_loss.contains(cause) || known.lockout.contains(cause));
             return causes.find(|cause| !is_known(*cause)).cloned();
         }
-        // Earlier releases saved only sentences, in other words, and did not compare the settings of a rename.
+        // Earlier releases saved risks only as differently worded sentences, and did not compare the settings of a
+        // rename.
         match &step.change {
             Change::DeleteTopic(change) if change.accepted => None,
             Change::DeleteTopic(_) => causes.find(|cause| *cause != TOPIC_DELETED).cloned(),

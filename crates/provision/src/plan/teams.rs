@@ -14,7 +14,8 @@ use super::handover::hand_over;
 use super::risks::lossy_resets;
 use crate::claims::{Claimed, ExternalUse};
 
-/// The reason of a step that releases a resource, which unlike other changes of owner needs no `--delete`.
+/// The reason of a step that releases a resource that is now external. Unlike other changes of owner, it needs no
+/// `--delete`.
 pub(crate) const EXTERNAL: &str = "it is declared as external";
 
 /// The changes to the records of external topics. They accompany a plan and are not steps.
@@ -63,7 +64,8 @@ impl View<'_> {
         }))
     }
 
-    /// A record from another origin may be that of a namesake, and removing it would expose that manifest's topic.
+    /// Whether a record belongs to this manifest. A record from another origin may belong to a manifest of the same
+    /// name, and removing it would leave that manifest's topic unprotected.
     fn is_own(&self, used: &ExternalUse) -> bool {
         let is_here = |id: &String| {
             self.lineage.current.as_ref() == Some(id) || self.desired.origin.as_ref().is_none_or(|origin| origin.is(id))
@@ -191,7 +193,7 @@ impl View<'_> {
         }
     }
 
-    /// Adds a risk to each step that changes what a manifest of the same name may own.
+    /// Adds a risk to each step that changes a resource which a manifest of the same name may own.
     pub(super) fn warn_of_namesake(&self, findings: &mut Findings) {
         for step in findings.steps.iter_mut().filter(|step| modifies(&step.change) || step.change.destroys()) {
             let claimed = step.change.subject_matter();
@@ -206,7 +208,7 @@ impl View<'_> {
         }
     }
 
-    /// Adds a risk to each step that changes what no manifest owns.
+    /// Adds a risk to each step that changes a resource without an owner.
     pub(super) fn warn_of_unowned(&self, findings: &mut Findings) {
         for step in findings.steps.iter_mut().filter(|step| modifies(&step.change) || step.change.destroys()) {
             let claimed = step.change.subject_matter();
@@ -220,7 +222,8 @@ impl View<'_> {
         }
     }
 
-    /// Refuses to delete records of a topic without an owner only because the manifest omits one of its settings.
+    /// Refuses a config reset that would delete records of an unowned topic merely because the manifest omits the
+    /// config.
     fn implicit_loss(&self, change: &Change) -> Option<Problem> {
         let Change::AlterConfig(AlterConfig { topic, config }) = change else { return None };
         let details = lossy_resets(self.observed.topics.get(topic.as_str())?, config);
@@ -255,7 +258,7 @@ impl View<'_> {
     }
 }
 
-/// Whether a step changes a resource that stays.
+/// Whether a change modifies a resource without creating or deleting it.
 fn modifies(change: &Change) -> bool {
     !change.adds() && !change.destroys() && !change.is_note()
 }

@@ -51,7 +51,7 @@ fn registered(version: u32, schema: &str) -> Registered {
     Registered { id: version + 100, version, schema: schema.into(), metadata: None, rules: None }
 }
 
-/// A plan for one subject that has `seen`, under a registry whose default is `BACKWARD`.
+/// A plan for one subject in the state `seen`, in a registry whose default level is `BACKWARD`.
 fn subject_plan(compatibility: Option<Level>, seen: Option<ObservedSubject>) -> Plan {
     let name = subject("orders-value");
     let wanted = DesiredSubject { compatibility, ..DesiredSubject::new(Format::Avro, "\"long\"") };
@@ -86,7 +86,7 @@ fn a_subject_with_other_settings_gets_the_registrys_level_as_its_own() {
         subjects: BTreeMap::from([(name.clone(), ObservedSubject { compatibility: level, ..seen.clone() })]),
     };
     let desired = Desired { subjects: BTreeMap::from([(name.clone(), wanted)]), ..Desired::default() };
-    // Confluent's registry says the server's own level where none was set.
+    // Confluent's registry reports the server's default level if none was set.
     for before in [None, Some(Level::Backward)] {
         let plan = plan(&desired, &Observed { registry: Some(registry(before)), ..observed(&[]) });
         let Change::SetCompatibility(change) = &plan.steps[0].change else { panic!("{:?}", plan.steps) };
@@ -207,7 +207,7 @@ fn loosens_before_a_schema_and_tightens_after_it() {
     assert_eq!(ids(&subject_plan(Some(Level::None), Some(seen.clone()))), [level, schema]);
     assert_eq!(ids(&subject_plan(Some(Level::FullTransitive), Some(seen.clone()))), [schema, level]);
     assert_eq!(ids(&subject_plan(Some(Level::Forward), Some(seen.clone()))), [level, schema]);
-    // Its own level goes, and the registry's default is looser than it was.
+    // The subject's own level is removed, and the registry's default is looser.
     let strict = ObservedSubject { compatibility: Some(Level::Full), ..seen };
     assert_eq!(ids(&subject_plan(None, Some(strict))), [level, schema]);
 }
@@ -228,7 +228,7 @@ fn has_nothing_to_do_for_a_registered_schema() {
 fn refuses_a_subject_of_another_format_and_subjects_without_a_registry() {
     let seen = ObservedSubject { other_format: Some("Protobuf".into()), ..Default::default() };
     assert!(subject_plan(None, Some(seen.clone())).is_blocked());
-    // Nothing is compared there.
+    // Level NONE performs no check.
     assert!(!subject_plan(Some(Level::None), Some(seen)).is_blocked());
 
     let wanted = DesiredSubject::new(Format::Avro, "\"long\"");

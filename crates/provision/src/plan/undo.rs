@@ -26,14 +26,14 @@ use crate::setting::same_value;
 
 mod replicas;
 
-/// What has become of something that a run has changed.
+/// The current state of a resource, relative to a change that is to be reverted.
 #[expect(clippy::large_enum_variant, reason = "there is one at a time")]
 enum Since {
-    /// It is as the run has left it, as far as this change goes.
+    /// The resource is as the run left it. This change reverts it.
     Same(Change),
-    /// It is as it was before the run.
+    /// The resource is already as it was before the run.
     Back,
-    /// It is something else now: a phrase.
+    /// The resource cannot be reverted, for this reason.
     Other(String),
 }
 
@@ -43,7 +43,8 @@ pub fn undo(run: &Run, desired: &Desired, observed: &Observed, claims: &Claims) 
     let mut planned = Vec::new();
     match View::of(desired, observed, claims) {
         Some(view) => {
-            // Any run can be named, so accepting the loss of its topics is no evidence that they are this manifest's.
+            // Any run can be named, so accepting the loss of its topics does not prove that they belong to this
+            // manifest.
             let claimant = Claimant { deletion: None, ..view.claimant.clone() };
             let view = View { lineage: Lineage::of(desired, &claimant, view.claimed), ..view };
             Undo { run, view, findings: &mut findings, planned: &mut planned, left: Vec::new() }.plan();
@@ -135,7 +136,7 @@ impl Undo<'_> {
         }
     }
 
-    /// A topic goes by the same rules as one that has left the manifest.
+    /// Deletes a topic under the same rules as a topic that was removed from the manifest.
     fn delete(&mut self, topic: &str, claimed: &Claimed, id: &str) {
         let Some(claim) = self.view.claimed.get(claimed) else { return };
         let deletion = self.view.claimant.deletion.clone().unwrap_or_default();
@@ -149,9 +150,9 @@ impl Undo<'_> {
 }
 
 impl RunStep {
-    /// Whether it may have changed something: it was sent, and not refused for certain.
+    /// Whether the step may have taken effect: it was sent, and not skipped.
     fn may_have_changed(&self) -> bool {
-        // What the cluster remembers is written without being sent, and all of it is compared with what is there now.
+        // Ownership changes are never marked as sent. They are always compared with the current records.
         !matches!(&self.fate, Fate::Answered { outcome: Outcome::NotAttempted { .. } })
             && (self.fate != Fate::Planned || self.change.is_note())
     }
@@ -248,7 +249,7 @@ impl View<'_> {
         matches!(&self.observed.access, Some(ObservedAccess::Told(rights)) if rights.contains(right))
     }
 
-    /// Whether the newest version of a subject is the one that a run has registered.
+    /// Checks whether the latest version of a subject is the version that the run registered.
     fn registered(&self, done: &Change, subject: &Subject, change: impl FnOnce(u32) -> Change) -> Since {
         let Change::RegisterSchema(done) = done else { return Since::Back };
         let before = done.before.as_ref().map_or(0, |before| before.version);
@@ -260,12 +261,12 @@ impl View<'_> {
         }
     }
 
-    /// What the cluster is to remember once `change` has undone a step; `now` is what it remembers until then.
+    /// The ownership change that accompanies `change`, which reverts the step `done`. `now` is the record before it.
     fn claimed_again(&self, id: &str, done: &RunStep, change: &Change, now: Option<Claim>) -> Option<PlannedClaim> {
         let claimed = done.change.subject_matter();
         let before = self.claimed.get(&claimed).cloned();
         let after = match (change, done.owner.as_ref()?) {
-            // The rest of the topic may have changed since.
+            // Other settings of the topic may have changed since the run.
             (Change::AlterConfig(change), _) => now.map(|claim| with_settings(claim, &change.config)),
             (Change::ProtectTopic(change), _) => {
                 now.map(|claim| self.with_protection(Claim { protected: change.protected, ..claim }, change.protected))
@@ -280,7 +281,7 @@ impl View<'_> {
 }
 
 impl ObservedSubject {
-    /// A setting by Confluent's name, as a plan has it.
+    /// A setting by its Confluent name, formatted as in a plan.
     fn setting(&self, key: &str) -> Option<String> {
         match key {
             "compatibilityPolicy" => self.policy.map(super::settings::policy),
@@ -309,7 +310,7 @@ fn compared<T: PartialEq>(now: &T, before: &T, after: &T, change: Change) -> Sin
     }
 }
 
-/// The settings that still are as a run has left them; all of them, or none goes back.
+/// Reverts the settings that are still as the run left them. If any setting was changed since, none is reverted.
 fn settings(
     config: BTreeMap<String, Override>,
     now: impl Fn(&str) -> Option<String>,
@@ -328,7 +329,7 @@ fn settings(
     } else if open.is_empty() {
         Since::Back
     } else {
-        // As the cluster spells it.
+        // Uses the cluster's spelling of the current value.
         let as_it_is = |(key, value): (String, Override)| {
             let before = now(&key);
             (key, Override { before, ..value })
@@ -356,7 +357,7 @@ fn with_replicas(mut claim: Claim, change: &Reassign) -> Claim {
     claim
 }
 
-/// Whether a registered text is the one that was sent: registries write it in their own way.
+/// Whether a registered schema is the one that was sent. Registries reformat schemas, so canonical forms are compared.
 fn is_same(registered: &str, sent: &RegisterSchema) -> bool {
     let canonical = |text: &str| {
         let source = Source { format: sent.contract.format, text: text.into(), references: Vec::new() };

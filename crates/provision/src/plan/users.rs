@@ -84,7 +84,7 @@ fn step(change: &SetUser, wanted: &DesiredUser, log: &ClaimLog) -> Option<Step> 
     Some(step)
 }
 
-/// The step after which nobody logs in as this user any more.
+/// The step that deletes a user, if the user exists.
 pub(super) fn removal(name: &str, observed: &Observed) -> Option<Step> {
     let earlier = observed.clients.users.told()?.get(name)?.clone();
     let change = SetUser { user: name.to_owned(), earlier, credentials: [].into(), password: None, revision: None };

@@ -7,8 +7,8 @@ use crate::desired::Desired;
 use crate::observed::{NO_AUTHORIZER, Observed, ObservedAccess, Reply};
 
 impl Plan {
-    /// Whether something could not be read, so that having no steps does not mean that the cluster matches the manifest.
-    /// The [notices](Plan::notices) say what.
+    /// Whether something could not be read, in which case a plan without steps does not prove that the cluster matches
+    /// the manifest. The [notices](Plan::notices) have the details.
     pub fn is_incomplete(&self) -> bool {
         let limits_deletion =
             |notice: &Notice| matches!(notice, Notice::ClaimsNotKnown { .. } | Notice::ReadersNotKnown { .. });
@@ -30,7 +30,7 @@ impl Plan {
     }
 }
 
-/// Adds a notice for everything that was requested and refused, including resources that are only to be deleted or reverted.
+/// Adds a notice for each read that was denied, including those for resources that are only to be deleted or reverted.
 pub(super) fn report(desired: &Desired, observed: &Observed, claims: &Claims, findings: &mut Findings) {
     let mut notices = Vec::new();
     if !observed.hidden_topics.is_empty() {

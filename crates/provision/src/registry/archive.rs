@@ -54,12 +54,12 @@ pub struct Settings {
 /// The parts of an archive that a registry lacks.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ImportPlan {
-    /// The versions to write; each is in a later step than those that it refers to and than its predecessors.
+    /// The versions to write, in steps. A version is in a later step than its references and its predecessors.
     pub steps: Vec<Vec<SchemaVersion>>,
     /// The versions that are soft-deleted in the archive but are or will be live in the registry, in deletion order: a
     /// referenced version cannot be deleted.
     pub deletions: Vec<(String, u32)>,
-    /// The settings to write, by scope; the registry's own under the empty name.
+    /// The settings to write, by scope. The empty name is the global scope.
     pub settings: BTreeMap<String, Settings>,
     /// The number of versions that already exist.
     pub present: usize,
@@ -121,7 +121,7 @@ fn context(subject: &str) -> &str {
     rest.map_or(".", |(context, _)| context)
 }
 
-/// The subject that a version of `from` means by `subject`: without a context it is one of its own context.
+/// Resolves a subject that a version of `from` references. A name without a context is in the context of `from`.
 fn qualified(from: &str, subject: &str) -> String {
     match context(from) {
         "." => subject.to_owned(),

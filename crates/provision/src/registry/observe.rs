@@ -19,42 +19,42 @@ use crate::observed::{Earlier, EarlierReference, ObservedRegistry, ObservedSubje
 mod declared;
 mod external;
 
-/// How many requests read side by side.
+/// The number of concurrent read requests.
 const READERS: usize = 8;
 
-/// How many subjects wait for them at a time, each with a copy of its schema.
+/// The number of subjects that are queued at a time, each with a copy of its schema.
 const BATCH: usize = 500;
 
-/// How long to wait before a registry that is starting is asked again.
+/// How often a registry that is still starting is polled.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// How many texts one version may refer to, directly or through others.
+/// The maximum number of direct and transitive references of one version.
 const REFERENCED: usize = 1000;
 
-/// A registry with more subjects than this many for each declared one is asked for each.
+/// Subjects are requested one by one if the registry has more than this many subjects per declared subject.
 const BULK_SHARE: usize = 8;
 
-/// What holds for every subject.
+/// The global settings of a registry.
 #[derive(Clone, Copy, Debug)]
 struct Defaults {
     level: Level,
     policy: Policy,
 }
 
-/// What a registry tells of all subjects at once.
+/// The data that is read for all subjects at once.
 struct Overview {
     defaults: Defaults,
     existing: BTreeSet<String>,
     latest: BTreeMap<String, SchemaVersion>,
 }
 
-/// A subject to look at.
+/// A subject to read.
 struct Task {
     subject: Subject,
     wanted: DesiredSubject,
     exists: bool,
     latest: Option<SchemaVersion>,
-    /// The registered versions of what the declared schema refers to; `None` if one of them is not registered.
+    /// The registered versions of the declared schema's references; `None` if one of them is not registered.
     references: Option<Vec<SchemaReference>>,
     defaults: Defaults,
 }
@@ -71,11 +71,11 @@ impl Client {
         Ok(observed)
     }
 
-    /// Checks that none of these subjects was withheld.
+    /// Checks that this principal could read all of these subjects.
     ///
     /// # Errors
     ///
-    /// With the registry's refusal of the first one.
+    /// The registry's authorization error for the first unreadable subject.
     pub fn require_readable(
         &self,
         observed: &ObservedRegistry,
@@ -161,7 +161,7 @@ impl Client {
         Ok(found)
     }
 
-    /// What it has of these subjects, whatever is declared.
+    /// Reads the settings and the latest version of these subjects, without comparing them with a declaration.
     pub(crate) async fn present(&self, subjects: BTreeSet<Subject>) -> Result<ObservedRegistry, Error> {
         let defaults = self.blocking(Self::defaults).await;
         let defaults = defaults.map_err(|refusal| self.error("return its settings", refusal))?;
@@ -194,7 +194,7 @@ impl Client {
         })
     }
 
-    /// The names of all its subjects.
+    /// The names of all subjects.
     pub(crate) async fn existing(&self) -> Result<BTreeSet<String>, Error> {
         self.blocking(Self::subject_names).await.map_err(|refusal| self.error("list its subjects", refusal))
     }
@@ -203,19 +203,19 @@ impl Client {
         Ok(self.subjects(Listing::default())?.into_iter().map(|subject| self.named_here(subject)).collect())
     }
 
-    /// A subject as requests to this address name it. Below `/contexts/.staging`, registries list it with its context all the same:
-    /// `:.staging:orders-value`.
+    /// Strips the context of the base URL from a subject. Under `/contexts/.staging`, registries still list qualified
+    /// names such as `:.staging:orders-value`.
     fn named_here(&self, subject: String) -> String {
         let context = self.url().rsplit_once("/contexts/").map(|(_, context)| context.trim_matches([':', '/']));
         let bare = context.and_then(|context| subject.strip_prefix(&format!(":{context}:")).map(str::to_owned));
         bare.unwrap_or(subject)
     }
 
-    /// The first thing asked: a registry that has just started gets the time to read its log.
+    /// Reads the global settings. This is the first request, so it waits for a starting registry to load its log.
     fn defaults(&self) -> Result<Defaults, Refusal> {
         let deadline = Instant::now() + self.transport.patience;
         loop {
-            // Below the address of a context, whose settings are those of the registry until it has its own.
+            // If the base URL names a context, that context inherits the global settings unless it has its own.
             match self.get::<Config>("/config?defaultToGlobal=true") {
                 Err(Refusal { reason: Reason::NotReady(_), .. }) if Instant::now() < deadline => thread::sleep(PAUSE),
                 answer => {
@@ -227,13 +227,13 @@ impl Client {
         }
     }
 
-    /// The latest versions by subject, if it is worth the answer and the registry can list them.
+    /// The latest version of each subject, if a bulk listing pays off and the registry supports it.
     fn bulk(&self, existing: usize, wanted: usize) -> BTreeMap<String, SchemaVersion> {
         const FEW: usize = 16;
         if wanted < FEW || existing > wanted.saturating_mul(BULK_SHARE) {
             return BTreeMap::new();
         }
-        // What this misses is asked for one by one, so a refusal is no matter.
+        // Missing subjects are requested one by one later, so an error can be ignored.
         let listed = self.schemas(Listing { latest_only: true, ..Listing::default() }).unwrap_or_default();
         let mut latest: BTreeMap<String, SchemaVersion> = BTreeMap::new();
         for version in listed.into_iter().filter(|version| version.version > 0 && !version.schema.is_empty()) {
@@ -269,7 +269,8 @@ impl Client {
         Ok(observed)
     }
 
-    /// What the subject has of the declared schema, and what that must fit.
+    /// Reads the latest version, the version of the declared schema, and the versions that a changed schema must be
+    /// compatible with.
     fn versions_of(&self, task: &Task, observed: &mut ObservedSubject) -> Result<(), Refusal> {
         let (name, wanted) = (task.subject.as_str(), &task.wanted);
         let latest = match &task.latest {
@@ -289,7 +290,7 @@ impl Client {
         Ok(())
     }
 
-    /// The version that the declared schema is. The registry decides what is the same.
+    /// The version that matches the declared schema, by the registry's definition of equality.
     fn declared_version(&self, task: &Task, latest: &SchemaVersion) -> Result<Option<u32>, Refusal> {
         let wanted = &task.wanted;
         let Some(references) = &task.references else { return Ok(None) };
@@ -319,7 +320,7 @@ impl Client {
         Ok(None)
     }
 
-    /// Reads the versions that a changed schema is compared with, and asks the registry for its own opinion.
+    /// Reads the versions that a changed schema is compared with, and runs the registry's own compatibility check.
     fn what_it_must_fit(
         &self,
         task: &Task,
@@ -340,7 +341,7 @@ impl Client {
             observed.earlier.extend(self.earlier(found)?);
         }
         let policy = |policy: Option<Policy>| policy.unwrap_or(task.defaults.policy);
-        // A registry that still holds the subject to something else would answer another question.
+        // The registry's check is meaningful only if the subject already has the declared compatibility settings.
         let is_same_question = observed.compatibility.unwrap_or(task.defaults.level) == level
             && policy(observed.policy) == policy(wanted.policy)
             && observed.group == wanted.group;
@@ -427,7 +428,7 @@ enum Step {
     Add(Referenced),
 }
 
-/// The declared subjects, those that others refer to first.
+/// Groups subjects into waves, each subject after its references.
 fn waves(desired: &BTreeMap<Subject, DesiredSubject>) -> Vec<Vec<(&Subject, &DesiredSubject)>> {
     let mut waves = Vec::new();
     let mut done: BTreeSet<&Subject> = BTreeSet::new();
@@ -438,7 +439,7 @@ fn waves(desired: &BTreeMap<Subject, DesiredSubject>) -> Vec<Vec<(&Subject, &Des
         };
         let (ready, waiting): (Vec<_>, Vec<_>) = left.into_iter().partition(|(_, wanted)| is_ready(wanted));
         if ready.is_empty() {
-            // Subjects that refer to each other: resolution refuses them, and a saved plan cannot hold them.
+            // The references form a cycle. Manifest resolution rejects cycles, so no saved plan has one.
             waves.push(waiting);
             return waves;
         }
@@ -471,7 +472,7 @@ fn registered(version: SchemaVersion) -> Registered {
     }
 }
 
-/// A stored value in our words; nothing where there is none, or none that is understood here.
+/// Deserializes a stored value; `None` if it is absent or has an unknown shape.
 fn typed<T: serde::de::DeserializeOwned>(value: Option<&serde_json::Value>) -> Option<T> {
     value.filter(|value| !value.is_null()).and_then(|value| serde_json::from_value(value.clone()).ok())
 }

@@ -26,7 +26,7 @@ impl Client {
 
     /// Deletes all settings of a scope.
     pub fn delete_config(&self, scope: Scope<'_>) -> Result<(), Refusal> {
-        // Taking away what is not there is what was asked for.
+        // Deleting settings that do not exist counts as success.
         absent(self.transport.text("DELETE", &scope.path("/config"), None, Repeat::Harmless)).map(drop)
     }
 
@@ -40,7 +40,7 @@ impl Client {
     pub fn effective_config(&self, subject: &str) -> Result<Config, Refusal> {
         let path = Scope::Subject(subject).path("/config") + "?defaultToGlobal=true";
         match self.get(&path) {
-            // Not every registry knows the question.
+            // Not every registry supports `defaultToGlobal`.
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => {
                 let own = self.config(Scope::Subject(subject))?;
                 own.map_or_else(|| self.config(Scope::Global).map(Option::unwrap_or_default), Ok)

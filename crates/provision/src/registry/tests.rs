@@ -14,7 +14,7 @@ use schema::Format;
 use super::{Against, Client, ImportPlan, Imported, Listing, NewSchema, SchemaVersion, Scope, Settings};
 use crate::connection::{RegistryEndpoint, Timeouts};
 
-/// A registry that gives these answers, one for each request, and tells what it was asked.
+/// A mock registry that sends these responses in order, and a channel with the requests that it received.
 fn registry(answers: &[(u16, &str)]) -> (Client, Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -217,7 +217,7 @@ fn an_archive_has_the_aliases_of_its_subjects() {
         (200, r#"{"mode":"READWRITE"}"#),
         (200, listed),
         (200, "[]"),
-        // In whatever order the settings of both are asked for.
+        // The settings of both subjects are requested concurrently, in any order.
         (200, settings),
         (200, settings),
         (200, settings),

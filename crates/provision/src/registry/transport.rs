@@ -17,19 +17,19 @@ use super::Refusal;
 use crate::connection::{RegistryEndpoint, Timeouts};
 use crate::error::{Error, Reason};
 
-/// The largest answer that is read: a page of a thousand large schemas.
+/// The maximum size of a response, which must fit a page of a thousand large schemas.
 const ANSWER_LIMIT_BYTES: u64 = 256 * 1024 * 1024;
 
-/// How often a request is sent that failed for a reason that may pass.
+/// The maximum number of attempts for a request that fails transiently.
 const ATTEMPTS: u32 = 4;
 
-/// The pause before the second attempt; it doubles from there.
+/// The delay before the first retry. It doubles with each further retry.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The pause after "too many requests" where the registry does not name one.
+/// The delay after HTTP 429 without a `Retry-After` header.
 const UNSAID_PAUSE: Duration = Duration::from_secs(1);
 
-/// How many connections are kept for the next request: as many as there can be requests side by side.
+/// The size of the connection pool, which equals the maximum number of concurrent requests.
 const CONNECTIONS: usize = 64;
 
 /// The connections to a registry.
@@ -47,12 +47,12 @@ impl std::fmt::Debug for Transport {
     }
 }
 
-/// Whether a request may be sent again when it is not known what came of it.
+/// Whether a request may be retried when its outcome is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Repeat {
-    /// Twice is as good as once.
+    /// Sending the request twice has the same effect as sending it once.
     Harmless,
-    /// The second time would say something else.
+    /// A repeated request would get a different response.
     Never,
 }
 
@@ -77,7 +77,8 @@ impl Transport {
                 // A redirected request would lose its credentials, and a write would become a read.
                 .max_redirects(0)
                 .timeout_connect(Some(request))
-                // A registry answers a write after its own cluster has: right after a start that takes seconds.
+                // A registry responds to a write only after Kafka has acknowledged it, which takes seconds right after
+                // startup.
                 .timeout_recv_response(Some(call))
                 .timeout_global(Some(call))
                 .max_idle_connections(CONNECTIONS)
@@ -114,8 +115,8 @@ impl Transport {
         })
     }
 
-    /// The answer as it came. Failures that may pass are tried again with growing pauses, and a registry that names the
-    /// pause itself is asked for as long as there is time.
+    /// Returns the response body. Transient failures are retried with exponential backoff. Retries that the registry
+    /// requests with a delay continue until the timeout.
     pub(super) fn text(
         &self,
         method: &str,
@@ -139,7 +140,7 @@ impl Transport {
         }
     }
 
-    /// One answer, with the pause that the registry asks for.
+    /// Sends a request once. Also returns the retry delay that the registry requests, if any.
     fn once(&self, method: &str, path: &str, body: Option<&str>) -> (Result<String, Refusal>, Option<Duration>) {
         let prepared =
             self.http.agent().and_then(|agent| Ok((agent, self.http.request(self.authorization.as_deref())?)));
@@ -179,7 +180,7 @@ impl Transport {
     }
 }
 
-/// When to ask again, from a registry that allows only so many requests a second.
+/// The retry delay that a rate-limiting or unavailable registry requests.
 fn named_pause(answer: &Response<ureq::Body>) -> Option<Duration> {
     let said = answer.headers().get("retry-after").and_then(|value| value.to_str().ok()?.trim().parse().ok());
     let is_busy = matches!(answer.status().as_u16(), 429 | 503);
@@ -190,9 +191,9 @@ fn named_pause(answer: &Response<ureq::Body>) -> Option<Duration> {
 fn may_pass(refusal: &Refusal, repeat: Repeat) -> bool {
     let reason = if let Reason::Proxy { cause, .. } = &refusal.reason { &**cause } else { &refusal.reason };
     match (refusal.status, reason) {
-        // A full time limit has passed already.
+        // The whole timeout has already been used.
         (0, Reason::Timeout) => false,
-        // What came of it is not known.
+        // The outcome is unknown.
         (0, Reason::Closed) | (500 | 502 | 504, _) => repeat == Repeat::Harmless,
         // Nothing was sent.
         (0, reason) => *reason == Reason::Refused,
@@ -230,12 +231,12 @@ fn refusal(status: u16, text: &str) -> Refusal {
     Refusal { status, code: failure.error_code, message: failure.message, reason }
 }
 
-/// Whether an answer is one of a proxy or a portal.
+/// Whether a response is an HTML page, as a proxy or a login portal sends it.
 fn is_page(text: &str) -> bool {
     text.trim_start().starts_with('<')
 }
 
-/// The beginning of an answer that is none of a registry's, as a phrase.
+/// An excerpt of a response that is not a registry's, for an error message.
 fn start(text: &str) -> String {
     const LONGEST: usize = 120;
     if is_page(text) {
@@ -264,9 +265,9 @@ fn unanswered(error: &ureq::Error) -> Refusal {
             ErrorKind::ConnectionRefused => Reason::Refused,
             ErrorKind::TimedOut | ErrorKind::WouldBlock => Reason::Timeout,
             ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted | ErrorKind::UnexpectedEof => Reason::Closed,
-            // A failed handshake, in the words of the TLS library.
+            // A failed TLS handshake, with the message of the TLS library.
             ErrorKind::InvalidData => Reason::Tls(error.to_string()),
-            // The standard library has no kind for an error of the resolver.
+            // The standard library has no `ErrorKind` for DNS failures.
             _ if error.to_string().contains("failed to lookup address") => Reason::UnknownHost,
             _ => Reason::Other(error.to_string()),
         },

@@ -207,7 +207,7 @@ fn nullable<'de, T: Default + Deserialize<'de>, D: serde::Deserializer<'de>>(des
     Option::deserialize(deserializer).map(Option::unwrap_or_default)
 }
 
-/// A word that is not known here is nothing.
+/// Deserializes an unknown value as `None`.
 fn lenient<'de, T: serde::de::DeserializeOwned, D: serde::Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Option<T>, D::Error> {

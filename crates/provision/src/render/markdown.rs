@@ -10,13 +10,13 @@ pub use self::findings::Findings;
 use super::{Paint, line, write_step};
 use crate::plan::{Change, Notice, Plan, Problem, Step};
 
-/// The most bytes of a comment, less a reserve for the headings and counts of the last section.
+/// The maximum size of a comment, less a reserve for the headings and counts of the last section.
 const COMMENT_BYTES: usize = 64_000;
-/// The most bytes of the risks, and of the problems.
+/// The maximum size of the risks section, and of the problems section.
 const WARNING_BYTES: usize = 16_000;
-/// The most bytes of each list of affected parties, and of the notices.
+/// The maximum size of each list of affected parties, and of the notices.
 const CONTEXT_BYTES: usize = 5_000;
-/// The most characters of one message.
+/// The maximum number of characters of one message.
 const MESSAGE_CHARACTERS: usize = 700;
 
 /// What a comment shows beside the plan.
@@ -24,9 +24,9 @@ const MESSAGE_CHARACTERS: usize = 700;
 pub struct Review<'a> {
     /// The name of the topology.
     pub manifest: &'a str,
-    /// The affected services of the manifest: phrases.
+    /// A description of each affected service of the manifest.
     pub affected: &'a [String],
-    /// The cost estimate: a sentence.
+    /// The cost estimate, as a sentence.
     pub cost: Option<&'a str>,
 }
 
@@ -36,7 +36,8 @@ impl Plan {
         self.to_markdown_with(review, &[], None)
     }
 
-    /// Like [`Plan::to_markdown`], with a phrase for each affected principal, and with the findings about the manifest.
+    /// Like [`Plan::to_markdown`], with a description of each affected principal, and with the findings about the
+    /// manifest.
     pub fn to_markdown_with(
         &self,
         review: Review<'_>,
@@ -46,7 +47,7 @@ impl Plan {
         let mut text = self.header(review);
         list(&mut text, "Risks and irreversible steps", self.steps.iter().flat_map(risks).collect(), WARNING_BYTES);
         list(&mut text, "Problems", self.problems.iter().map(problem).collect(), WARNING_BYTES);
-        // The topics of other teams are no part of the change under review.
+        // The topics of other teams are not part of the change under review.
         let notices = self.notices.iter().filter(|notice| !matches!(notice, Notice::TopicsNotInManifest { .. }));
         let (others, notices): (Vec<_>, Vec<_>) =
             notices.partition(|notice| matches!(notice, Notice::DeclaredByOther { .. }));
@@ -149,7 +150,7 @@ fn count_omitted(text: &mut String, omitted: usize) {
     }
 }
 
-/// A message on one line, in which only pairs of backticks keep a meaning.
+/// Escapes a message for Markdown and puts it on one line. Only pairs of backticks keep their meaning.
 fn escape(message: &str) -> String {
     let mut flat = message.split_whitespace().collect::<Vec<_>>().join(" ");
     if let Some((end, _)) = flat.char_indices().nth(MESSAGE_CHARACTERS) {

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-/// Adds ANSI colours if it was made with them.
+/// Adds ANSI colours to text, if colours are enabled.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Paint {
     color: bool,

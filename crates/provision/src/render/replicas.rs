@@ -34,7 +34,7 @@ fn moved(partition: &ReassignedPartition) -> (i32, String) {
     (partition.partition, arrow(&ids(&partition.before), &ids(&partition.after)))
 }
 
-/// A line for each of the first partitions.
+/// Writes a line for each of the first partitions, and counts the rest.
 fn each<T>(text: &mut String, partitions: &[T], told: impl Fn(&T) -> (i32, String)) {
     for (partition, what) in partitions.iter().take(NAMES_SHOWN).map(told) {
         line(text, 4, format!("partition {partition}  {what}"));
@@ -66,7 +66,7 @@ fn reassigned(change: &Reassign) -> Vec<(&'static str, String)> {
     shown
 }
 
-/// What brokers send and receive, in bytes.
+/// The number of bytes that each broker sends and receives.
 #[derive(Default)]
 struct Load {
     sent: BTreeMap<i32, u64>,
@@ -86,7 +86,7 @@ impl Load {
         load
     }
 
-    /// The most that one broker has to send or to receive.
+    /// The largest number of bytes that one broker sends or receives.
     fn busiest(&self) -> u64 {
         self.sent.values().chain(self.received.values()).copied().max().unwrap_or_default()
     }

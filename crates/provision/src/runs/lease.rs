@@ -18,37 +18,37 @@ use serde::{Deserialize, Serialize};
 use super::stored::Book;
 use super::{Invocation, RunId, process};
 
-/// How far the clocks of two machines may be apart before a lease of one is taken for a dead one's by the other.
+/// The tolerated clock skew between machines, before a lease is judged expired by its timestamp.
 const SKEW: Duration = Duration::from_mins(5);
 
-/// The wish to change a cluster, and the right if nobody was there before.
+/// A request to change a cluster. It grants the lease once no earlier request is alive.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Lease {
-    /// Where the wish was written first, unless this is the first time.
+    /// The offset of the original request; `None` in the original request itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     ticket: Option<i64>,
     #[serde(flatten)]
     pub(crate) errand: Invocation,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     process: Option<String>,
-    /// For how long it holds without being renewed, in milliseconds.
+    /// How long the lease lasts without renewal, in milliseconds.
     lasts: u64,
 }
 
-/// Where a record is in the topic, and when it was written, in milliseconds since 1970.
+/// The offset of a record, and its timestamp in epoch milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
     pub(crate) offset: i64,
     pub(crate) time: i64,
 }
 
-/// A run that was there before.
+/// A run that requested the lease earlier.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Rival {
     pub(crate) run: RunId,
     pub(crate) errand: Invocation,
     pub(crate) lasts: Duration,
-    /// Where its lease was renewed last.
+    /// The offset of its last renewal.
     pub(crate) offset: i64,
 }
 
@@ -58,7 +58,7 @@ impl Lease {
         Self { ticket: None, errand, process: process::own(), lasts }
     }
 
-    /// The same lease, which was first written there.
+    /// A renewal of this lease, whose original request is at offset `ticket`.
     pub(crate) fn renewed(&self, ticket: i64) -> Self {
         Self { ticket: Some(ticket), ..self.clone() }
     }
@@ -67,7 +67,7 @@ impl Lease {
         Duration::from_millis(self.lasts)
     }
 
-    /// Whether it still holds at a moment, if the clocks agree.
+    /// Whether the lease is still valid at `now`, assuming synchronized clocks.
     pub(super) fn is_alive(&self, place: Place, now: i64) -> bool {
         !self.is_over(place, now, Duration::ZERO)
     }
@@ -78,7 +78,7 @@ impl Lease {
     }
 }
 
-/// The runs that were there before this one and may be alive; `None` where the book does not reach to its own lease.
+/// The earlier runs that may be alive; `None` if the log has not been read up to this run's own request.
 pub(crate) fn rivals(book: &Book, own: &RunId) -> Option<Vec<Rival>> {
     let (_, Place { time: now, .. }) = book.leases().get(own)?;
     let alive = earlier(book, own).filter(|(_, lease, place)| !lease.is_over(*place, *now, SKEW));
@@ -91,7 +91,7 @@ pub(crate) fn rivals(book: &Book, own: &RunId) -> Option<Vec<Rival>> {
     Some(alive.map(rival).collect())
 }
 
-/// The leases that were there before that of this run.
+/// The leases that were requested before the lease of this run.
 pub(crate) fn earlier<'b>(book: &'b Book, own: &RunId) -> impl Iterator<Item = (&'b RunId, &'b Lease, Place)> {
     let ticket = |lease: &Lease, place: Place| lease.ticket.unwrap_or(place.offset);
     let own = book.leases().get(own).map(|(lease, place)| ticket(lease, *place));

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "outcome", rename_all = "snake_case")]
 pub enum Outcome {
-    /// It is done, or was done already.
+    /// The step was executed, or its change was already in place.
     Done {
         /// Additional information, such as the id that a schema got.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -14,14 +14,14 @@ pub enum Outcome {
     },
     /// The step was rejected, or its outcome is unknown.
     Failed {
-        /// Why: a phrase.
+        /// The reason.
         why: String,
-        /// What to do: an imperative sentence.
+        /// What to do, as an imperative sentence.
         help: String,
     },
     /// The step was not attempted.
     NotAttempted {
-        /// Why: a phrase.
+        /// The reason.
         why: String,
     },
 }

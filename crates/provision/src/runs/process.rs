@@ -2,12 +2,12 @@
 //!
 //! A process id alone is not enough: it may have been reused, in another container or after a reboot.
 
-/// This process, by a name that no other has had; `None` where the system does not tell.
+/// A unique identity of this process; `None` if the operating system does not provide its parts.
 pub(super) fn own() -> Option<String> {
     Some(format!("{}:{}:{}", place()?, std::process::id(), start(std::process::id())?))
 }
 
-/// Whether this is a process of this machine that has ended. Of others nothing is known.
+/// Whether the identity belongs to a process of this machine that has exited. Always `false` for other machines.
 pub(super) fn is_gone(process: &str) -> bool {
     let Some((there, start_then)) = process.rsplit_once(':') else { return false };
     let Some((there, id)) = there.rsplit_once(':') else { return false };
@@ -15,7 +15,7 @@ pub(super) fn is_gone(process: &str) -> bool {
     place().is_some_and(|here| here == there) && start(id).is_none_or(|start| start != start_then)
 }
 
-/// The start of the machine, what its processes are numbered in, and the user: those of others may be hidden.
+/// The boot id, the PID namespace and the user. The user is included because processes of other users may be hidden.
 fn place() -> Option<String> {
     let host = host::current();
     Some(format!("{}:{}:{}", host.boot_id().ok()?, host.pid_namespace()?, host.user(std::process::id())?))

@@ -14,16 +14,16 @@ use super::lease::{Lease, Place};
 use super::{Fate, Invocation, Outcome, Owner, Run, RunId, RunState, RunStep, Runs, Unreadable};
 use crate::plan::Change;
 
-/// The version of the stored form. It grows when a reader of the old form would misunderstand the new one.
+/// The version of the stored format. It is incremented when an older reader would misinterpret a record.
 ///
-/// It is not called `format_version`: earlier releases take that for the version of a claim.
+/// It is not called `format_version`, which earlier releases would read as the version of an ownership record.
 const RUN_FORMAT: u32 = 1;
 
-/// How many runs a cluster remembers of all manifests, and how many steps of them.
+/// The maximum number of retained runs across all manifests, and of their steps.
 const KEPT_RUNS: usize = 50;
 const KEPT_STEPS: usize = 20_000;
 
-/// What a record is about. Its stored form never changes.
+/// The key of a run record. Its serialized form must never change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Key {
@@ -31,18 +31,18 @@ pub(crate) enum Key {
     Run(RunId, u32),
     /// The end of a run.
     RunEnd(RunId),
-    /// Who may change the cluster.
+    /// The lease request of a run.
     Lease(RunId),
 }
 
-/// What is written down of a run. Steps are named by their place in the plan.
+/// An entry of a run. Steps are identified by their index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "entry", rename_all = "snake_case")]
 pub(crate) enum Entry {
     Began {
         #[serde(flatten)]
         errand: Invocation,
-        /// In milliseconds since 1970.
+        /// The start time, in epoch milliseconds.
         at: i64,
         #[serde(default, deserialize_with = "crate::connection::stored_url")]
         registry: Option<String>,
@@ -52,11 +52,11 @@ pub(crate) enum Entry {
     Planned { steps: Vec<PlannedStep> },
     /// Steps that are about to be sent.
     Sent { steps: Vec<usize> },
-    /// What came of steps.
+    /// The outcomes of steps.
     Answered { outcomes: Vec<(usize, Outcome)> },
 }
 
-/// A step before anything has become of it.
+/// A step as it is recorded before it runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PlannedStep {
     pub(crate) id: String,
@@ -67,7 +67,7 @@ pub(crate) struct PlannedStep {
     pub(crate) owner: Option<Owner>,
 }
 
-/// That a run has ended, or was found to.
+/// The end of a run, written by the run itself or by the run that found it interrupted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct End {
     pub(crate) at: i64,
@@ -83,7 +83,7 @@ struct Stored<T> {
     content: T,
 }
 
-/// A record of the topic.
+/// A record of the ownership topic, with its position.
 #[derive(Clone, Debug)]
 pub(crate) struct Kept {
     pub(crate) key: Bytes,
@@ -91,7 +91,7 @@ pub(crate) struct Kept {
     pub(crate) place: Place,
 }
 
-/// Everything that a cluster has written down of runs, not yet read.
+/// The run records and leases of a cluster. Runs are parsed on demand.
 #[derive(Debug, Default)]
 pub(crate) struct Book {
     runs: BTreeMap<RunId, Pieces>,
@@ -101,12 +101,12 @@ pub(crate) struct Book {
 
 #[derive(Debug, Default)]
 struct Pieces {
-    /// By number, each with its place in the topic.
+    /// The value and the offset of each entry, by entry number.
     entries: BTreeMap<u32, (Bytes, i64)>,
     end: Option<Bytes>,
 }
 
-/// Why something cannot be read.
+/// Why a run record cannot be read.
 enum Damage {
     Later,
     Broken,
@@ -152,7 +152,7 @@ impl Book {
         book
     }
 
-    /// Who may change the cluster, or wants to.
+    /// The lease requests, including that of the current holder.
     pub(crate) fn leases(&self) -> &BTreeMap<RunId, (Lease, Place)> {
         &self.leases
     }
@@ -189,7 +189,7 @@ impl Book {
         runs
     }
 
-    /// The runs of a manifest that have not come to their end.
+    /// The runs of a manifest that have no end record.
     pub(crate) fn unfinished(&self, manifest: &str) -> Vec<Run> {
         let open = self.runs.iter().filter(|(_, pieces)| pieces.end.is_none());
         // Unreadable runs are skipped here; the full run history reports them.
@@ -197,7 +197,7 @@ impl Book {
         runs.filter(|run| run.errand.manifest == manifest).collect()
     }
 
-    /// The keys of old runs, which the cluster forgets.
+    /// The keys of old runs, which are to be deleted.
     pub(crate) fn outdated(&self) -> Vec<Key> {
         let mut ended: Vec<(&RunId, &Pieces)> =
             self.runs.iter().filter(|(run, pieces)| pieces.end.is_some() && !self.leases.contains_key(run)).collect();
@@ -210,7 +210,7 @@ impl Book {
         let old = ended.into_iter().enumerate().skip_while(is_kept);
         old.flat_map(|(_, (run, pieces))| {
             let entries = pieces.entries.keys().map(|number| Key::Run(run.clone(), *number));
-            // How it began goes last, so that what is left of a run can still be told.
+            // The first entry is deleted after the other entries, so that a partly deleted run can still be read.
             entries.rev().chain([Key::RunEnd(run.clone())])
         })
         .collect()
@@ -250,7 +250,7 @@ impl Book {
 }
 
 impl Pieces {
-    /// How many steps it has, about: those that cannot be told count for nothing.
+    /// The number of steps of the run; 0 if its first entry cannot be read.
     fn steps(&self) -> usize {
         let first = self.entries.get(&0).and_then(|(value, _)| read::<Entry>(value).ok());
         if let Some(Entry::Began { steps, .. }) = first { steps } else { 0 }

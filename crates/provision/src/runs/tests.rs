@@ -66,10 +66,10 @@ fn whoever_wrote_first_and_is_not_silent_comes_first() {
     let (first, second) = (at('a', &lease, 1, 0), at('b', &lease, 2, MINUTE));
     assert_eq!(before(vec![first.clone(), second.clone()], 'a'), Some(vec![]));
     assert_eq!(before(vec![first.clone(), second.clone()], 'b'), Some(vec![id('a')]));
-    // Renewing it does not cost its place.
+    // A renewal keeps the position in the queue.
     let renewed = at('a', &lease.renewed(1), 3, MINUTE);
     assert_eq!(before(vec![renewed, second.clone()], 'b'), Some(vec![id('a')]));
-    // Clocks may differ, but not by hours.
+    // Some clock skew is tolerated, but not an hour.
     assert_eq!(before(vec![first, at('b', &lease, 2, 60 * MINUTE)], 'b'), Some(vec![]));
     assert_eq!(before(vec![second], 'c'), None, "it has not read up to its own");
 }

@@ -21,16 +21,16 @@ const METADATA_VERSION: i16 = 8;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Operations(i32);
 
-/// What this principal may do.
+/// The operations that this principal may perform.
 #[derive(Debug)]
 pub(crate) struct Authorized {
     pub(crate) cluster: Operations,
-    /// For each topic, also whether it is known to exist.
+    /// The operations on each topic, and whether the topic is known to exist.
     pub(crate) topics: BTreeMap<String, (Operations, bool)>,
 }
 
 impl Operations {
-    /// `None` if the broker has not reported them.
+    /// Whether the operation is allowed; `None` if the broker has not reported the operations.
     pub(crate) fn allow(self, operation: Operation) -> Option<bool> {
         (self.0 != i32::MIN).then(|| self.0 >> number(&OPERATIONS, operation) & 1 == 1)
     }
@@ -41,7 +41,7 @@ impl Cluster {
     pub(crate) async fn authorized(&self, topics: &[&str]) -> Result<Authorized, Error> {
         let request = |buffer: &mut BytesMut| {
             names(topics, buffer)?;
-            // No topic is created; the operations of the cluster and of the topics are included.
+            // The flags: do not auto-create topics, include the cluster's operations, include the topics' operations.
             buffer.extend_from_slice(&[0, 1, 1]);
             Ok(())
         };

@@ -23,7 +23,8 @@ pub(super) fn has_numeric_id(acl: &ObservedRight) -> bool {
     acl.principal.strip_prefix("User:").is_some_and(|id| !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-/// Both listings as one. A numeric principal is replaced by its resource ID unless `is_named` says that the caller refers to it.
+/// Merges both listings. A numeric principal is replaced by its resource ID unless `is_named` says that the caller
+/// refers to it.
 pub(super) fn merged(
     unfiltered: Vec<ObservedRight>,
     by_resource_id: Vec<ObservedRight>,

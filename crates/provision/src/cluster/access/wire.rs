@@ -14,7 +14,7 @@ mod tests;
 
 pub(super) const VERSION: i16 = 1;
 
-/// Kafka's numbers.
+/// Kafka's codes for permission types, pattern types, resource types and operations.
 const ANY: i8 = 1;
 const DENY: i8 = 2;
 const ALLOW: i8 = 3;
@@ -44,9 +44,9 @@ pub(super) const OPERATIONS: [(Operation, i8); 14] = [
     (Operation::TwoPhaseCommit, 15),
 ];
 
-/// What became of a change.
+/// The result of one ACL change.
 pub(super) type Outcome = Result<(), KrafkaError>;
-/// Reads what became of each change of an answer.
+/// Decodes the result of each change from a response.
 pub(super) type ReadOutcomes = fn(&mut Bytes) -> Result<Vec<Outcome>, KrafkaError>;
 
 /// The DescribeAcls request for all ACLs.
@@ -56,7 +56,7 @@ pub(super) fn about_all() -> Vec<u8> {
     vec![any, 0xff, 0xff, any, 0xff, 0xff, 0xff, 0xff, any, any]
 }
 
-/// The question for exactly this right.
+/// The DescribeAcls request for exactly this ACL.
 pub(super) fn about(right: &ObservedRight) -> Result<Vec<u8>, KrafkaError> {
     let mut question = Vec::new();
     put(right, &mut question)?;
@@ -115,7 +115,7 @@ pub(super) fn revoked(answer: &mut Bytes) -> Result<Vec<Outcome>, KrafkaError> {
         let whole = outcome(answer)?;
         let each = list(answer, |answer| {
             let one = outcome(answer)?;
-            // Which right it was: the question says so too.
+            // Skips the fields of the deleted ACL, which the request already has.
             let (_, _, _) = (i8::decode(answer)?, text(answer)?, i8::decode(answer)?);
             let (_, _, _, _) = (text(answer)?, text(answer)?, i8::decode(answer)?, i8::decode(answer)?);
             Ok(one)
@@ -138,7 +138,7 @@ pub(super) fn list<T>(
     read: impl Fn(&mut Bytes) -> Result<T, KrafkaError>,
 ) -> Result<Vec<T>, KrafkaError> {
     let count = i32::decode(answer)?;
-    // An item has at least two bytes, so a count that lies ends with the answer.
+    // Each item consumes at least two bytes, so a wrong count fails at the end of the response.
     (0..count).map(|_| read(answer)).collect()
 }
 

@@ -18,7 +18,7 @@ use crate::runs::stored::{Book, Kept, Key};
 pub(super) struct Ledger {
     claims: BTreeMap<Claimed, Claim>,
     damaged: BTreeSet<Claimed>,
-    /// The keys of records that a later release has written.
+    /// The keys of records that a newer release has written.
     later: BTreeSet<Vec<u8>>,
     external: BTreeMap<Vec<u8>, ExternalUse>,
     runs: BTreeMap<Key, Kept>,
@@ -54,7 +54,7 @@ impl Ledger {
         }
     }
 
-    /// The claims, with the unfinished runs of a manifest.
+    /// The ownership records, with the unfinished runs of a manifest.
     pub(super) fn into_claims(self, manifest: &str) -> Claims {
         let book = Book::new(self.runs.into_values(), now());
         let runs =
@@ -69,7 +69,7 @@ impl Ledger {
     fn add_run(&mut self, key: Key, written: &[u8], record: &ConsumerRecord) {
         let Some(value) = &record.value else { return drop(self.runs.remove(&key)) };
         if let Key::RunEnd(ended) = &key {
-            // The first entry orders the runs.
+            // The first entry stays, because its offset orders the runs.
             self.runs.retain(|key, _| !matches!(key, Key::Run(run, 1..) if run == ended));
         }
         let place = Place { offset: record.offset, time: record.timestamp };

@@ -49,7 +49,7 @@ pub(super) fn run(client: &TcpStream, mut stream: SslStream<Wire>) -> Result<(),
     })
 }
 
-/// An error of OpenSSL, with an alert in the words of rustls, on which the help depends.
+/// Converts an OpenSSL error. Alerts are worded as rustls words them, because the help text matches on that wording.
 pub(super) fn reason(error: &ssl::Error) -> Reason {
     match error.ssl_error().and_then(|stack| stack.errors().first()?.reason()) {
         Some(cause) => Reason::Tls(match cause.split_once(" alert ") {

@@ -41,7 +41,7 @@ fn array<const N: usize>(client: &mut TcpStream) -> io::Result<[u8; N]> {
     client.read_exact(&mut bytes).map(|()| bytes)
 }
 
-/// Reads a length and as many bytes.
+/// Reads a byte string with a one-byte length prefix.
 fn prefixed(client: &mut TcpStream) -> io::Result<Vec<u8>> {
     let [length] = array(client)?;
     let mut bytes = vec![0; length.into()];

@@ -19,7 +19,7 @@ pub struct SetUser {
     /// The source of the new password for all mechanisms. If absent, the password is unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<PasswordSource>,
-    /// The revision of that password, as the manifest declares it.
+    /// The revision of the password, as the manifest declares it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u32>,
 }
@@ -53,7 +53,7 @@ impl SetUser {
         self.credentials.is_empty()
     }
 
-    /// The ways to log in that end.
+    /// The mechanisms whose credentials are removed.
     pub(crate) fn lost(&self) -> impl Iterator<Item = ScramMechanism> {
         self.earlier.keys().copied().filter(|known| !self.credentials.contains_key(known))
     }

@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 
 use super::{Part, below};
 
-/// What a field's or a type's own text says already.
+/// The attributes that the description of a field or a type already includes.
 const STRUCTURE: [&str; 13] = [
     "type",
     "name",
@@ -28,7 +28,7 @@ pub(super) fn parts(text: &str) -> Vec<Part> {
     found
 }
 
-/// A named type is written out once and referred to by name afterwards, so this ends on recursive schemas too.
+/// A named type is defined once and referenced by name afterwards, so this terminates on recursive schemas.
 fn collect(path: &str, schema: &Value, found: &mut Vec<Part>) {
     match schema {
         Value::Array(branches) => {
@@ -72,7 +72,7 @@ fn attributes(path: &str, object: &Map<String, Value>, found: &mut Vec<Part>) {
     found.extend(own.map(|(key, value)| Part::new(below(path, key), value.to_string())));
 }
 
-/// A type in a few words.
+/// A short description of a type.
 pub(super) fn type_text(schema: &Value) -> String {
     match schema {
         Value::String(name) => name.clone(),

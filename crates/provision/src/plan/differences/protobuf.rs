@@ -22,7 +22,7 @@ pub(super) fn parts(text: &str) -> Vec<Part> {
     found
 }
 
-/// A field, an enum's value or an option by its name, and anything else by its own words.
+/// Fields, enum values and options are identified by name, and any other statement by its whole text.
 fn part(path: &str, statement: &str) -> Option<Part> {
     if statement.is_empty() || statement.starts_with(['}', ']']) {
         return None;

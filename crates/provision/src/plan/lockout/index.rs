@@ -6,7 +6,7 @@ use topology::access::{Pattern, Resource, Right};
 
 use crate::observed::ObservedRight;
 
-/// The resource name and the host that match all.
+/// The wildcard for resource names and hosts.
 const WILDCARD: &str = "*";
 
 /// ACLs by their resource pattern.
@@ -40,7 +40,7 @@ impl<'a> AclIndex<'a> {
         !self.matching(target).is_empty()
     }
 
-    /// Whether the ACLs let a client do `target`; `None` if no ACL covers the resource.
+    /// Whether the ACLs allow a client the operation `target`; `None` if no ACL covers the resource.
     pub(super) fn allows(&self, client: Client<'_>, target: &Right) -> Option<bool> {
         let matching = self.matching(target);
         let applies =
@@ -51,7 +51,7 @@ impl<'a> AclIndex<'a> {
         (!matching.is_empty()).then_some(is_allowed && !is_denied)
     }
 
-    /// The same for a principal whose address is not known.
+    /// Like [`Self::allows`], for a principal whose address is unknown.
     pub(super) fn allows_from_some_host(&self, principal: &str, target: &Right) -> Option<bool> {
         let allowed = |acl: &ObservedRight| self.allows(Client { principal, host: &acl.host }, target) == Some(true);
         let matching = self.matching(target);

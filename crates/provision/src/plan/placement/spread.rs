@@ -9,23 +9,23 @@ use std::collections::BTreeSet;
 use super::{Counts, Placer, count};
 use crate::observed::{PlacedPartition, Placement};
 
-/// A replica that would be better elsewhere.
+/// A replica to move to another broker.
 struct Move {
     partition: usize,
-    /// Where in the list of the partition's brokers it is.
+    /// The index of the replica in the partition's replica list.
     at: usize,
     to: i32,
 }
 
 impl<'a> Placer<'a> {
-    /// The same with these brokers only.
+    /// Like [`Placer::new`], but assigns replicas only to these brokers.
     pub(in crate::plan) fn of(placement: &'a Placement, brokers: &BTreeSet<i32>) -> Self {
         let mut placer = Self::new(placement);
         placer.brokers.retain(|id, _| brokers.contains(id));
         placer
     }
 
-    /// Lets every replica leave that is on none of these brokers. `None` if there are too few for that.
+    /// Moves all replicas off the brokers that are not selected; `None` if too few brokers are selected.
     pub(in crate::plan) fn gather(&mut self, partitions: &[PlacedPartition]) -> Option<Vec<Vec<i32>>> {
         let mut counts = count(partitions.iter().flat_map(|partition| &partition.replicas));
         let gather = |partition: &PlacedPartition| {
@@ -43,7 +43,7 @@ impl<'a> Placer<'a> {
         partitions.iter().map(gather).collect()
     }
 
-    /// Lets brokers have about as much of a topic as each other, and of all topics as far as that decides it.
+    /// Balances the replicas of a topic across brokers. The total load of a broker breaks ties.
     pub(in crate::plan) fn spread(&mut self, partitions: &[PlacedPartition], placed: &mut [Vec<i32>]) {
         let mut counts = count(placed.iter().flatten());
         while let Some(Move { partition, at, to }) = self.better(partitions, placed, &counts) {
@@ -70,12 +70,12 @@ impl<'a> Placer<'a> {
                 let is_free = !partitions[partition].is_reassigning() && !replicas.contains(&to);
                 (is_free && self.is_no_worse(replicas, from, to)).then_some(Move { partition, at, to })
             });
-            // Who leads stays, and what is small is copied soonest.
+            // Prefers to move followers and small replicas.
             movable.min_by_key(|found| (found.at == 0, partitions[found.partition].bytes, found.partition))
         })
     }
 
-    /// Whether a partition is on as many racks when a replica has moved.
+    /// Whether moving a replica keeps the partition on at least as many racks.
     fn is_no_worse(&self, replicas: &[i32], from: i32, to: i32) -> bool {
         self.brokers[&from].rack == self.brokers[&to].rack || self.in_rack(from, replicas) > self.in_rack(to, replicas)
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::observed::PlacedBroker;
 
-/// Numbers that look random and are the same in every run (Knuth's 64-bit congruential generator).
+/// A deterministic random number generator (Knuth's 64-bit linear congruential generator).
 struct Dice(u64);
 
 impl Dice {
@@ -14,7 +14,7 @@ impl Dice {
         usize::try_from(self.0 >> 33).unwrap() % limit
     }
 
-    /// Brokers of up to four racks.
+    /// A cluster with up to four racks.
     fn cluster(&mut self) -> Placement {
         let racks = self.below(4) + 1;
         let count = i32::try_from(self.below(9)).unwrap() + 1;
@@ -25,7 +25,7 @@ impl Dice {
         Placement { brokers: (1..=count).map(broker).collect(), ..Placement::default() }
     }
 
-    /// The partitions of a topic with so many replicas, led by their preferred leaders.
+    /// The partitions of a topic with this replication factor, led by their preferred leaders.
     fn topic(&mut self, brokers: usize, replicas: usize) -> Vec<PlacedPartition> {
         let count = self.below(12) + 1;
         let partition = |_| {
@@ -42,7 +42,7 @@ impl Dice {
     }
 }
 
-/// How many of these replicas each rack has that has brokers.
+/// The number of these replicas in each rack of the cluster.
 fn racks(cluster: &Placement, replicas: &[i32]) -> BTreeMap<String, usize> {
     let rack = |id: &i32| cluster.brokers[id].rack.clone().unwrap();
     let mut racks: BTreeMap<String, usize> = cluster.brokers.keys().map(|id| (rack(id), 0)).collect();
@@ -52,7 +52,7 @@ fn racks(cluster: &Placement, replicas: &[i32]) -> BTreeMap<String, usize> {
     racks
 }
 
-/// Whether to exchange `old` for any broker that the partition does not have would spread it better.
+/// Whether replacing `old` with another broker would spread the partition better across racks.
 fn could_be_spread_better(cluster: &Placement, replicas: &[i32], old: i32) -> bool {
     let racks = racks(cluster, replicas);
     let of = |id: &i32| racks[cluster.brokers[id].rack.as_ref().unwrap()];

@@ -5,7 +5,7 @@ use crate::observed::PlacedPartition;
 use crate::plan::stakes::Scope;
 use crate::plan::{CancelReassignment, MIN_IN_SYNC, Reassign, ReassignedPartition};
 
-/// Other clients notice a copy of this many bytes.
+/// The size from which copying replicas noticeably slows other clients.
 const LARGE_COPY_BYTES: u64 = 1_000_000_000;
 
 pub(in crate::plan) const UNTHROTTLED: &str =

@@ -20,7 +20,7 @@ pub(super) struct Values<'a> {
     pub(super) changed: &'a BTreeMap<String, Override>,
 }
 
-/// A phrase for each override that is removed, if that can delete records.
+/// Describes each removed override whose removal can delete records.
 pub(in crate::plan) fn lossy_resets(topic: &ObservedTopic, changed: &BTreeMap<String, Override>) -> Vec<String> {
     let values = Values { topic, changed };
     let reset = changed.iter().filter(|(_, value)| value.after.is_none());
@@ -72,7 +72,7 @@ fn risk(key: &str, values: &Values<'_>) -> Option<Risk> {
     })
 }
 
-/// Only a policy that the topic did not have deletes what was kept so far.
+/// Only a cleanup policy that the topic did not have before can delete records that were retained so far.
 fn policy(values: &Values<'_>) -> Option<Risk> {
     let is_new =
         |word| values.will(word) && !values.before("cleanup.policy").is_some_and(|old| words(old).contains(word));
@@ -93,14 +93,14 @@ fn policy(values: &Values<'_>) -> Option<Risk> {
     }
     let scope =
         if limits == ["retention.ms"] && !is_new("compact") { values.scope("retention.ms") } else { Scope::Any };
-    // The limits decide how much a new `delete` policy takes, so they are part of what was reviewed.
+    // The limits determine how much a new `delete` policy removes, so they are part of the reviewed cause.
     let limits = limits.iter().filter(|_| is_new("delete"));
     let limits = limits.map(|key| format!(", with `{key}` at {}", values.after(key).unwrap_or(UNKNOWN)));
     let cause = values.cause("cleanup.policy") + &limits.collect::<String>();
     (!texts.is_empty()).then(|| Risk::data_loss(cause, scope, texts.join(" ")))
 }
 
-/// Brokers ask for no more replicas in sync than a topic has.
+/// The risk of raising `min.insync.replicas`. Brokers cap the value at the replication factor.
 fn in_sync(values: &Values<'_>) -> Option<String> {
     let replicas = i64::from(values.topic.replication_factor);
     let needed = |value: Option<&str>| value?.trim().parse::<i64>().ok().map(|value| value.min(replicas));
@@ -111,7 +111,7 @@ fn in_sync(values: &Values<'_>) -> Option<String> {
 }
 
 impl Values<'_> {
-    /// The risks, setting by setting.
+    /// The risks of all changed configs.
     pub(super) fn risks(&self) -> Vec<Risk> {
         self.changed.keys().filter_map(|key| risk(key, self)).collect()
     }
@@ -129,12 +129,12 @@ impl Values<'_> {
         }
     }
 
-    /// The value in force before the step.
+    /// The effective value before the step.
     fn before(&self, key: &str) -> Option<&str> {
         self.topic.config.get(key).or_else(|| self.topic.defaults.get(key)).map(String::as_str)
     }
 
-    /// The value in force after it.
+    /// The effective value after the step.
     fn after(&self, key: &str) -> Option<&str> {
         match self.changed.get(key) {
             Some(value) => value.after.as_ref().or_else(|| self.topic.defaults.get(key)).map(String::as_str),
@@ -142,7 +142,7 @@ impl Values<'_> {
         }
     }
 
-    /// Whether the clean-up policy will have this word; Kafka's own default is `delete`.
+    /// Whether `cleanup.policy` includes this policy after the step. Kafka's own default is `delete`.
     fn will(&self, word: &str) -> bool {
         words(self.after("cleanup.policy").unwrap_or("delete")).contains(word)
     }

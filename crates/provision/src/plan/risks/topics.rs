@@ -11,7 +11,7 @@ use crate::observed::{ObservedRename, ObservedTopic};
 use crate::plan::stakes::Scope;
 use crate::plan::{CopyRecords, overrides};
 
-/// The cause that every deletion has.
+/// The cause of data loss that every topic deletion has.
 pub(in crate::plan) const TOPIC_DELETED: &str = "the topic is deleted";
 
 /// Settings that do not affect the copies of a rename as they affect an existing topic.
@@ -52,7 +52,7 @@ impl<'a> Assessor<'a> {
     }
 }
 
-/// Why a topic with these overrides deletes records that `old` retains: a phrase.
+/// Why a topic with these overrides would delete records that `old` retains.
 pub(in crate::plan) fn shorter_retention(old: &ObservedTopic, config: &BTreeMap<String, String>) -> Option<String> {
     setting_risks(old, config).into_iter().find_map(|risk| match risk.harm {
         Harm::DataLoss { cause, .. } => Some(cause),

@@ -7,7 +7,7 @@ use crate::claims::{Claim, ClaimLog, Claimant, Claimed, Claims, TopicReader, Top
 use crate::observed::ObservedTopic;
 use crate::plan::{Notice, Plan, plan_with_claims};
 
-/// What the manifest `shop`, which declares `orders`, is planned to do where `notes` is there too.
+/// The manifest `shop`, which declares `orders`, on a cluster that also has the topic `notes`.
 struct Case {
     owner: &'static str,
     protected: bool,

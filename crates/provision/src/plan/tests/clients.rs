@@ -15,7 +15,7 @@ fn quota(limits: &[(Usage, f64)]) -> Quota {
     Quota { clients: Clients([(Trait::User, Some("desk".to_owned()))].into()), limits }
 }
 
-/// A manifest with a user of this revision, and this quota.
+/// A manifest with one user at this password revision, and with these quotas.
 fn wanted(revision: Option<u32>, quotas: Vec<Quota>) -> Desired {
     let password = PasswordSource::Variable("DESK".to_owned());
     let user = DesiredUser { credentials: [(SHA_512, 4096)].into(), password, revision };
@@ -30,7 +30,7 @@ fn world(credentials: Credentials, quotas: Vec<Quota>) -> Observed {
     Observed { clients, access: Some(crate::observed::ObservedAccess::Told(Vec::new())), ..observed(&[]) }
 }
 
-/// What a cluster remembers of the user.
+/// The ownership record of the user.
 fn claims(manifest: &str, revision: Option<u32>) -> Claims {
     let applied = Some(Applied::User { credentials: [(SHA_512, 4096)].into(), revision });
     let claim = Claim { manifest: manifest.to_owned(), applied, ..Claim::default() };

@@ -9,7 +9,7 @@ use crate::observed::{ObservedAccess, ObservedRight};
 use crate::runs::Outcome;
 use crate::runs::{Fate, Invocation, Owner, Purpose, Run, RunState, RunStep};
 
-/// What a step makes of the world, as Kafka and a registry would.
+/// Applies a change to the modelled state, as Kafka and a registry would.
 fn carry_out(change: &Change, world: &mut Observed) {
     match change {
         Change::CreateTopic(CreateTopic { topic, partitions, replication_factor, config }) => {
@@ -85,7 +85,7 @@ fn carry_out(change: &Change, world: &mut Observed) {
     }
 }
 
-/// Numbers that look random and are the same in every run (Knuth's 64-bit congruential generator).
+/// A deterministic random number generator (Knuth's 64-bit linear congruential generator).
 struct Dice(u64);
 
 impl Dice {
@@ -196,7 +196,7 @@ impl Dice {
     }
 }
 
-/// The ACLs that no plan may change: those of other principals, and denials.
+/// The ACLs that no plan may change: those of other principals, and DENY ACLs.
 fn untouchable(world: &Observed) -> Vec<&ObservedRight> {
     let Some(ObservedAccess::Told(rights)) = &world.access else { return Vec::new() };
     rights.iter().filter(|right| right.is_denial || right.principal == "User:foreign").collect()
@@ -252,7 +252,7 @@ fn steps_are_in_the_order_in_which_they_may_run() {
 
 /// The state that `undo` can restore: replicas and configs of topics, compatibility levels of subjects, and ACLs.
 fn returnable(world: &Observed) -> (BTreeSet<String>, Vec<(&Subject, Level)>, BTreeSet<String>) {
-    // Kafka has its own spelling.
+    // Kafka normalizes the case of values.
     let topic = |(name, topic): (&String, &ObservedTopic)| {
         format!("{name} {} {:?}", topic.replication_factor, topic.config).to_lowercase()
     };
@@ -289,7 +289,7 @@ fn undoing_a_run_returns_what_was_there() {
 }
 
 impl Run {
-    /// One that has done all of a plan.
+    /// A run that has completed every step of a plan.
     fn of(plan: &Plan) -> Self {
         let errand =
             Invocation { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() };

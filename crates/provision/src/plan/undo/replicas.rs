@@ -12,7 +12,7 @@ use crate::desired::DesiredTopic;
 use crate::observed::{Observed, PlacedPartition};
 use crate::runs::RunStep;
 
-/// The steps of a run, where what a reassignment has done to the topic's settings is among these.
+/// The steps of a run, with each `min.insync.replicas` change of a reassignment moved into a config step.
 pub(super) fn with_settings_apart(steps: &[RunStep]) -> Vec<RunStep> {
     let mut steps = steps.to_vec();
     let mut apart = Vec::new();
@@ -25,7 +25,7 @@ pub(super) fn with_settings_apart(steps: &[RunStep]) -> Vec<RunStep> {
         apart.push(RunStep { id: step.id.replace("/replicas", "/config"), change, ..step.clone() });
     }
     for new in apart {
-        // A topic's settings change in one step.
+        // All config changes of a topic belong in one step.
         match (steps.iter_mut().find(|known| known.id == new.id).map(|known| &mut known.change), new.change.clone()) {
             (Some(Change::AlterConfig(known)), Change::AlterConfig(change)) => known.config.extend(change.config),
             _ => steps.push(new),
@@ -34,7 +34,7 @@ pub(super) fn with_settings_apart(steps: &[RunStep]) -> Vec<RunStep> {
     steps
 }
 
-/// What has become of partitions that a run has moved. `back` leads from there to where they were.
+/// Checks the partitions that a run has moved. `back` is the reassignment that reverts the move.
 pub(super) fn since(back: Reassign, observed: &Observed) -> Since {
     let Some(seen) = observed.placement.topics.get(&back.topic) else { return gone() };
     let mut partitions = Vec::new();
@@ -56,7 +56,7 @@ pub(super) fn since(back: Reassign, observed: &Observed) -> Since {
     Since::Same(Change::Replicas(ReplicaChange::Reassign(Reassign { partitions, ..back })))
 }
 
-/// Why a partition does not go back: a phrase.
+/// Why a partition cannot be moved back.
 fn in_the_way(moved: &ReassignedPartition, now: &PlacedPartition, observed: &Observed) -> Option<String> {
     let set = |brokers: &[i32]| brokers.iter().copied().collect::<BTreeSet<i32>>();
     if set(&now.replicas) != set(&moved.before) {
@@ -66,7 +66,7 @@ fn in_the_way(moved: &ReassignedPartition, now: &PlacedPartition, observed: &Obs
     Some(format!("broker {away}, which had replicas of it, is offline"))
 }
 
-/// Lets topics that get replicas back ask for no more of them in sync than they have until then.
+/// For topics that regain replicas, defers raising `min.insync.replicas` until the new replicas are in sync.
 pub(super) fn settle(steps: &mut Vec<Step>, observed: &Observed) {
     for at in 0..steps.len() {
         let Change::Replicas(ReplicaChange::Reassign(change)) = steps[at].change.clone() else { continue };

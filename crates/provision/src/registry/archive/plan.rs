@@ -44,11 +44,11 @@ impl Archive {
         plan
     }
 
-    /// The references of a version to what is neither here nor in `target`.
+    /// The conflicts for references of a version that exist neither in this archive nor in `target`.
     fn nowhere(&self, version: &SchemaVersion, target: &Self) -> Vec<String> {
         let is_somewhere = |subject: &str, number: i32| match u32::try_from(number) {
             Ok(number) => [self, target].iter().any(|archive| archive.version(subject, number).is_some()),
-            // The latest one.
+            // Version -1 means the latest version.
             Err(_) => [self, target]
                 .iter()
                 .any(|archive| archive.subjects.get(subject).is_some_and(|one| !one.versions.is_empty())),
@@ -90,8 +90,8 @@ impl Archive {
 }
 
 impl Settings {
-    /// What a request has to say so that these follow `others`, which is nothing where they are the same: what is not
-    /// named stays, and `null` takes away. Scopes that the archive says nothing about stay as they are.
+    /// The update that turns `others` into these settings; empty if they are equal. A request leaves omitted keys
+    /// unchanged, and `null` removes a key. A scope without settings in the archive is left unchanged.
     fn over(&self, others: &Self) -> Self {
         let mode = self.mode.clone().filter(|_| self.mode != others.mode);
         if self.config.is_empty() || self.config == others.config {
@@ -103,11 +103,11 @@ impl Settings {
     }
 }
 
-/// Which ids belong to which schemas already.
+/// The schema ids that are already assigned, in both directions.
 #[derive(Default)]
 struct Claims<'a> {
     by_id: BTreeMap<(&'a str, u32), (&'a SchemaVersion, Essence)>,
-    /// By context; with several ids a schema has the lowest.
+    /// Keyed by context and schema. If a schema has several ids, this holds the lowest.
     by_schema: BTreeMap<(&'a str, Essence), &'a SchemaVersion>,
 }
 
@@ -129,7 +129,7 @@ impl<'a> Claims<'a> {
         self.by_id.entry((context, version.id)).or_insert((version, essence));
     }
 
-    /// What keeps a version from getting its id.
+    /// The conflict that prevents a version from getting its id.
     fn against(&self, version: &SchemaVersion, essence: &Essence) -> Option<String> {
         let SchemaVersion { subject, version: number, id, .. } = version;
         let context = context(subject);
@@ -155,7 +155,7 @@ impl<'a> Claims<'a> {
     }
 }
 
-/// How a version differs from the one that is there under its number.
+/// How a version differs from the existing version with the same number.
 fn contradiction(
     (version, essence): (&SchemaVersion, &Essence),
     (there, known): (&SchemaVersion, &Essence),
@@ -169,11 +169,11 @@ fn contradiction(
     if known != essence {
         return Some("with another schema".to_owned());
     }
-    // Registries have no way back.
+    // Registries cannot undo a soft deletion.
     (there.deleted && !version.deleted).then(|| "but is soft-deleted, which cannot be undone".to_owned())
 }
 
-/// The subject that would get what is written to this one.
+/// The conflict if the target registry has the subject as an alias of another subject.
 fn elsewhere(name: &str, target: &Archive) -> Option<String> {
     let alias = target.subjects.get(name)?.settings.config.get("alias")?.as_str().filter(|alias| !alias.is_empty())?;
     (qualified(name, alias) != name).then(|| {
@@ -181,7 +181,7 @@ fn elsewhere(name: &str, target: &Archive) -> Option<String> {
     })
 }
 
-/// Puts versions into steps, each after what it needs.
+/// Orders versions into steps, each version after its references and its predecessor.
 fn steps(missing: &BTreeMap<(&str, u32), &SchemaVersion>) -> Vec<Vec<SchemaVersion>> {
     let keys: BTreeMap<(String, u32), (&str, u32)> =
         missing.keys().map(|key| ((key.0.to_owned(), key.1), *key)).collect();
@@ -199,7 +199,7 @@ fn steps(missing: &BTreeMap<(&str, u32), &SchemaVersion>) -> Vec<Vec<SchemaVersi
     let mut steps = Vec::new();
     while !waits.is_empty() {
         let free: Vec<_> = waits.iter().filter(|(_, needed)| needed.is_empty()).map(|(key, _)| *key).collect();
-        // A circle of references cannot be registered; the registry says so of whichever comes first.
+        // A reference cycle cannot be registered. The registry reports that for the first version that is sent.
         let free = if free.is_empty() { waits.keys().copied().take(1).collect() } else { free };
         for key in &free {
             waits.remove(key);

@@ -11,10 +11,10 @@ use serde_json::Value;
 use super::{Archive, SchemaVersion, qualified};
 use crate::registry::SchemaReference;
 
-/// How many texts one schema may lead to before its own bytes have to do.
+/// The maximum number of transitive references of a schema. Beyond it, the schema is compared byte by byte.
 const MAX_TEXTS: usize = 10_000;
 
-/// What is the same in the same schema.
+/// The properties by which a registry decides whether two versions are the same schema.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Essence {
     format: String,
@@ -25,7 +25,7 @@ pub(super) struct Essence {
 }
 
 impl Essence {
-    /// That of a version in `archive`, which has what it refers to, or `beside` has.
+    /// The identity of a version of `archive`. References are resolved in `archive`, and then in `fallback`.
     pub(super) fn of(version: &SchemaVersion, archive: &Archive, beside: &Archive) -> Self {
         let text = canonical(version, [archive, beside]).unwrap_or_else(|| version.schema.clone());
         Self {
@@ -36,7 +36,7 @@ impl Essence {
         }
     }
 
-    /// Whether metadata and rules alone tell them apart.
+    /// Whether the two differ only in their metadata or rules.
     pub(super) fn differs_in_contract_alone(&self, other: &Self) -> bool {
         let schema = |essence: &Self| Self { contract: [None, None], ..essence.clone() };
         self.contract != other.contract && schema(self) == schema(other)
@@ -59,7 +59,7 @@ struct Search<'a> {
 
 impl<'a> Search<'a> {
     fn follow(&mut self, version: &'a SchemaVersion) -> Option<()> {
-        // A stack of its own: what is read from files may refer to itself any number of times.
+        // Uses an explicit stack, because references that are read from files can be nested to any depth.
         let mut under_way = vec![(version, 0)];
         while let Some((version, next)) = under_way.last_mut() {
             let Some(reference) = version.references.get(*next) else {
@@ -99,12 +99,13 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Metadata or rules, if they say something, in one form: some registries answer with empty ones, and in any order.
+/// Metadata or rules as canonical JSON; `None` if empty. Some registries return empty objects, and order keys
+/// differently.
 fn said(value: Option<&Value>) -> Option<String> {
     value.and_then(ordered).map(|value| value.to_string())
 }
 
-/// The value with the members of objects in the order of their names, and without those that say nothing.
+/// Sorts the keys of objects, and removes null and empty values.
 fn ordered(value: &Value) -> Option<Value> {
     match value {
         Value::Null => None,

@@ -12,7 +12,7 @@ use super::{Archive, ImportPlan, Imported, Settings, Watch};
 use crate::error::Reason;
 use crate::registry::{Client, Config, Listing, NewSchema, Refusal, SchemaVersion, Scope};
 
-/// How many requests run at once.
+/// The number of concurrent requests.
 const SIDE_BY_SIDE: usize = 16;
 
 impl Client {
@@ -21,7 +21,7 @@ impl Client {
     pub fn archive(&self, prefix: &str) -> Result<Archive, Refusal> {
         let mut archive = Archive { global: self.settings(Scope::Global)?, ..Archive::default() };
         for mut version in self.every_version(prefix)? {
-            // Most have no versions of their own, so no listing has them.
+            // Most aliases have no versions of their own, so no subject listing includes them.
             for alias in std::mem::take(&mut version.aliases) {
                 archive.subjects.entry(alias).or_default();
             }
@@ -29,7 +29,7 @@ impl Client {
             subject.versions.insert(version.version, version);
         }
         let contexts = self.contexts()?;
-        // What holds above all contexts is kept as if it were one, and is in no listing.
+        // The settings above all contexts are stored as a pseudo-context, which no listing includes.
         let above = (!contexts.is_empty()).then(|| ".__GLOBAL".to_owned());
         for context in contexts.into_iter().filter(|context| context != ".").chain(above) {
             let name = format!(":{context}:");
@@ -50,14 +50,14 @@ impl Client {
     fn settings(&self, scope: Scope<'_>) -> Result<Settings, Refusal> {
         let config = self.config(scope)?.map(|config| fields(&config)).unwrap_or_default();
         let mode = match self.mode(scope) {
-            // Karapace knows the mode of the whole registry alone.
+            // Karapace supports only the global mode.
             Err(refusal) if refusal.is_unknown_request() => None,
             answer => answer?,
         };
         Ok(Settings { config, mode })
     }
 
-    /// Every version, in one listing where the registry has it.
+    /// Fetches every version, in one listing if the registry supports that.
     fn every_version(&self, prefix: &str) -> Result<Vec<SchemaVersion>, Refusal> {
         let listing = Listing { prefix: Some(prefix), deleted: true, aliases: true, latest_only: false };
         match self.schemas(listing) {
@@ -93,7 +93,7 @@ impl Client {
         let opened =
             until_refused(&names, |name| self.set_mode(Scope::Subject(name), Mode::Import.as_str(), true)).map(drop);
         let written = opened.and_then(|()| self.write(plan, watch));
-        // Each of them, whatever becomes of the others.
+        // Restores the mode of every subject, even if some of these requests fail.
         let closed = until_refused(&before, |(name, mode)| Ok(self.put_back(name, mode.as_deref())))?;
         let left: Vec<_> =
             closed.into_iter().filter_map(|((name, _), closed)| Some((name.as_str(), closed.err()?))).collect();
@@ -137,7 +137,7 @@ impl Client {
         }
     }
 
-    /// Modes come last: one that is read-only would keep the configurations of narrower scopes from being written.
+    /// Writes modes last, because a read-only mode would block the configs of narrower scopes.
     fn put_settings(&self, settings: &BTreeMap<String, Settings>) -> Result<(), Refusal> {
         for (name, settings) in settings.iter().filter(|(_, settings)| !settings.config.is_empty()) {
             self.set_config(scope(name), settings.config.clone())?;
@@ -149,7 +149,7 @@ impl Client {
     }
 }
 
-/// A scope by the name that it has in a plan.
+/// The scope for a key of [`ImportPlan::settings`].
 fn scope(name: &str) -> Scope<'_> {
     if name.is_empty() { Scope::Global } else { Scope::Subject(name) }
 }
@@ -165,7 +165,7 @@ fn left_in_import(left: &[(&str, Refusal)]) -> String {
 }
 
 impl Refusal {
-    /// The same, and `more` to say about it.
+    /// Appends `more` to the message.
     fn with(self, more: &str) -> Self {
         let reason = match self.reason {
             Reason::Tls(text) => Reason::Tls(text + more),
@@ -178,7 +178,7 @@ impl Refusal {
     }
 }
 
-/// The fields of a configuration as a request takes them: the level has another name there.
+/// The fields of a config as an update request takes them, where `compatibilityLevel` is called `compatibility`.
 fn fields(config: &Config) -> Map<String, Value> {
     let mut fields = match serde_json::to_value(config) {
         Ok(Value::Object(fields)) => fields,
@@ -203,8 +203,8 @@ fn imported(version: &SchemaVersion) -> NewSchema {
     }
 }
 
-/// Asks for each input on a few threads; the answers in the order of the inputs, or the first refusal, after which
-/// nothing more is asked. [`Client::side_by_side`] is for the runtime of `plan` and `apply`, where every answer counts.
+/// Runs a request for each input on a few threads. Returns the responses in input order, or the first error, after
+/// which no request is started. Async callers that need every response use [`Client::concurrently`].
 fn until_refused<I: Sync, R: Send>(
     inputs: &[I],
     ask: impl Fn(&I) -> Result<R, Refusal> + Sync,

@@ -18,7 +18,7 @@ impl Client {
         self.declared_once(subjects, subject, &mut BTreeMap::new())
     }
 
-    /// `known` has the earlier results, because many schemas can refer to the same one.
+    /// `known` caches earlier results, because many schemas can share a reference.
     fn declared_once<'s>(
         &self,
         subjects: &'s BTreeMap<Subject, DesiredSubject>,

@@ -17,7 +17,7 @@ use crate::connection::{RegistryEndpoint, Timeouts};
 
 type Answer = (u16, &'static str);
 
-/// How a registry refuses what it does not know, and what it answers otherwise.
+/// A registry's response to unsupported requests, and its responses to the supported ones.
 struct Dialect {
     unknown: Answer,
     answers: &'static [(&'static str, u16, &'static str)],
@@ -123,7 +123,7 @@ const REDPANDA: Dialect = Dialect {
     ],
 };
 
-/// A registry of this dialect, which answers as long as the test runs.
+/// A client for a mock registry of this dialect, which runs until the test ends.
 fn client(dialect: &Dialect) -> Client {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -156,7 +156,7 @@ fn answer(mut stream: TcpStream, answers: &HashMap<&str, Answer>, unknown: Answe
         }
     }
     reader.read_exact(&mut vec![0; length]).unwrap();
-    // None of them minds a parameter that it does not know.
+    // All of these registries ignore unknown query parameters.
     let request = request.trim_end().trim_end_matches(" HTTP/1.1").split('?').next().unwrap_or_default();
     let (status, text) = answers.get(request).copied().unwrap_or(unknown);
     let length = text.len();

@@ -12,7 +12,7 @@ use super::{COMMENT_BYTES, escape, fitting, line, title};
 /// The findings that a comment shows.
 #[derive(Clone, Copy, Debug)]
 pub struct Findings<'a> {
-    /// The files that they point into.
+    /// The source files that the findings point into.
     pub sources: &'a Sources,
     /// The findings. Among those of one severity, the first are shown if not all fit.
     pub diagnostics: &'a [Diagnostic],
@@ -26,7 +26,7 @@ impl Findings<'_> {
         self.alone(title(manifest.as_str(), environment.as_str()), "the manifest has errors")
     }
 
-    /// The same if the cluster or the registry could not be read.
+    /// Like [`Findings::without_plan`], for a cluster or a registry that could not be read.
     pub fn without_cluster(self, manifest: &TopologyName, environment: &EnvironmentName) -> String {
         self.alone(
             title(manifest.as_str(), environment.as_str()),

@@ -7,7 +7,7 @@ fn right(pattern: Pattern, is_denial: bool) -> ObservedRight {
     ObservedRight { is_denial, ..ObservedRight::granted("User:x", right) }
 }
 
-/// The fields of that right on the wire.
+/// The encoded fields of a prefixed ALLOW ACL and of a literal DENY ACL.
 const PREFIXED: &[u8] = b"\x02\0\x02ab\x04\0\x06User:x\0\x01*\x03\x03";
 const DENIED: &[u8] = b"\x02\0\x02ab\x03\0\x06User:x\0\x01*\x03\x02";
 
@@ -36,7 +36,7 @@ fn each_change_has_its_own_outcome() {
     let outcomes = granted(&mut Bytes::from_static(b"\0\0\0\0\0\0\0\x02\0\0\xff\xff\0\x1f\0\x02no")).unwrap();
     assert!(outcomes[0].is_ok());
     assert!(matches!(&outcomes[1], Err(KrafkaError::Broker { message, .. }) if message == "no"));
-    // The filter is right, and what it means could not be removed.
+    // The filter is valid, but the matching ACL could not be deleted.
     let answer = [b"\0\0\0\0\0\0\0\x01\0\0\xff\xff\0\0\0\x01\0\x1f\xff\xff", PREFIXED].concat();
     assert!(revoked(&mut answer.into()).unwrap()[0].is_err());
 }

@@ -6,7 +6,7 @@ use super::Values;
 use crate::observed::ObservedTopic;
 use crate::plan::Override;
 
-/// What a cluster says that holds where a topic has no override.
+/// The broker defaults of the test cluster.
 const DEFAULTS: [(&str, &str); 7] = [
     ("retention.ms", "604800000"),
     ("retention.bytes", "-1"),
@@ -17,7 +17,7 @@ const DEFAULTS: [(&str, &str); 7] = [
     ("unclean.leader.election.enable", "false"),
 ];
 
-/// The risks of a change, from and to an override or none. Other overrides of the topic stand in `others`.
+/// The risks of changing an override from `before` to `after`, on a topic that also has the overrides `others`.
 fn told(key: &str, before: Option<&str>, after: Option<&str>, others: &[(&str, &str)]) -> String {
     let texts = |entries: &[(&str, &str)]| -> BTreeMap<String, String> {
         entries.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()

@@ -111,7 +111,7 @@ fn a_circle_does_not_hang() {
 fn a_schema_that_has_another_id_is_said_before_anything_is_written() {
     let text = |version: SchemaVersion| SchemaVersion { schema: "\"int\"".to_owned(), ..version };
     let source = archive(&[text(version("a", 1, 7, &[])), text(version(":.c:a", 1, 7, &[]))]);
-    // In other words, too.
+    // A differently formatted schema is the same schema.
     let written = SchemaVersion { schema: r#"{ "type": "int" }"#.to_owned(), ..version("z", 1, 5, &[]) };
     assert_eq!(
         source.missing_in(&archive(&[written])).conflicts,
