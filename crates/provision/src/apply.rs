@@ -17,7 +17,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::Answer;
+use crate::cluster::ItemResponse;
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::plan::Plan;
@@ -50,7 +50,7 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-use run::Manner;
+use run::Options;
 pub use validation::validate;
 
 const NO_REPLAN: Option<std::future::Pending<Result<Plan, Error>>> = None;
@@ -149,7 +149,7 @@ pub async fn apply(
     parallelism: Parallelism,
     progress: impl Fn(Event<'_>) + Send + Sync,
 ) -> Result<Report, Error> {
-    run::run(connection, plan, (Manner { parallelism, errand: None }, NO_REPLAN), &progress).await
+    run::run(connection, plan, (Options { parallelism, invocation: None }, NO_REPLAN), &progress).await
 }
 
 /// Like [`apply`], but as a recorded run, which excludes concurrent runs and can be undone.
@@ -160,13 +160,13 @@ pub async fn apply(
 ///
 /// As for [`apply`], and if another run is changing the cluster or has changed it since the plan was created.
 pub async fn apply_as(
-    errand: &Invocation,
+    invocation: &Invocation,
     connection: &Connection,
     plan: &Plan,
     parallelism: Parallelism,
     progress: impl Fn(Event<'_>) + Send + Sync,
 ) -> Result<Report, Error> {
-    run::run(connection, plan, (Manner { parallelism, errand: Some(errand) }, NO_REPLAN), &progress).await
+    run::run(connection, plan, (Options { parallelism, invocation: Some(invocation) }, NO_REPLAN), &progress).await
 }
 
 /// Like [`apply_as`], but runs of other manifests do not make it fail.
@@ -179,21 +179,21 @@ pub async fn apply_as(
 /// As for [`apply`], if another run of this manifest is in progress or has run since the plan was created, and if the new
 /// plan has a problem or a step that `plan` does not have.
 pub async fn apply_in_turn(
-    errand: &Invocation,
+    invocation: &Invocation,
     connection: &Connection,
     (plan, replan): (&Plan, impl Future<Output = Result<Plan, Error>>),
     parallelism: Parallelism,
     progress: impl Fn(Event<'_>) + Send + Sync,
 ) -> Result<Report, Error> {
-    run::run(connection, plan, (Manner { parallelism, errand: Some(errand) }, Some(replan)), &progress).await
+    run::run(connection, plan, (Options { parallelism, invocation: Some(invocation) }, Some(replan)), &progress).await
 }
 
-impl From<Answer> for Outcome {
+impl From<ItemResponse> for Outcome {
     /// A resource that already exists counts as done.
-    fn from(answer: Answer) -> Self {
-        match answer {
-            Answer::Done | Answer::Exists => Self::Done { note: None },
-            Answer::Refused { why, help } | Answer::Lost { why, help } => Self::Failed { why, help },
+    fn from(response: ItemResponse) -> Self {
+        match response {
+            ItemResponse::Done | ItemResponse::AlreadyExists => Self::Done { note: None },
+            ItemResponse::Rejected { why, help } | ItemResponse::Unknown { why, help } => Self::Failed { why, help },
         }
     }
 }

@@ -185,33 +185,33 @@ struct Stored {
 
 /// A parsed record of the ownership topic.
 #[derive(Debug, PartialEq, Eq)]
-#[expect(clippy::large_enum_variant, reason = "nearly every record is a claim")]
-pub(crate) enum Entry {
+#[expect(clippy::large_enum_variant, reason = "nearly every record is an ownership record")]
+pub(crate) enum ClaimRecord {
     Claim(Claimed, Claim),
     /// A newer release wrote the record.
-    Later,
+    NewerFormat,
     /// The key names this resource, but the value cannot be read.
     Damaged(Claimed),
     /// The record is of another kind, such as a run record.
-    Foreign,
+    Other,
 }
 
 impl Claim {
     /// Serializes the ownership record as a record value.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let stored = Stored { format_version: FORMAT_VERSION, claim: self.clone() };
-        serde_json::to_vec(&stored).expect("texts and numbers have a JSON form")
+        serde_json::to_vec(&stored).expect("strings and numbers serialize")
     }
 }
 
 impl Claimed {
     /// Serializes the resource as a record key.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        serde_json::to_vec(self).expect("texts have a JSON form")
+        serde_json::to_vec(self).expect("strings serialize")
     }
 }
 
-impl Entry {
+impl ClaimRecord {
     pub(crate) fn read(key: &[u8], value: &[u8]) -> Self {
         #[derive(Deserialize)]
         struct Head {
@@ -219,9 +219,9 @@ impl Entry {
         }
         let version = serde_json::from_slice::<Head>(value).ok().map(|head| head.format_version);
         if version.is_some_and(|version| version > FORMAT_VERSION) {
-            return Self::Later;
+            return Self::NewerFormat;
         }
-        let Ok(claimed) = serde_json::from_slice(key) else { return Self::Foreign };
+        let Ok(claimed) = serde_json::from_slice(key) else { return Self::Other };
         // Parsing a `Claim` and ignoring the version field is much faster than parsing the flattened `Stored`.
         match version.and_then(|_| serde_json::from_slice(value).ok()) {
             Some(claim) => Self::Claim(claimed, claim),
@@ -241,15 +241,15 @@ impl ClaimLog {
     }
 
     /// All ownership records, if they were read.
-    pub(crate) fn told(&self) -> Option<&BTreeMap<Claimed, Claim>> {
+    pub(crate) fn available(&self) -> Option<&BTreeMap<Claimed, Claim>> {
         if let Self::Told(claims) = self { Some(claims) } else { None }
     }
 
     /// The resources that this manifest owns and no longer declares.
-    pub(crate) fn left<'l>(&'l self, desired: &'l Desired) -> impl Iterator<Item = (&'l Claimed, &'l Claim)> {
+    pub(crate) fn removed<'l>(&'l self, desired: &'l Desired) -> impl Iterator<Item = (&'l Claimed, &'l Claim)> {
         let manifest = desired.claimant.as_ref().map(|claimant| claimant.manifest.as_str());
         let is_ours = move |claim: &Claim| manifest == Some(claim.manifest.as_str());
-        self.told().into_iter().flatten().filter(move |(claimed, claim)| {
+        self.available().into_iter().flatten().filter(move |(claimed, claim)| {
             is_ours(claim) && !claimed.is_declared(desired) && !desired.is_external(claimed)
         })
     }
@@ -257,12 +257,12 @@ impl ClaimLog {
 
 impl Claims {
     /// The topics that this manifest owns and no longer declares, unless they were deleted or recreated since.
-    pub(crate) fn left_topics<'l>(
+    pub(crate) fn removed_topics<'l>(
         &'l self,
         desired: &'l Desired,
         observed: &'l Observed,
     ) -> impl Iterator<Item = (&'l str, &'l Claim, &'l ObservedTopic)> {
-        self.log.left(desired).filter_map(|(claimed, claim)| {
+        self.log.removed(desired).filter_map(|(claimed, claim)| {
             let Claimed::Topic(name) = claimed else { return None };
             let topic = observed.topics.get(name)?;
             // Earlier releases let a manifest adopt the topic of the ownership records.

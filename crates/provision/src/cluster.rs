@@ -66,14 +66,14 @@ mod liveness;
 mod usable;
 
 pub(crate) use access::Operations;
-pub(crate) use answer::Answer;
+pub(crate) use answer::ItemResponse;
 pub(crate) use broker::probe;
-pub(crate) use configs::Changed;
+pub(crate) use configs::ConfigChanges;
 pub(crate) use copy::{Destination, Fingerprints, Records};
-pub(crate) use follow::Members;
-pub(crate) use liveness::Beats;
-pub(crate) use memory::{Line, Writer, is_refusal, now};
-pub(crate) use replicas::Place;
+pub(crate) use follow::MemberCache;
+pub(crate) use liveness::LivenessProbe;
+pub(crate) use memory::{LogEntry, LogWriter, is_unauthorized, now};
+pub(crate) use replicas::PartitionId;
 pub use silence::SilentBroker;
 pub(crate) use silence::silent;
 pub(crate) use topics::TopicToCreate;
@@ -177,8 +177,8 @@ impl Cluster {
 /// The results of a request by the names of its items.
 type ItemResults = Result<HashMap<String, Result<(), KrafkaError>>, KrafkaError>;
 
-fn answer_for(name: &str, result: &mut ItemResults) -> Answer {
-    Answer::of(result_for(name, result))
+fn response_for(name: &str, result: &mut ItemResults) -> ItemResponse {
+    ItemResponse::of(result_for(name, result))
 }
 
 /// The result for one item of a request. If the whole request failed, every item gets that error.

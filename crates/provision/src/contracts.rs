@@ -36,13 +36,13 @@ pub fn diagnostics(
     desired: &Desired,
     registry: &ObservedRegistry,
 ) -> Vec<Diagnostic> {
-    if foreign(desired, registry).next().is_none() && changed(desired, registry).next().is_none() {
+    if with_other_format(desired, registry).next().is_none() && changed(desired, registry).next().is_none() {
         return Vec::new();
     }
     let declared = Declared::of(topology);
     let audiences = audiences(topology);
     let mut found = Vec::new();
-    for (name, report) in foreign(desired, registry) {
+    for (name, report) in with_other_format(desired, registry) {
         let Some(schema) = declared.get(name.as_str()).and_then(|subject| declared.compared(subject)) else { continue };
         let audience = audiences.get(name.as_str()).cloned().unwrap_or_default();
         found.extend(findings(&report, Texts { new: &schema.files, old: &[] }, &audience));
@@ -58,7 +58,7 @@ pub fn diagnostics(
             continue;
         }
         let old: Vec<(u32, Vec<FileId>)> =
-            seen.earlier.iter().map(|earlier| (earlier.version, add(sources, name, earlier))).collect();
+            seen.earlier.iter().map(|earlier| (earlier.version, add_sources(sources, name, earlier))).collect();
         let texts = Texts { new: &schema.files, old: &old };
         let audience = audiences.get(name.as_str()).cloned().unwrap_or_default();
         found.extend(findings(&report, texts, &audience));
@@ -82,7 +82,7 @@ pub fn deployment_orders(topology: &Topology, desired: &Desired, registry: &Obse
     orders.collect()
 }
 
-fn add(sources: &mut Sources, subject: &Subject, earlier: &Earlier) -> Vec<FileId> {
+fn add_sources(sources: &mut Sources, subject: &Subject, earlier: &Earlier) -> Vec<FileId> {
     let own = sources.add(format!("{subject} version {}", earlier.version), earlier.schema.as_str());
     let referenced = earlier
         .references
@@ -93,7 +93,10 @@ fn add(sources: &mut Sources, subject: &Subject, earlier: &Earlier) -> Vec<FileI
 }
 
 /// The subjects whose latest version has another format, which every compatibility level except NONE forbids.
-fn foreign<'a>(desired: &'a Desired, registry: &'a ObservedRegistry) -> impl Iterator<Item = (&'a Subject, Report)> {
+fn with_other_format<'a>(
+    desired: &'a Desired,
+    registry: &'a ObservedRegistry,
+) -> impl Iterator<Item = (&'a Subject, Report)> {
     desired.subjects.iter().filter_map(|(name, wanted)| {
         let seen = registry.subjects.get(name).filter(|seen| seen.other_format.is_some())?;
         let level = Some(level(wanted, registry)).filter(|level| *level != Level::None)?;
@@ -115,7 +118,7 @@ fn changed<'a>(
 }
 
 /// A version number with its parsed schema or the parse error.
-type Read = (u32, Result<Document, String>);
+type ParsedVersion = (u32, Result<Document, String>);
 
 /// The versions in the compatibility group of the declared schema, oldest first.
 fn same_group<'s>(wanted: &DesiredSubject, seen: &'s ObservedSubject) -> Vec<&'s Earlier> {
@@ -130,20 +133,20 @@ fn same_group<'s>(wanted: &DesiredSubject, seen: &'s ObservedSubject) -> Vec<&'s
 }
 
 /// The versions that a new schema is checked against: all or only the latest, within its compatibility group.
-fn older(wanted: &DesiredSubject, seen: &ObservedSubject, registry: &ObservedRegistry) -> Vec<Read> {
-    let mut counting = same_group(wanted, seen);
+fn older(wanted: &DesiredSubject, seen: &ObservedSubject, registry: &ObservedRegistry) -> Vec<ParsedVersion> {
+    let mut checked = same_group(wanted, seen);
     let level = level(wanted, registry);
     if level == Level::None {
         return Vec::new();
     }
     if !level.is_transitive() {
         // If the latest version cannot be parsed, the version before it must not be used instead.
-        counting.drain(..counting.len().saturating_sub(1));
+        checked.drain(..checked.len().saturating_sub(1));
     }
-    counting.into_iter().map(|earlier| (earlier.version, registered(earlier))).collect()
+    checked.into_iter().map(|earlier| (earlier.version, registered(earlier))).collect()
 }
 
-fn readable(older: Vec<Read>) -> Vec<(u32, Document)> {
+fn readable(older: Vec<ParsedVersion>) -> Vec<(u32, Document)> {
     older.into_iter().filter_map(|(version, read)| Some((version, read.ok()?))).collect()
 }
 

@@ -30,7 +30,7 @@ mod environment;
 mod external;
 mod partitioning;
 
-pub use access::{DesiredAccess, DesiredRight};
+pub use access::{DesiredAccess, DesiredAcl};
 pub use clients::DesiredUser;
 pub use environment::DesiredEnvironment;
 pub use external::{External, ExternalSubject, ExternalTopic};
@@ -207,7 +207,7 @@ impl Desired {
                     continue;
                 }
                 if let Some(declared) = desired.topics.get_mut(&topic.name) {
-                    declared.config.extend(validation(topic, side));
+                    declared.config.extend(validation_configs(topic, side));
                 }
             }
         }
@@ -257,7 +257,7 @@ impl Desired {
     pub fn digest(&self) -> String {
         let mut hash = Sha256::new();
         // Serializing directly into the hash avoids a second copy of thousands of schemas in memory.
-        serde_json::to_writer(&mut hash, self).expect("maps with text keys have a JSON form");
+        serde_json::to_writer(&mut hash, self).expect("maps with string keys serialize");
         hash.finalize().iter().fold(String::with_capacity(64), |hex, byte| hex + &format!("{byte:02x}"))
     }
 }
@@ -314,7 +314,7 @@ impl DesiredTopic {
 }
 
 /// The Confluent Server configs that make brokers reject records without a valid schema of the topic.
-fn validation(topic: &Topic, side: Side) -> Vec<(String, String)> {
+fn validation_configs(topic: &Topic, side: Side) -> Vec<(String, String)> {
     let key = |what: &str| format!("confluent.{}.{what}", side.as_str());
     let strategy = match topic.strategy(side) {
         SubjectNameStrategy::Topic => None,
@@ -415,11 +415,11 @@ impl From<Subject> for String {
 
 /// Whether `level` accepts every schema that `other` accepts.
 pub(crate) fn allows_all_of(level: Level, other: Level) -> bool {
-    demands(level).iter().zip(demands(other)).all(|(ours, theirs)| *ours <= theirs)
+    strictness(level).iter().zip(strictness(other)).all(|(ours, theirs)| *ours <= theirs)
 }
 
 /// How many versions a level checks, backward and forward: 0 for none, 1 for the latest, 2 for all.
-fn demands(level: Level) -> [u8; 2] {
+fn strictness(level: Level) -> [u8; 2] {
     match level {
         Level::None => [0, 0],
         Level::Backward => [1, 0],

@@ -101,7 +101,7 @@ pub async fn drift(connection: &Connection, desired: &Desired) -> Result<Drift, 
         (Claimed::Topic(name), Some(topic)) => Some((name.parse().ok()?, topic.clone())),
         _ => None,
     };
-    let topics = claims.log.left(&nothing).filter_map(settings).collect();
+    let topics = claims.log.removed(&nothing).filter_map(settings).collect();
     let (observed, claims) = observe_with_claims(connection, &Desired { topics, ..nothing.clone() })
         .await
         .map(|(observed, again)| (observed, Claims { log: again.log, ..claims }))?;
@@ -125,11 +125,11 @@ fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &C
         unchanged: 0,
         unreadable: claims.damaged.iter().filter(|it| it.is_declared(desired)).map(Unreadable::damaged).collect(),
     };
-    let rights: Option<BTreeSet<&ObservedRight>> = match &observed.access {
-        Some(ObservedAccess::Told(rights)) => Some(rights.iter().collect()),
+    let acls: Option<BTreeSet<&ObservedRight>> = match &observed.access {
+        Some(ObservedAccess::Told(acls)) => Some(acls.iter().collect()),
         _ => None,
     };
-    for (claimed, claim) in claims.log.left(nothing) {
+    for (claimed, claim) in claims.log.removed(nothing) {
         let unreadable = Unreadable::of(claimed, observed, claims);
         let fate = match claimed {
             Claimed::Topic(name) => match observed.topics.get(name) {
@@ -143,9 +143,7 @@ fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &C
             Claimed::Subject(name) => {
                 (claims.registry.is_some() && !claims.subjects.contains(name)).then_some(Fate::Gone)
             }
-            Claimed::Right(right) => {
-                rights.as_ref().is_some_and(|rights| !rights.contains(right)).then_some(Fate::Gone)
-            }
+            Claimed::Right(acl) => acls.as_ref().is_some_and(|acls| !acls.contains(acl)).then_some(Fate::Gone),
             Claimed::User(_) | Claimed::Quota(_) => {
                 let declared = Applied::declared(claimed, desired);
                 clients::fate(claimed, claim.applied.as_ref(), declared.as_ref(), observed)

@@ -11,26 +11,26 @@ use tokio::sync::Mutex;
 use topology::ir::Start;
 use topology::name::GroupId;
 
-use crate::cluster::{Cluster, Members};
+use crate::cluster::{Cluster, MemberCache};
 use crate::connection::Connection;
 use crate::desired::Desired;
 use crate::error::Error;
 use crate::observe::{observe_connected, observe_registry};
 use crate::observed::{Controllers, GroupStatus, Layout, Observed, ObservedTopic};
-use crate::status::hasty;
+use crate::status::with_lag_timeouts;
 use crate::subscription::Subscription;
 
 /// Polls the resources of a cluster and the lag of its consumer groups.
 ///
 /// It keeps its connection open, so all calls must come from the same tokio runtime.
-pub struct Follower {
+pub struct ClusterPoller {
     connection: Connection,
     /// `None` before the first request, and after a request to which no broker responded.
     cluster: Mutex<Option<Arc<Cluster>>>,
-    members: Mutex<Members>,
+    members: Mutex<MemberCache>,
 }
 
-impl Follower {
+impl ClusterPoller {
     /// Creates a poller for this cluster without connecting.
     pub fn new(connection: &Connection) -> Self {
         Self { connection: connection.clone(), cluster: Mutex::default(), members: Mutex::default() }
@@ -49,15 +49,15 @@ impl Follower {
         self.poll_groups(&first.iter().map(without_topics).collect::<Vec<_>>()).await
     }
 
-    /// Like [`Follower::look`], but includes the subscribed partitions that have neither a member nor a committed offset.
+    /// Like [`ClusterPoller::look`], but includes the subscribed partitions that have neither a member nor a committed offset.
     pub async fn poll_groups(&self, first: &[Subscription]) -> Result<Vec<GroupStatus>, Error> {
         let cluster = self.connected().await?;
-        let followed = cluster.follow(first, &mut *self.members.lock().await).await;
+        let followed = cluster.poll_groups(first, &mut *self.members.lock().await).await;
         if followed.is_err() {
             self.cluster.lock().await.take();
         }
         let mut groups = followed?;
-        cluster.count_from_the_beginning(&mut groups, first).await;
+        cluster.add_uncommitted_lag(&mut groups, first).await;
         Ok(groups)
     }
 
@@ -87,7 +87,7 @@ impl Follower {
         self.current().await?.layout().await
     }
 
-    /// Fills in the configuration of a topic. [`Follower::observe`] does that only for declared topics.
+    /// Fills in the configuration of a topic. [`ClusterPoller::observe`] does that only for declared topics.
     pub async fn describe(&self, name: &str, topic: ObservedTopic) -> Result<ObservedTopic, Error> {
         let mut topics = BTreeMap::from([(name.to_owned(), topic)]);
         self.connected().await?.describe(&[name.to_owned()], &mut topics).await?;
@@ -115,13 +115,13 @@ impl Follower {
         let mut known = self.cluster.lock().await;
         let cluster = match known.take() {
             Some(cluster) => cluster,
-            None => Arc::new(Cluster::connect(&hasty(&self.connection)).await?),
+            None => Arc::new(Cluster::connect(&with_lag_timeouts(&self.connection)).await?),
         };
         Ok(Arc::clone(known.insert(cluster)))
     }
 }
 
-impl fmt::Debug for Follower {
+impl fmt::Debug for ClusterPoller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Follower").field("connection", &self.connection).finish_non_exhaustive()
     }

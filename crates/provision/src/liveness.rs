@@ -2,30 +2,30 @@
 
 use std::fmt;
 
-use crate::cluster::Beats;
+use crate::cluster::LivenessProbe;
 use crate::connection::Connection;
 use crate::observed::ClusterLiveness;
 
 /// Polls which brokers respond.
 ///
 /// It keeps its connections open, so all calls must come from the same tokio runtime.
-pub struct BrokerFollower {
-    beats: Beats,
+pub struct LivenessPoller {
+    probe: LivenessProbe,
 }
 
-impl BrokerFollower {
+impl LivenessPoller {
     /// Creates a poller for this cluster without connecting.
     pub fn new(connection: &Connection) -> Self {
-        Self { beats: Beats::new(connection) }
+        Self { probe: LivenessProbe::new(connection) }
     }
 
     /// Checks which brokers respond. Takes two seconds if one does not, and four if none does.
     pub async fn look(&mut self) -> ClusterLiveness {
-        self.beats.probe().await
+        self.probe.probe().await
     }
 }
 
-impl fmt::Debug for BrokerFollower {
+impl fmt::Debug for LivenessPoller {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("BrokerFollower").finish_non_exhaustive()
     }

@@ -24,13 +24,13 @@ pub async fn measure(connection: &Connection, plan: &mut Plan) -> Result<(), Err
     let cluster = Cluster::connect(connection).await?;
     let at = now();
     let position = |id: &str| steps.iter().position(|step| step.id == id);
-    let places: Vec<Option<usize>> = stakes.iter().map(|stake| position(&stake.step)).collect();
-    let questions = stakes.iter().zip(&places).filter_map(|(stake, place)| Some((&steps[(*place)?], stake.scope, at)));
-    let mut measured = cluster.measure(questions.collect()).await;
-    for (stake, place) in stakes.iter_mut().zip(places) {
+    let indexes: Vec<Option<usize>> = stakes.iter().map(|stake| position(&stake.step)).collect();
+    let requests = stakes.iter().zip(&indexes).filter_map(|(stake, index)| Some((&steps[(*index)?], stake.scope, at)));
+    let mut measured = cluster.measure(requests.collect()).await;
+    for (stake, index) in stakes.iter_mut().zip(indexes) {
         stake.measured = measured.remove(&stake.step);
-        if let Some((place, measurement)) = place.zip(stake.measured.as_ref()) {
-            steps[place].risks.extend(extent(stake.scope, measurement));
+        if let Some((index, measurement)) = index.zip(stake.measured.as_ref()) {
+            steps[index].risks.extend(extent(stake.scope, measurement));
         }
     }
     Ok(())

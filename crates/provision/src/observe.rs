@@ -40,7 +40,7 @@ fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observat
             tokio::join!(Box::pin(observe_cluster(connection, desired)), observe_registry(connection, desired));
         let (mut observed, mut claims) = cluster?;
         observed.registry = registry?;
-        observe_left_subjects(connection, desired, &mut claims).await?;
+        observe_removed_subjects(connection, desired, &mut claims).await?;
         Ok((observed, claims))
     })
 }
@@ -96,7 +96,7 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     }
     let mut claims = claims?;
     observe_authorization(cluster, desired, &mut observed, &claims).await?;
-    observe_left(cluster, desired, &mut observed, &mut claims).await?;
+    observe_removed(cluster, desired, &mut observed, &mut claims).await?;
     Ok((observed, claims))
 }
 
@@ -134,7 +134,7 @@ async fn observe_authorization(
         desired.topics.keys().chain(desired.renamed.values()).map(TopicName::as_str).collect();
     let declared = desired.access.iter().flat_map(DesiredAccess::all);
     let mut principals: BTreeSet<String> = declared.map(|(acl, _)| acl.principal).collect();
-    for (claimed, _) in claims.log.left(desired) {
+    for (claimed, _) in claims.log.removed(desired) {
         match claimed {
             Claimed::Topic(name) => drop(topics.insert(name)),
             Claimed::Right(acl) => drop(principals.insert(acl.principal.clone())),
@@ -155,37 +155,41 @@ async fn observe_authorization(
 
 /// Reads the state of owned resources that were removed from the manifest. Usually there are none, and no request is
 /// sent.
-async fn observe_left(
+async fn observe_removed(
     cluster: &Cluster,
     desired: &Desired,
     observed: &mut Observed,
     claims: &mut Claims,
 ) -> Result<(), Error> {
     let is_client = |(claimed, _): (&Claimed, _)| matches!(claimed, Claimed::User(_) | Claimed::Quota(_));
-    if claims.log.left(desired).any(is_client) {
+    if claims.log.removed(desired).any(is_client) {
         observed.clients = cluster.all_clients().await?;
     }
-    let is_unsure = |(claimed, claim): (&Claimed, &Claim)| match claimed {
+    let lacks_id = |(claimed, claim): (&Claimed, &Claim)| match claimed {
         Claimed::Topic(name) if claim.topic_id.is_none() && observed.topics.contains_key(name) => Some(name.clone()),
         _ => None,
     };
     // Without a recorded topic id, only the configs show whether these are still the owned topics.
-    let unsure: Vec<String> = claims.log.left(desired).filter_map(is_unsure).collect();
-    if !unsure.is_empty() {
-        cluster.describe(&unsure, &mut observed.topics).await?;
+    let without_id: Vec<String> = claims.log.removed(desired).filter_map(lacks_id).collect();
+    if !without_id.is_empty() {
+        cluster.describe(&without_id, &mut observed.topics).await?;
     }
     let deletes = desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some());
-    let left = claims.left_topics(desired, observed).map(|(name, _, topic)| (name.to_owned(), topic.partitions));
-    let left: BTreeMap<String, u32> = left.collect();
-    if deletes && !left.is_empty() {
-        claims.uses = cluster.uses(&left).await?;
+    let removed = claims.removed_topics(desired, observed).map(|(name, _, topic)| (name.to_owned(), topic.partitions));
+    let removed: BTreeMap<String, u32> = removed.collect();
+    if deletes && !removed.is_empty() {
+        claims.uses = cluster.topic_usage(&removed).await?;
     }
     Ok(())
 }
 
-async fn observe_left_subjects(connection: &Connection, desired: &Desired, claims: &mut Claims) -> Result<(), Error> {
+async fn observe_removed_subjects(
+    connection: &Connection,
+    desired: &Desired,
+    claims: &mut Claims,
+) -> Result<(), Error> {
     let is_subject = |(claimed, _): (&Claimed, _)| matches!(claimed, Claimed::Subject(_));
-    let Some(endpoint) = connection.registry.as_ref().filter(|_| claims.log.left(desired).any(is_subject)) else {
+    let Some(endpoint) = connection.registry.as_ref().filter(|_| claims.log.removed(desired).any(is_subject)) else {
         return Ok(());
     };
     let client = Client::of(endpoint, connection)?;

@@ -92,7 +92,7 @@ mod tests {
     use super::checked;
 
     #[test]
-    fn a_password_is_one_line_without_its_end() {
+    fn a_password_is_one_line_without_the_line_break() {
         assert_eq!(checked("a b\r\n"), Ok("a b".to_owned()));
         assert_eq!(checked(" a"), Ok(" a".to_owned()));
         for text in ["", "\n", "a\nb", "a\n\n"] {

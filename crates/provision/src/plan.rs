@@ -110,7 +110,7 @@ pub use reassign::reassign;
 pub use repairs::ClaimRepair as MendedClaim;
 pub use repairs::ClaimRepair;
 pub use replicas::{LiftThrottle, Reassign, ReassignedPartition, ReplicaChange};
-pub(crate) use replicas::{MIN_IN_SYNC, held_back};
+pub(crate) use replicas::{MIN_ISR, listed_brokers};
 pub(crate) use risks::Assessor;
 pub(crate) use stakes::{Measurement, Scope};
 pub use stakes::{Stake, Unreviewed};
@@ -227,7 +227,7 @@ impl Plan {
 
     /// The resources that the steps create, change or delete, apart from changes to their ownership records.
     pub fn changed_resources(&self) -> BTreeSet<Claimed> {
-        self.steps.iter().filter(|step| !step.change.is_note()).map(|step| step.change.subject_matter()).collect()
+        self.steps.iter().filter(|step| !step.change.is_ownership_only()).map(|step| step.change.resource()).collect()
     }
 
     /// Counts the additions, changes and deletions.

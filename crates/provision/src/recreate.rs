@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use topology::name::TopicName;
 
-use crate::cluster::{Answer, Cluster, TopicToCreate};
+use crate::cluster::{Cluster, ItemResponse, TopicToCreate};
 use crate::connection::Connection;
 use crate::desired::{Desired, DesiredTopic};
 use crate::error::{Error, Reason};
@@ -31,7 +31,7 @@ async fn delete(cluster: &Cluster, topics: &[TopicName]) -> Result<(), Error> {
     let names: Vec<&str> = topics.iter().map(TopicName::as_str).collect();
     let deadline = Instant::now() + PROPAGATION_TIMEOUT;
     loop {
-        let existing: Vec<String> = cluster.look_again(&names).await?.into_keys().collect();
+        let existing: Vec<String> = cluster.refresh_topics(&names).await?.into_keys().collect();
         if existing.is_empty() {
             return Ok(());
         }
@@ -49,14 +49,18 @@ async fn create(cluster: &Cluster, mut missing: BTreeMap<&str, &DesiredTopic>) -
     while !missing.is_empty() {
         let topics: Vec<TopicToCreate<'_>> =
             missing.iter().map(|(name, topic)| TopicToCreate::of(name, topic)).collect();
-        let answers = cluster.create_topics(&topics).await;
-        for (topic, answer) in topics.iter().zip(answers) {
-            match answer {
-                Answer::Done => drop(missing.remove(topic.name)),
+        let responses = cluster.create_topics(&topics).await;
+        for (topic, response) in topics.iter().zip(responses) {
+            match response {
+                ItemResponse::Done => drop(missing.remove(topic.name)),
                 // The controller may still be deleting the old topic.
-                Answer::Exists if Instant::now() < deadline => {}
-                Answer::Exists => return Err(refused(topic.name, "the topic still exists after its deletion")),
-                Answer::Refused { why, .. } | Answer::Lost { why, .. } => return Err(refused(topic.name, &why)),
+                ItemResponse::AlreadyExists if Instant::now() < deadline => {}
+                ItemResponse::AlreadyExists => {
+                    return Err(refused(topic.name, "the topic still exists after its deletion"));
+                }
+                ItemResponse::Rejected { why, .. } | ItemResponse::Unknown { why, .. } => {
+                    return Err(refused(topic.name, &why));
+                }
             }
         }
         if !missing.is_empty() {

@@ -25,7 +25,7 @@ use tokio::task::{JoinError, JoinSet};
 
 use crate::connection::{Connection, RegistryEndpoint, Timeouts};
 use crate::error::Error;
-use transport::{Repeat, Transport};
+use transport::{Retry, Transport};
 
 pub use crate::observed::Verdict;
 pub use archive::{Archive, ArchivedSubject, ImportPlan, Imported, Settings, Watch};
@@ -33,7 +33,7 @@ pub(crate) use observe::request;
 pub use wire::{Against, Config, Listing, NewSchema, Refusal, Registration, SchemaReference, SchemaVersion, Scope};
 
 /// The page size of list requests.
-const PAGE: usize = 1000;
+const PAGE_SIZE: usize = 1000;
 
 /// A registry client. Cheap to clone; clones share their connections.
 #[derive(Clone, Debug)]
@@ -72,7 +72,7 @@ impl Client {
     pub fn contexts(&self) -> Result<Vec<String>, Refusal> {
         let contexts: Vec<String> = match self.get("/contexts") {
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Vec::new(),
-            answer => answer?,
+            response => response?,
         };
         // Apicurio returns contexts with the colons of a subject prefix.
         Ok(contexts.iter().map(|context| context.trim_matches(':').to_owned()).collect())
@@ -133,13 +133,13 @@ impl Client {
         normalize: bool,
     ) -> Result<Option<SchemaVersion>, Refusal> {
         let path = format!("/subjects/{}?normalize={normalize}", encode(subject));
-        absent(self.transport.send("POST", &path, Some(&body(schema)), Repeat::Harmless))
+        absent(self.transport.send("POST", &path, Some(&body(schema)), Retry::Idempotent))
     }
 
     /// Registers a schema. Registering it again yields the same id.
     pub fn register(&self, subject: &str, schema: &NewSchema, normalize: bool) -> Result<Registration, Refusal> {
         let path = format!("/subjects/{}/versions?normalize={normalize}", encode(subject));
-        self.transport.send("POST", &path, Some(&body(schema)), Repeat::Harmless)
+        self.transport.send("POST", &path, Some(&body(schema)), Retry::Idempotent)
     }
 
     /// Runs the registry's compatibility check, with verbose messages. Returns `None` if there is nothing to compare
@@ -157,25 +157,25 @@ impl Client {
         };
         let subject = encode(subject);
         let path = format!("/compatibility/subjects/{subject}/versions{version}?normalize={normalize}&verbose=true");
-        match self.transport.send("POST", &path, Some(&body(schema)), Repeat::Harmless) {
+        match self.transport.send("POST", &path, Some(&body(schema)), Retry::Idempotent) {
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Ok(None),
-            answer => answer.map(Some),
+            response => response.map(Some),
         }
     }
 
     /// Soft-deletes a subject. Its versions keep their ids, so existing records stay readable.
     pub fn delete_subject(&self, subject: &str) -> Result<Vec<u32>, Refusal> {
-        self.transport.send("DELETE", &format!("/subjects/{}", encode(subject)), None, Repeat::Never)
+        self.transport.send("DELETE", &format!("/subjects/{}", encode(subject)), None, Retry::Never)
     }
 
     /// Deletes a version and returns its number. A permanent deletion requires an earlier soft deletion.
     pub fn delete_version(&self, subject: &str, version: u32, permanent: bool) -> Result<u32, Refusal> {
         let path = format!("/subjects/{}/versions/{version}?permanent={permanent}", encode(subject));
-        self.transport.send("DELETE", &path, None, Repeat::Never)
+        self.transport.send("DELETE", &path, None, Retry::Never)
     }
 
     fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
-        self.transport.send("GET", path, None, Repeat::Harmless)
+        self.transport.send("GET", path, None, Retry::Idempotent)
     }
 
     /// Fetches a whole list page by page. Registries without pagination return everything at once.
@@ -183,7 +183,7 @@ impl Client {
         let mut list: Vec<T> = Vec::new();
         let mut first: Option<String> = None;
         loop {
-            let page = [format!("offset={}", list.len()), format!("limit={PAGE}")];
+            let page = [format!("offset={}", list.len()), format!("limit={PAGE_SIZE}")];
             let query: Vec<&str> = query.iter().chain(&page).map(String::as_str).collect();
             let items: Vec<Value> = self.get(&format!("{path}?{}", query.join("&")))?;
             // A repeated page means that the registry ignores `offset`.
@@ -192,7 +192,7 @@ impl Client {
                 return Ok(list);
             }
             first = head;
-            let is_last = items.len() != PAGE;
+            let is_last = items.len() != PAGE_SIZE;
             for item in items {
                 list.push(serde_json::from_value(item).map_err(|error| unreadable(&error))?);
             }
@@ -204,30 +204,30 @@ impl Client {
 
     /// Runs blocking requests concurrently, at most `limit` at a time, and returns the responses in request order. The
     /// iterator is consumed lazily, so that thousands of requests are not in memory at once.
-    pub(crate) async fn side_by_side<R: Send + 'static>(
+    pub(crate) async fn concurrently<R: Send + 'static>(
         &self,
         limit: usize,
         requests: impl IntoIterator<Item = impl FnOnce(&Self) -> R + Send + 'static>,
     ) -> Vec<R> {
         let mut running = JoinSet::new();
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         for (index, request) in requests.into_iter().enumerate() {
             if running.len() >= limit {
-                answers.extend(running.join_next().await.map(answered));
+                responses.extend(running.join_next().await.map(joined));
             }
             let client = self.clone();
             running.spawn_blocking(move || (index, request(&client)));
         }
         while let Some(done) = running.join_next().await {
-            answers.push(answered(done));
+            responses.push(joined(done));
         }
-        answers.sort_by_key(|(index, _)| *index);
-        answers.into_iter().map(|(_, answer)| answer).collect()
+        responses.sort_by_key(|(index, _)| *index);
+        responses.into_iter().map(|(_, response)| response).collect()
     }
 
     async fn blocking<R: Send + 'static>(&self, request: impl FnOnce(&Self) -> R + Send + 'static) -> R {
         let client = self.clone();
-        answered(tokio::task::spawn_blocking(move || request(&client)).await)
+        joined(tokio::task::spawn_blocking(move || request(&client)).await)
     }
 
     /// Converts a refusal to an error. `action` completes the phrase "did not ...".
@@ -237,7 +237,7 @@ impl Client {
 }
 
 /// The result of a blocking task. Propagates the task's panic.
-fn answered<R>(done: Result<R, JoinError>) -> R {
+fn joined<R>(done: Result<R, JoinError>) -> R {
     done.unwrap_or_else(|stopped| std::panic::resume_unwind(stopped.into_panic()))
 }
 
@@ -251,7 +251,7 @@ impl Listing<'_> {
 }
 
 fn body(schema: &NewSchema) -> Value {
-    serde_json::to_value(schema).expect("texts and numbers have a JSON form")
+    serde_json::to_value(schema).expect("strings and numbers serialize")
 }
 
 fn unreadable(error: &serde_json::Error) -> Refusal {
@@ -264,8 +264,8 @@ fn unreadable(error: &serde_json::Error) -> Refusal {
 }
 
 /// Maps "not found" to `None`.
-fn absent<T>(answer: Result<T, Refusal>) -> Result<Option<T>, Refusal> {
-    match answer {
+fn absent<T>(response: Result<T, Refusal>) -> Result<Option<T>, Refusal> {
+    match response {
         Ok(value) => Ok(Some(value)),
         Err(refusal) if refusal.is_absent() => Ok(None),
         Err(refusal) => Err(refusal),

@@ -224,14 +224,14 @@ fn write_step(text: &mut String, step: &Step, paint: Paint) {
         Change::RegisterSchema(RegisterSchema { subject, before: None, schema, contract, .. }) => {
             line(text, 0, format!("{} subject {subject}", paint.add("+")));
             line(text, 4, format!("schema {}", title(schema, contract.format)));
-            beside(text, None, contract, paint);
+            write_contract(text, None, contract, paint);
         }
         Change::RegisterSchema(RegisterSchema { subject, before: Some(before), schema, contract, .. }) => {
             line(text, 0, format!("{} subject {subject}", paint.change("~")));
             let title = title(schema, contract.format);
             line(text, 4, format!("schema {title}, after version {} (id {})", before.version, before.id));
             write_differences(text, &step.differences, paint);
-            beside(text, Some(before), contract, paint);
+            write_contract(text, Some(before), contract, paint);
         }
         Change::GrantRight(right) => {
             line(text, 0, format!("{} {right}", paint.add("+")));
@@ -293,7 +293,7 @@ fn write_differences(text: &mut String, differences: &[Difference], paint: Paint
 }
 
 /// Writes the references, metadata and rules that are registered with a schema.
-fn beside(text: &mut String, before: Option<&Registered>, contract: &Contract, paint: Paint) {
+fn write_contract(text: &mut String, before: Option<&Registered>, contract: &Contract, paint: Paint) {
     // The references of a changed schema are shown among its differences.
     for to in contract.references.iter().filter(|_| before.is_none()) {
         let version = to.version.map_or_else(|| "of this plan".to_owned(), |version| format!("version {version}"));

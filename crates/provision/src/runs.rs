@@ -178,7 +178,7 @@ pub struct Unreadable {
 ///
 /// If the cluster cannot be reached, or refuses to return the history.
 pub async fn runs(connection: &Connection) -> Result<Runs, Error> {
-    Ok(Cluster::connect(connection).await?.book().await?.runs())
+    Ok(Cluster::connect(connection).await?.run_log().await?.runs())
 }
 
 impl Runs {

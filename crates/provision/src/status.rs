@@ -28,7 +28,7 @@ pub const LAG_TIMEOUTS: Timeouts = Timeouts { request: Duration::from_millis(1_5
 ///
 /// A group that cannot be read is returned with a `problem`. An error means that no broker responds.
 pub async fn group_lag(connection: &Connection, groups: &[GroupId]) -> Result<Vec<GroupStatus>, Error> {
-    self::groups(&hasty(connection), groups).await
+    self::groups(&with_lag_timeouts(connection), groups).await
 }
 
 /// Like [`group_lag`], but includes the subscribed partitions without a committed offset.
@@ -36,15 +36,15 @@ pub async fn subscription_lag(
     connection: &Connection,
     subscriptions: &[Subscription],
 ) -> Result<Vec<GroupStatus>, Error> {
-    let cluster = Cluster::connect(&hasty(connection)).await?;
+    let cluster = Cluster::connect(&with_lag_timeouts(connection)).await?;
     let names: Vec<&str> = subscriptions.iter().map(|subscription| subscription.group.as_str()).collect();
     let mut groups = cluster.groups(&names, subscriptions).await?;
-    cluster.count_from_the_beginning(&mut groups, subscriptions).await;
+    cluster.add_uncommitted_lag(&mut groups, subscriptions).await;
     Ok(groups)
 }
 
 /// The connection with its timeouts limited to [`LAG_TIMEOUTS`].
-pub(crate) fn hasty(connection: &Connection) -> Connection {
+pub(crate) fn with_lag_timeouts(connection: &Connection) -> Connection {
     let Timeouts { request, call } = connection.timeouts;
     let timeouts = Timeouts { request: request.min(LAG_TIMEOUTS.request), call: call.min(LAG_TIMEOUTS.call) };
     connection.clone().with_timeouts(timeouts)
@@ -62,7 +62,7 @@ pub async fn offset_metadata(
     connection: &Connection,
     groups: &[&str],
 ) -> Result<BTreeMap<String, BTreeSet<(String, String)>>, Error> {
-    Ok(Cluster::connect(&hasty(connection)).await?.offset_metadata(groups).await)
+    Ok(Cluster::connect(&with_lag_timeouts(connection)).await?.offset_metadata(groups).await)
 }
 
 /// Reads the sizes of these topics. Topics that do not exist are omitted.
@@ -75,7 +75,7 @@ pub async fn uses(
     connection: &Connection,
     topics: &BTreeMap<String, u32>,
 ) -> Result<BTreeMap<String, TopicUse>, Error> {
-    Cluster::connect(connection).await?.uses(topics).await
+    Cluster::connect(connection).await?.topic_usage(topics).await
 }
 
 /// Checks that a broker can be reached. Gives a precise error to callers whose own client reports less.

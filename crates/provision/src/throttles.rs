@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::Line;
+use crate::cluster::LogEntry;
 use crate::plan::KEPT_CONFIG;
 use crate::setting::words;
 
@@ -75,9 +75,9 @@ impl Throttles {
     }
 
     /// The records that store these throttles.
-    pub(crate) fn lines(&self) -> Vec<Line> {
-        let topics = self.topics.iter().map(|(name, topic)| line(&Key::ThrottledTopic(name.clone()), topic));
-        topics.chain(self.brokers.iter().map(|(id, broker)| line(&Key::ThrottledBroker(*id), broker))).collect()
+    pub(crate) fn entries(&self) -> Vec<LogEntry> {
+        let topics = self.topics.iter().map(|(name, topic)| entry(&Key::ThrottledTopic(name.clone()), topic));
+        topics.chain(self.brokers.iter().map(|(id, broker)| entry(&Key::ThrottledBroker(*id), broker))).collect()
     }
 
     /// The rates that a broker would have without this program. A rate that was changed since this program set it
@@ -108,7 +108,7 @@ pub(crate) fn throttled_replicas(config: &BTreeMap<String, String>) -> [BTreeSet
     KEPT_CONFIG.map(|key| config.get(key).into_iter().flat_map(|list| words(list)).map(str::to_owned).collect())
 }
 
-fn line(key: &Key, content: &impl Serialize) -> Line {
+fn entry(key: &Key, content: &impl Serialize) -> LogEntry {
     let value = serde_json::to_vec(&Stored { throttle_format: THROTTLE_FORMAT, content });
     (serde_json::to_vec(key).expect("a key has a JSON form"), Some(value.expect("a throttle has a JSON form")))
 }

@@ -7,7 +7,7 @@ use topology::access::Resource;
 use super::Outcome;
 use super::batch::batches;
 use super::journal::Journal;
-use crate::cluster::{Answer, Cluster};
+use crate::cluster::{Cluster, ItemResponse};
 use crate::error::Error;
 use crate::observed::{ObservedAccess, ObservedRight};
 use crate::plan::{AclTransition, Plan, Step};
@@ -19,23 +19,23 @@ const NEEDED_TO_RETRY: &str = "an earlier step failed, and this principal may ne
 pub(super) type AclSteps<'a> = Vec<(&'a Step, &'a ObservedRight)>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Verb {
-    Grant,
-    Revoke,
+enum AclAction {
+    Create,
+    Delete,
 }
 
 /// Creates ACLs. DENY ACLs are created before the ALLOW ACLs that they restrict, so no client ever has more access than
 /// before or after the plan.
 pub(super) async fn grant<'a>(cluster: &Cluster, steps: AclSteps<'a>, journal: &mut Journal<'a>) {
-    let (own, others) = reassessed(cluster, Verb::Grant, steps, journal).await;
+    let (own, others) = reassessed(cluster, AclAction::Create, steps, journal).await;
     // The first ACL on the cluster resource may deny all other principals, and this connection must stay authorized for
     // later requests.
     let (administration, own): (Vec<_>, Vec<_>) =
         own.into_iter().partition(|(_, acl)| acl.right.resource == Resource::Cluster);
     let (denials, others): (Vec<_>, Vec<_>) = others.into_iter().partition(|(_, acl)| acl.is_denial);
     let (first, rest) = ([administration, denials].concat(), [own, others].concat());
-    if send(cluster, Verb::Grant, first, journal).await {
-        send(cluster, Verb::Grant, rest, journal).await;
+    if send(cluster, AclAction::Create, first, journal).await {
+        send(cluster, AclAction::Create, rest, journal).await;
     } else {
         journal.skip(rest.iter().map(|(step, _)| *step), WOULD_WIDEN);
     }
@@ -44,17 +44,17 @@ pub(super) async fn grant<'a>(cluster: &Cluster, steps: AclSteps<'a>, journal: &
 /// Deletes ACLs, except two sets that it returns for [`delete_postponed`]: the ACLs of this connection, which later
 /// steps may need, and DENY ACLs.
 pub(super) async fn revoke<'a>(cluster: &Cluster, steps: AclSteps<'a>, journal: &mut Journal<'a>) -> [AclSteps<'a>; 2] {
-    let (own, others) = reassessed(cluster, Verb::Revoke, steps, journal).await;
+    let (own, others) = reassessed(cluster, AclAction::Delete, steps, journal).await;
     let (denials, others) = others.into_iter().partition(|(_, acl)| acl.is_denial);
-    send(cluster, Verb::Revoke, others, journal).await;
+    send(cluster, AclAction::Delete, others, journal).await;
     [own, denials]
 }
 
 /// Deletes the ACLs that [`delete`] has postponed, unless a step has failed.
 pub(super) async fn revoke_last<'a>(cluster: &Cluster, postponed: [AclSteps<'a>; 2], journal: &mut Journal<'a>) {
     for (steps, why) in postponed.into_iter().zip([NEEDED_TO_RETRY, WOULD_WIDEN]) {
-        if journal.is_well() {
-            send(cluster, Verb::Revoke, steps, journal).await;
+        if journal.all_succeeded() {
+            send(cluster, AclAction::Delete, steps, journal).await;
         } else {
             journal.skip(steps.iter().map(|(step, _)| *step), why);
         }
@@ -65,14 +65,14 @@ pub(super) async fn revoke_last<'a>(cluster: &Cluster, postponed: [AclSteps<'a>;
 /// risk.
 async fn reassessed<'a>(
     cluster: &Cluster,
-    verb: Verb,
+    action: AclAction,
     steps: AclSteps<'a>,
     journal: &mut Journal<'a>,
 ) -> (AclSteps<'a>, AclSteps<'a>) {
     if steps.is_empty() {
         return Default::default();
     }
-    let (why, help) = match reassess(cluster, verb, &steps, journal.plan).await {
+    let (why, help) = match reassess(cluster, action, &steps, journal.plan).await {
         Ok(Assessment::AsReviewed { own }) => return steps.into_iter().partition(|(_, acl)| own.contains(acl)),
         Ok(Assessment::Exceeded { risk }) => (
             format!(
@@ -96,7 +96,7 @@ enum Assessment<'a> {
 
 async fn reassess<'a>(
     cluster: &Cluster,
-    verb: Verb,
+    action: AclAction,
     steps: &AclSteps<'a>,
     plan: &Plan,
 ) -> Result<Assessment<'a>, Error> {
@@ -106,14 +106,14 @@ async fn reassess<'a>(
     let ObservedAccess::Told(acls) = &access else { return Ok(Assessment::AsReviewed { own: BTreeSet::new() }) };
     let authorizer = cluster.authorizer(Some(&access)).await;
     let current = AclTransition::new(acls, &authorizer);
-    let mut transition = match verb {
-        Verb::Grant => current.creating(changed.iter().copied()),
-        Verb::Revoke => current.deleting(changed.iter().copied()),
+    let mut transition = match action {
+        AclAction::Create => current.creating(changed.iter().copied()),
+        AclAction::Delete => current.deleting(changed.iter().copied()),
     };
     let reviewed: BTreeSet<&String> = plan.steps.iter().flat_map(|step| &step.risks).collect();
-    let mut risks = changed.iter().flat_map(|acl| match verb {
-        Verb::Grant => transition.risks_of_creating(acl),
-        Verb::Revoke => transition.risks_of_deleting(acl),
+    let mut risks = changed.iter().flat_map(|acl| match action {
+        AclAction::Create => transition.risks_of_creating(acl),
+        AclAction::Delete => transition.risks_of_deleting(acl),
     });
     Ok(match risks.find(|risk| !reviewed.contains(risk)) {
         Some(risk) => Assessment::Exceeded { risk },
@@ -122,25 +122,25 @@ async fn reassess<'a>(
 }
 
 /// Returns whether every step succeeded. Creating an existing ACL or deleting a missing one counts as success.
-async fn send<'a>(cluster: &Cluster, verb: Verb, steps: AclSteps<'a>, journal: &mut Journal<'a>) -> bool {
+async fn send<'a>(cluster: &Cluster, action: AclAction, steps: AclSteps<'a>, journal: &mut Journal<'a>) -> bool {
     let (count, mut done) = (steps.len(), Vec::new());
     for batch in batches(steps, |_| 1) {
         journal.start(batch.iter().map(|(step, _)| *step)).await;
-        let rights: Vec<&ObservedRight> = batch.iter().map(|(_, right)| *right).collect();
-        let answers = match verb {
-            Verb::Grant => cluster.grant(&rights).await,
-            Verb::Revoke => cluster.revoke(&rights).await,
+        let acls: Vec<&ObservedRight> = batch.iter().map(|(_, acl)| *acl).collect();
+        let responses = match action {
+            AclAction::Create => cluster.create_acls(&acls).await,
+            AclAction::Delete => cluster.delete_acls(&acls).await,
         };
-        for ((step, right), answer) in batch.into_iter().zip(answers) {
-            match answer {
-                Answer::Done | Answer::Exists => done.push((step, right)),
-                refused => journal.answer(step, refused),
+        for ((step, acl), response) in batch.into_iter().zip(responses) {
+            match response {
+                ItemResponse::Done | ItemResponse::AlreadyExists => done.push((step, acl)),
+                failure => journal.respond(step, failure),
             }
         }
     }
     // Brokers apply metadata changes in order, so waiting for the last change is enough.
     if let Some((_, last)) = done.last() {
-        cluster.wait_until_known(last, verb == Verb::Grant).await;
+        cluster.wait_for_acl(last, action == AclAction::Create).await;
     }
     for (step, _) in &done {
         journal.finish(step, Outcome::Done { note: None });

@@ -14,14 +14,14 @@ use crate::error::{Error, Reason};
 use crate::plan::{Change, Plan, PlannedClaim, Step};
 
 /// Writes the ownership records of a plan while the plan runs.
-pub(super) struct Memory<'a> {
+pub(super) struct ClaimWriter<'a> {
     planned: Vec<(&'a PlannedClaim, &'a Step)>,
     /// Whether the records of the resources to create were written before the first step.
     has_begun: bool,
-    refusal: Option<Error>,
+    write_error: Option<Error>,
 }
 
-impl<'a> Memory<'a> {
+impl<'a> ClaimWriter<'a> {
     /// Records ownership of the resources that the plan is about to create, except those that already exist.
     pub(super) async fn begin(cluster: &Cluster, plan: &'a Plan, preexisting: &BTreeSet<Claimed>) -> Self {
         let steps: BTreeMap<&str, &Step> = plan.steps.iter().map(|step| (step.id.as_str(), step)).collect();
@@ -29,43 +29,48 @@ impl<'a> Memory<'a> {
         let planned: Vec<_> = own.filter_map(|claim| Some((claim, *steps.get(claim.step.as_str())?))).collect();
         let new = planned.iter().filter(|(_, step)| step.change.adds());
         let new = new.map(|(claim, _)| (&claim.claimed, claim.after.as_ref()));
-        let mended = plan.mended.iter().map(|claim| (&claim.claimed, claim.after.as_ref()));
-        let new: Vec<(&Claimed, Option<&Claim>)> = new.chain(mended).collect();
-        let refusal = if new.is_empty() { None } else { cluster.write_claims(&new).await.err() };
-        Self { planned, has_begun: refusal.is_none(), refusal }
+        let repairs = plan.mended.iter().map(|claim| (&claim.claimed, claim.after.as_ref()));
+        let new: Vec<(&Claimed, Option<&Claim>)> = new.chain(repairs).collect();
+        let write_error = if new.is_empty() { None } else { cluster.write_claims(&new).await.err() };
+        Self { planned, has_begun: write_error.is_none(), write_error }
     }
 
     /// Updates the ownership records of the steps that have an outcome. Also completes `ownership_steps`, which change
     /// nothing but these records.
-    pub(super) async fn settle(&mut self, cluster: &Cluster, notes: Vec<&'a Step>, journal: &mut Journal<'a>) {
-        let is_open = |(_, step): &(_, &Step)| !step.change.is_note() && journal.is_open(step);
+    pub(super) async fn settle(
+        &mut self,
+        cluster: &Cluster,
+        ownership_steps: Vec<&'a Step>,
+        journal: &mut Journal<'a>,
+    ) {
+        let is_open = |(_, step): &(_, &Step)| !step.change.is_ownership_only() && journal.is_open(step);
         let (open, planned) = std::mem::take(&mut self.planned).into_iter().partition(is_open);
         self.planned = planned;
-        let is_forbidden = matches!(self.refusal, Some(Error::Cluster { reason: Reason::Authorization(_), .. }));
+        let is_forbidden = matches!(self.write_error, Some(Error::Cluster { reason: Reason::Authorization(_), .. }));
         if !is_forbidden && !self.planned.is_empty() {
             let ids = cluster.topic_ids(&self.created(journal)).await;
-            let news = self.planned.iter().filter_map(|(planned, step)| {
-                let (claimed, claim) = settled(planned, step, &ids, journal)?;
+            let updates = self.planned.iter().filter_map(|(planned, step)| {
+                let (claimed, claim) = claim_after(planned, step, &ids, journal)?;
                 let is_written = self.has_begun && step.change.adds() && claim == planned.after;
                 (!is_written).then_some((claimed, claim))
             });
-            let claims: Vec<(&Claimed, Option<Claim>)> = news.collect();
+            let claims: Vec<(&Claimed, Option<Claim>)> = updates.collect();
             let claims: Vec<_> = claims.iter().map(|(claimed, claim)| (*claimed, claim.as_ref())).collect();
             if !claims.is_empty() {
-                self.refusal = cluster.write_claims(&claims).await.err();
+                self.write_error = cluster.write_claims(&claims).await.err();
             }
         }
-        for step in notes {
+        for step in ownership_steps {
             journal.finish(
                 step,
-                match &self.refusal {
+                match &self.write_error {
                     None => Outcome::Done { note: None },
                     Some(error) => Outcome::Failed { why: error.to_string(), help: error.help() },
                 },
             );
         }
         self.planned = open;
-        journal.not_claimed = self.refusal.as_ref().map(ToString::to_string);
+        journal.not_claimed = self.write_error.as_ref().map(ToString::to_string);
     }
 
     fn created(&self, journal: &Journal<'a>) -> Vec<&'a str> {
@@ -78,14 +83,14 @@ impl<'a> Memory<'a> {
 }
 
 /// The ownership record to write after a step; `None` if the stored record stays.
-fn settled<'a>(
+fn claim_after<'a>(
     planned: &'a PlannedClaim,
     step: &Step,
     ids: &BTreeMap<String, String>,
     journal: &Journal<'_>,
 ) -> Option<(&'a Claimed, Option<Claim>)> {
     let PlannedClaim { claimed, before, after, .. } = planned;
-    if !step.change.is_note() && !journal.is_done(step) {
+    if !step.change.is_ownership_only() && !journal.is_done(step) {
         let claim = if journal.is_in_doubt(step) { after } else { before };
         return step.change.adds().then(|| (claimed, claim.clone()));
     }

@@ -6,12 +6,12 @@ use topology::name::TopicName;
 
 use super::Outcome;
 use super::journal::Journal;
-use super::topics::{Tell, TopicChange};
-use crate::cluster::{Answer, Changed, Cluster};
+use super::topics::{IsApplied, TopicChange};
+use crate::cluster::{Cluster, ConfigChanges, ItemResponse};
 use crate::plan::{AlterConfig, Step};
 
 /// How long to wait until every broker has the altered configs. Until then, a new plan could see the old values.
-const DEADLINE: Duration = Duration::from_secs(30);
+const CONFIG_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl TopicChange for AlterConfig {
     fn topic(&self) -> &TopicName {
@@ -22,18 +22,18 @@ impl TopicChange for AlterConfig {
         self.config.len()
     }
 
-    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<Answer> {
+    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<ItemResponse> {
         let changes: Vec<_> = changes.iter().map(|change| (change.topic.as_str(), changed(change))).collect();
         cluster.alter_configs(&changes).await
     }
 
     /// Always `None`, because setting a config is idempotent.
-    fn in_doubt(_: &Answer) -> Option<Tell<Self>> {
+    fn in_doubt(_: &ItemResponse) -> Option<IsApplied<Self>> {
         None
     }
 }
 
-fn changed(change: &AlterConfig) -> Changed<'_> {
+fn changed(change: &AlterConfig) -> ConfigChanges<'_> {
     change.config.iter().map(|(key, value)| (key.as_str(), value.after.as_deref())).collect()
 }
 
@@ -44,7 +44,7 @@ pub(super) async fn finish<'a>(
     journal: &mut Journal<'a>,
 ) {
     if let Some((_, last)) = altered.last() {
-        cluster.wait_until_altered(last.topic.as_str(), &changed(last), DEADLINE).await;
+        cluster.wait_until_altered(last.topic.as_str(), &changed(last), CONFIG_TIMEOUT).await;
     }
     for (step, _) in altered {
         journal.finish(step, Outcome::Done { note: None });

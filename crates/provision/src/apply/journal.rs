@@ -4,16 +4,16 @@ use std::collections::{HashMap, HashSet};
 
 use super::recorder::Recorder;
 use super::{Event, Outcome, Report, StepReport};
-use crate::cluster::Answer;
+use crate::cluster::ItemResponse;
 use crate::plan::{Plan, Step};
 
-const LOST: &str = "this run has lost its lease on the cluster: the lease could not be renewed in time";
+const LEASE_LOST: &str = "this run has lost its lease on the cluster: the lease could not be renewed in time";
 
 /// Tracks the progress and the outcomes of the steps of a plan.
 pub(super) struct Journal<'a> {
     pub(super) plan: &'a Plan,
     /// The index of each step in the plan.
-    places: HashMap<&'a str, usize>,
+    indexes: HashMap<&'a str, usize>,
     outcomes: HashMap<&'a str, Outcome>,
     started: HashSet<&'a str>,
     /// The failed steps that may have taken effect nevertheless.
@@ -31,7 +31,7 @@ impl<'a> Journal<'a> {
     pub(super) fn new(plan: &'a Plan, progress: &'a (dyn Fn(Event<'_>) + Send + Sync)) -> Self {
         Self {
             plan,
-            places: plan.steps.iter().enumerate().map(|(place, step)| (step.id.as_str(), place)).collect(),
+            indexes: plan.steps.iter().enumerate().map(|(index, step)| (step.id.as_str(), index)).collect(),
             outcomes: HashMap::new(),
             started: HashSet::new(),
             in_doubt: HashSet::new(),
@@ -53,7 +53,7 @@ impl<'a> Journal<'a> {
         }
     }
 
-    pub(super) fn tell(&self, event: Event<'_>) {
+    pub(super) fn emit(&self, event: Event<'_>) {
         (self.progress)(event);
     }
 
@@ -64,32 +64,32 @@ impl<'a> Journal<'a> {
         if let Some(recorder) = &self.recorder
             && !steps.is_empty()
         {
-            recorder.send(steps.iter().filter_map(|step| self.places.get(step.id.as_str()).copied()).collect()).await;
+            recorder.send(steps.iter().filter_map(|step| self.indexes.get(step.id.as_str()).copied()).collect()).await;
         }
         for step in steps {
-            self.tell(Event::Started { step: &step.id });
+            self.emit(Event::Started { step: &step.id });
         }
     }
 
     pub(super) fn finish(&mut self, step: &'a Step, outcome: Outcome) {
         let finished = self.outcomes.len() + 1;
-        self.tell(Event::Finished { step: &step.id, outcome: &outcome, finished, total: self.plan.steps.len() });
-        if let Some((recorder, place)) = self.recorder.as_ref().zip(self.places.get(step.id.as_str())) {
-            recorder.answer(*place, outcome.clone());
+        self.emit(Event::Finished { step: &step.id, outcome: &outcome, finished, total: self.plan.steps.len() });
+        if let Some((recorder, index)) = self.recorder.as_ref().zip(self.indexes.get(step.id.as_str())) {
+            recorder.respond(*index, outcome.clone());
         }
         self.outcomes.insert(&step.id, outcome);
     }
 
     /// Completes a step with the cluster's response.
-    pub(super) fn answer(&mut self, step: &'a Step, answer: Answer) {
-        if matches!(answer, Answer::Lost { .. }) {
-            self.doubt(step);
+    pub(super) fn respond(&mut self, step: &'a Step, response: ItemResponse) {
+        if matches!(response, ItemResponse::Unknown { .. }) {
+            self.mark_in_doubt(step);
         }
-        self.finish(step, answer.into());
+        self.finish(step, response.into());
     }
 
     /// Marks the outcome of a step as unknown.
-    pub(super) fn doubt(&mut self, step: &'a Step) {
+    pub(super) fn mark_in_doubt(&mut self, step: &'a Step) {
         self.in_doubt.insert(&step.id);
     }
 
@@ -98,7 +98,7 @@ impl<'a> Journal<'a> {
     }
 
     /// Whether every step that has an outcome is done.
-    pub(super) fn is_well(&self) -> bool {
+    pub(super) fn all_succeeded(&self) -> bool {
         self.outcomes.values().all(Outcome::is_done)
     }
 
@@ -122,7 +122,7 @@ impl<'a> Journal<'a> {
         let plan = self.plan;
         let open: Vec<&Step> = plan.steps.iter().filter(|step| !self.outcomes.contains_key(step.id.as_str())).collect();
         for step in open {
-            let why = LOST.to_owned();
+            let why = LEASE_LOST.to_owned();
             let help =
                 "run `apply` again: the step may or may not have taken effect, and completed steps are not repeated";
             let is_started = self.started.contains(step.id.as_str());

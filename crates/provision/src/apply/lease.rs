@@ -8,27 +8,27 @@ use std::time::{Duration, SystemTime};
 use tokio::time::{Instant, sleep};
 
 use super::Event;
-use crate::cluster::{Cluster, Line, Writer, failed, is_refusal};
+use crate::cluster::{Cluster, LogEntry, LogWriter, failed, is_unauthorized};
 use crate::error::{Error, Reason};
-use crate::runs::lease::{Lease, Rival, rivals};
-use crate::runs::stored::{Book, Key, to_bytes};
+use crate::runs::lease::{Contender, Lease, contenders};
+use crate::runs::stored::{Key, RunLog, to_bytes};
 use crate::runs::{Invocation, RunId};
 
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The exclusive lease on a cluster, which is held for as long as it is renewed.
-pub(super) struct Hold {
+pub(super) struct LeaseGuard {
     pub(super) run: RunId,
     /// Whether this run has waited for another run.
     pub(super) has_queued: bool,
-    writer: Writer,
+    writer: LogWriter,
     lease: Lease,
     until: Deadline,
 }
 
 /// The lease has expired, so another run may change the cluster.
 #[derive(Debug)]
-pub(super) struct Lost;
+pub(super) struct LeaseLost;
 
 /// A deadline on two clocks: the monotonic clock stops while the machine sleeps, and the wall clock can be changed.
 #[derive(Clone, Copy, Debug)]
@@ -39,125 +39,127 @@ impl Deadline {
         Self(Instant::now() + time, SystemTime::now() + time)
     }
 
-    fn is_over(self) -> bool {
+    fn is_expired(self) -> bool {
         Instant::now() >= self.0 || SystemTime::now() >= self.1
     }
 }
 
 /// The error for a lease that is lost before any step has started.
-impl From<Lost> for Error {
-    fn from(_: Lost) -> Self {
+impl From<LeaseLost> for Error {
+    fn from(_: LeaseLost) -> Self {
         let reason = Reason::Timeout;
         Self::Cluster { action: "store the run record", source: Box::new(reason.clone()), reason }
     }
 }
 
-impl Hold {
+impl LeaseGuard {
     /// Acquires the lease, after waiting for earlier runs. Returns it with the run log up to that moment.
     pub(super) async fn take(
         cluster: &Cluster,
-        errand: &Invocation,
-        tell: &(dyn Fn(Event<'_>) + Send + Sync),
-    ) -> Result<(Self, Book), Error> {
-        cluster.make_memory().await?;
+        invocation: &Invocation,
+        emit: &(dyn Fn(Event<'_>) + Send + Sync),
+    ) -> Result<(Self, RunLog), Error> {
+        cluster.ensure_ownership_log().await?;
         let timeouts = cluster.timeouts();
-        let lease = Lease::new(errand.clone(), timeouts.longest_request());
-        let writer = cluster.writer(timeouts.request * 2).await;
+        let lease = Lease::new(invocation.clone(), timeouts.longest_request());
+        let writer = cluster.log_writer(timeouts.request * 2).await;
         let writer = writer.map_err(|error| failed("store the run record", error))?;
-        let mut hold =
+        let mut lease_guard =
             Self { run: RunId::random(), has_queued: false, writer, until: Deadline::after(lease.lasts()), lease };
-        match hold.wait(cluster, tell).await {
-            Ok(book) => Ok((hold, book)),
+        match lease_guard.wait(cluster, emit).await {
+            Ok(run_log) => Ok((lease_guard, run_log)),
             Err(error) => {
                 // If the tombstone cannot be written, the lease expires instead.
-                drop(hold.writer.write(vec![hold.forgotten()]).await);
-                drop(hold.writer.close().await);
+                drop(lease_guard.writer.write(vec![lease_guard.tombstone()]).await);
+                drop(lease_guard.writer.close().await);
                 Err(error)
             }
         }
     }
 
     /// Waits until no earlier lease request belongs to a run that may be alive.
-    async fn wait(&mut self, cluster: &Cluster, tell: &(dyn Fn(Event<'_>) + Send + Sync)) -> Result<Book, Error> {
-        let ticket = self.writer.write(vec![self.line()]).await;
+    async fn wait(&mut self, cluster: &Cluster, emit: &(dyn Fn(Event<'_>) + Send + Sync)) -> Result<RunLog, Error> {
+        let ticket = self.writer.write(vec![self.entry()]).await;
         let ticket = ticket.map_err(|error| failed("store the run record", error))?;
         self.lease = self.lease.renewed(ticket);
-        let unread = |error| failed("return its run history", error);
-        let mut reader = cluster.reader().await.map_err(unread)?;
+        let read_failed = |error| failed("return its run history", error);
+        let mut reader = cluster.log_reader().await.map_err(read_failed)?;
         let mut seen = BTreeMap::new();
         let mut renewed = Instant::now();
-        let book = loop {
-            let book = reader.book();
-            if let Some(rivals) = rivals(&book, &self.run) {
+        let run_log = loop {
+            let run_log = reader.run_log();
+            if let Some(contenders) = contenders(&run_log, &self.run) {
                 let known = seen.len();
-                let Some(rival) = first_alive(&rivals, &self.lease.errand, &mut seen)? else { break book };
+                let Some(contender) = first_alive(&contenders, &self.lease.invocation, &mut seen)? else {
+                    break run_log;
+                };
                 self.has_queued = true;
                 if seen.len() > known {
-                    tell(Event::Queued { run: &rival.run, errand: &rival.errand });
+                    emit(Event::Queued { run: &contender.run, errand: &contender.invocation });
                 }
             }
-            if renewed.elapsed() > self.pace() {
+            if renewed.elapsed() > self.renewal_interval() {
                 renewed = Instant::now();
                 self.renew().await?;
             }
-            reader.read_on().await.map_err(unread)?;
+            reader.poll().await.map_err(read_failed)?;
         };
         reader.close().await;
-        if self.until.is_over() { Err(Lost.into()) } else { Ok(book) }
+        if self.until.is_expired() { Err(LeaseLost.into()) } else { Ok(run_log) }
     }
 
     /// Keeps renewing the lease while `work` runs.
-    pub(super) async fn during<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Lost> {
+    pub(super) async fn during<T>(&mut self, work: impl Future<Output = T>) -> Result<T, LeaseLost> {
         let renewing = async {
             while self.renew().await.is_ok() {
-                sleep(self.pace()).await;
+                sleep(self.renewal_interval()).await;
             }
         };
         tokio::select! {
             done = work => Ok(done),
-            () = renewing => Err(Lost),
+            () = renewing => Err(LeaseLost),
         }
     }
 
     /// How often the lease is renewed.
-    pub(super) fn pace(&self) -> Duration {
+    pub(super) fn renewal_interval(&self) -> Duration {
         self.lease.lasts() / 10
     }
 
-    pub(super) async fn renew(&mut self) -> Result<(), Lost> {
+    pub(super) async fn renew(&mut self) -> Result<(), LeaseLost> {
         let until = Deadline::after(self.lease.lasts());
-        self.write(vec![self.line()]).await?;
+        self.write(vec![self.entry()]).await?;
         self.until = until;
         Ok(())
     }
 
     /// Writes records, and retries until the lease expires.
-    pub(super) async fn write(&self, lines: Vec<Line>) -> Result<(), Lost> {
+    pub(super) async fn write(&self, entries: Vec<LogEntry>) -> Result<(), LeaseLost> {
         loop {
-            let written = self.writer.write(lines.clone()).await;
-            if self.until.is_over() || written.as_ref().is_err_and(is_refusal) {
-                return Err(Lost);
+            let written = self.writer.write(entries.clone()).await;
+            if self.until.is_expired() || written.as_ref().is_err_and(is_unauthorized) {
+                return Err(LeaseLost);
             }
             if written.is_ok() {
                 return Ok(());
             }
-            sleep(PAUSE).await;
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
     /// Writes the final records and releases the lease.
-    pub(super) async fn release(self, mut lines: Vec<Line>) -> Result<(), Lost> {
-        lines.push(self.forgotten());
-        self.write(lines).await?;
+    pub(super) async fn release(self, mut entries: Vec<LogEntry>) -> Result<(), LeaseLost> {
+        entries.push(self.tombstone());
+        self.write(entries).await?;
         drop(self.writer.close().await);
         Ok(())
     }
 
-    fn line(&self) -> Line {
+    fn entry(&self) -> LogEntry {
         (Key::Lease(self.run.clone()).to_bytes(), Some(to_bytes(&self.lease)))
     }
 
-    fn forgotten(&self) -> Line {
+    fn tombstone(&self) -> LogEntry {
         (Key::Lease(self.run.clone()).to_bytes(), None)
     }
 }
@@ -165,21 +167,21 @@ impl Hold {
 /// The first contender that may be alive. Fails if a run of the same manifest has renewed its lease, which proves that
 /// it is alive.
 fn first_alive<'r>(
-    rivals: &'r [Rival],
+    contenders: &'r [Contender],
     own: &Invocation,
     seen: &mut BTreeMap<RunId, (i64, Instant)>,
-) -> Result<Option<&'r Rival>, Error> {
+) -> Result<Option<&'r Contender>, Error> {
     let mut first = None;
-    for rival in rivals {
-        let (offset, since) = seen.entry(rival.run.clone()).or_insert_with(|| (rival.offset, Instant::now()));
-        if *offset != rival.offset && rival.errand.manifest != own.manifest {
-            (*offset, *since) = (rival.offset, Instant::now());
-        } else if *offset != rival.offset {
-            let Rival { run, errand, lasts, .. } = rival.clone();
-            return Err(Error::UnderWay { run, errand, lasts });
+    for contender in contenders {
+        let (offset, since) = seen.entry(contender.run.clone()).or_insert_with(|| (contender.offset, Instant::now()));
+        if *offset != contender.offset && contender.invocation.manifest != own.manifest {
+            (*offset, *since) = (contender.offset, Instant::now());
+        } else if *offset != contender.offset {
+            let Contender { run, invocation, lasts, .. } = contender.clone();
+            return Err(Error::UnderWay { run, errand: invocation, lasts });
         }
-        if since.elapsed() <= rival.lasts && first.is_none() {
-            first = Some(rival);
+        if since.elapsed() <= contender.lasts && first.is_none() {
+            first = Some(contender);
         }
     }
     Ok(first)

@@ -6,9 +6,9 @@ use std::time::Duration;
 use topology::name::TopicName;
 
 use super::journal::Journal;
-use super::topics::{Tell, TopicChange};
+use super::topics::{IsApplied, TopicChange};
 use super::{Event, Outcome};
-use crate::cluster::{Answer, Cluster};
+use crate::cluster::{Cluster, ItemResponse};
 use crate::plan::{AddPartitions, CreateTopic, Step};
 
 impl TopicChange for AddPartitions {
@@ -20,20 +20,20 @@ impl TopicChange for AddPartitions {
         self.after.saturating_sub(self.before) as usize
     }
 
-    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<Answer> {
+    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<ItemResponse> {
         let totals: Vec<_> = changes.iter().map(|change| (change.topic.as_str(), change.after)).collect();
         cluster.add_partitions(&totals).await
     }
 
-    fn in_doubt(answer: &Answer) -> Option<Tell<Self>> {
-        let is_fulfilled: Tell<Self> = |change, topic| topic.partitions == change.after;
-        matches!(answer, Answer::Refused { .. }).then_some(is_fulfilled)
+    fn in_doubt(response: &ItemResponse) -> Option<IsApplied<Self>> {
+        let is_applied: IsApplied<Self> = |change, topic| topic.partitions == change.after;
+        matches!(response, ItemResponse::Rejected { .. }).then_some(is_applied)
     }
 }
 
 /// How long to wait until every broker knows a leader for each new partition: a minute, plus 10 ms per partition,
 /// because each replica creates several files.
-fn deadline(partitions: u32) -> Duration {
+fn leader_timeout(partitions: u32) -> Duration {
     Duration::from_mins(1) + Duration::from_millis(10) * partitions
 }
 
@@ -52,14 +52,11 @@ pub(super) async fn finish<'a>(
     }
     let wanted: BTreeMap<String, u32> =
         growing.iter().map(|(_, topic, partitions)| (topic.to_string(), *partitions)).collect();
-    let deadline = deadline(wanted.values().sum());
-    let missing = cluster.wait_until_usable(wanted, deadline, |topics| journal.tell(Event::Waiting { topics })).await;
+    let timeout = leader_timeout(wanted.values().sum());
+    let missing = cluster.wait_until_usable(wanted, timeout, |topics| journal.emit(Event::Waiting { topics })).await;
     for (step, topic, _) in growing {
         let note = missing.contains_key(topic.as_str()).then(|| {
-            format!(
-                "after {} s, some brokers still report partitions of the topic without a leader",
-                deadline.as_secs()
-            )
+            format!("after {} s, some brokers still report partitions of the topic without a leader", timeout.as_secs())
         });
         journal.finish(step, Outcome::Done { note });
     }

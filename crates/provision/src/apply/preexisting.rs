@@ -15,7 +15,7 @@ use crate::registry::Client;
 /// in `recheck`.
 pub(super) async fn find(cluster: &Cluster, registry: Option<&Client>, plan: &Plan) -> BTreeSet<Claimed> {
     let adding = plan.steps.iter().filter(|step| step.change.adds());
-    let added: BTreeSet<Claimed> = adding.map(|step| step.change.subject_matter()).collect();
+    let added: BTreeSet<Claimed> = adding.map(|step| step.change.resource()).collect();
     if added.is_empty() || plan.claims.is_empty() {
         return BTreeSet::new();
     }

@@ -6,29 +6,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::lease::Hold;
+use super::lease::LeaseGuard;
 use crate::error::Error;
 use crate::plan::{Plan, Step};
 use crate::runs::Invocation;
-use crate::runs::stored::Book;
+use crate::runs::stored::RunLog;
 
 /// The plan that replaces `reviewed`; `None` if `reviewed` is still current.
 pub(super) async fn update(
-    (hold, book): (&mut Hold, &Book),
+    (lease, run_log): (&mut LeaseGuard, &RunLog),
     reviewed: &Plan,
-    errand: &Invocation,
+    invocation: &Invocation,
     replan: Option<impl Future<Output = Result<Plan, Error>>>,
 ) -> Result<Option<Plan>, Error> {
-    let Some(last) = book.last() else { return Ok(None) };
-    let is_own = |run| book.manifest(run).is_none_or(|manifest| manifest == errand.manifest);
-    if let Some(run) = book.after(reviewed.after_run.as_ref()).find(|run| is_own(run)) {
+    let Some(last) = run_log.last() else { return Ok(None) };
+    let is_own = |run| run_log.manifest(run).is_none_or(|manifest| manifest == invocation.manifest);
+    if let Some(run) = run_log.after(reviewed.after_run.as_ref()).find(|run| is_own(run)) {
         return Err(Error::Overtaken { run: run.clone() });
     }
     let overtaken = || Error::Overtaken { run: last.clone() };
     match replan {
         _ if is_own(last) => Ok(None),
-        Some(replan) => remainder(reviewed, hold.during(replan).await??).map(Some).ok_or_else(overtaken),
-        None if hold.has_queued || reviewed.after_run.as_ref() != Some(last) => Err(overtaken()),
+        Some(replan) => remainder(reviewed, lease.during(replan).await??).map(Some).ok_or_else(overtaken),
+        None if lease.has_queued || reviewed.after_run.as_ref() != Some(last) => Err(overtaken()),
         None => Ok(None),
     }
 }

@@ -10,8 +10,8 @@ pub(super) async fn carry_out<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a S
     for batch in batches(steps, |(_, change)| change.limits.len()) {
         journal.start(batch.iter().map(|(step, _)| *step)).await;
         let changes: Vec<&SetQuota> = batch.iter().map(|(_, change)| *change).collect();
-        for ((step, _), answer) in batch.iter().zip(cluster.set_quotas(&changes).await) {
-            journal.answer(step, answer);
+        for ((step, _), response) in batch.iter().zip(cluster.set_quotas(&changes).await) {
+            journal.respond(step, response);
         }
     }
 }

@@ -20,7 +20,7 @@ pub(super) async fn admit<'a, C>(
     mut steps: Vec<(&'a Step, C)>,
     journal: &mut Journal<'a>,
 ) -> Vec<(&'a Step, C)> {
-    let checked: Vec<&Step> = steps.iter().map(|(step, _)| *step).filter(|step| can_harm(step)).collect();
+    let checked: Vec<&Step> = steps.iter().map(|(step, _)| *step).filter(|step| has_risks(step)).collect();
     if checked.is_empty() {
         return steps;
     }
@@ -37,7 +37,7 @@ pub(super) async fn admit<'a, C>(
                     (format!("the risk is greater than the reviewed plan showed: {why}"), HELP.to_owned())
                 }
             },
-            Err(_) if !can_harm(step) => return true,
+            Err(_) if !has_risks(step) => return true,
             Err(error) => (error.to_string(), error.help()),
         };
         journal.finish(step, Outcome::Failed { why, help });
@@ -47,25 +47,25 @@ pub(super) async fn admit<'a, C>(
 }
 
 /// Names a group that consumes the topic or may consume it, for an error message.
-pub(super) fn reader(seen: &TopicUse) -> Option<String> {
+pub(super) fn active_reader(seen: &TopicUse) -> Option<String> {
     let reading = seen.reading().next().map(|reader| format!("group `{}` reads it", reader.group));
     reading.or_else(|| seen.hidden_groups.first().map(|group| format!("group `{group}` may read it")))
 }
 
-fn can_harm(step: &Step) -> bool {
+fn has_risks(step: &Step) -> bool {
     !matches!(step.change, Change::Replicas(ReplicaChange::LiftThrottle(_) | ReplicaChange::ElectLeaders(_)))
 }
 
 /// The reason why a step must not run, by step id.
 async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Result<BTreeMap<&'a str, String>, Error> {
     let (observed, uses) = observe(cluster, steps, plan).await?;
-    let questions = steps.iter().filter_map(|step| {
+    let requests = steps.iter().filter_map(|step| {
         let stake = plan.stake(step)?;
         Some((*step, stake.scope, stake.measured.as_ref()?.at))
     });
-    let ageing = questions.clone().filter(|(_, scope, _)| matches!(scope, Scope::OlderThan(_)));
-    let aged = cluster.measure(ageing.map(|(step, scope, _)| (step, scope, now())).collect()).await;
-    let measured = cluster.measure(questions.collect()).await;
+    let by_age = requests.clone().filter(|(_, scope, _)| matches!(scope, Scope::OlderThan(_)));
+    let aged = cluster.measure(by_age.map(|(step, scope, _)| (step, scope, now())).collect()).await;
+    let measured = cluster.measure(requests.collect()).await;
     let assessor = Assessor::new(&plan.steps, &observed, &uses);
     let claims: BTreeMap<_, _> = plan.claims.iter().map(|claim| (&claim.claimed, claim.before.as_ref())).collect();
     let excess = |step: &Step| {
@@ -77,7 +77,7 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
             if claim.is_some_and(|claim| !claim.is_about(topic)) {
                 return Some("the topic was recreated".to_owned());
             }
-            if let Some(reader) = reader(seen) {
+            if let Some(reader) = active_reader(seen) {
                 return Some(reader);
             }
             records = seen.records;
@@ -114,7 +114,7 @@ async fn observe(
     }
     topics.extend(moved.iter().chain(&deleted).copied().chain(renames.iter().flat_map(|(old, new)| [*old, *new])));
     if !topics.is_empty() {
-        observed.topics = cluster.look_again(&Vec::from_iter(topics)).await?;
+        observed.topics = cluster.refresh_topics(&Vec::from_iter(topics)).await?;
     }
     if !moved.is_empty() {
         observed.placement = cluster.assignments(|name, _| moved.contains(name)).await;
@@ -129,6 +129,6 @@ async fn observe(
     }
     let deleted = deleted.into_iter().filter_map(|name| Some((name.to_owned(), observed.topics.get(name)?.partitions)));
     let deleted: BTreeMap<String, u32> = deleted.collect();
-    let uses = if deleted.is_empty() { BTreeMap::new() } else { cluster.uses(&deleted).await? };
+    let uses = if deleted.is_empty() { BTreeMap::new() } else { cluster.topic_usage(&deleted).await? };
     Ok((observed, uses))
 }

@@ -10,71 +10,75 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
 use super::Outcome;
-use super::lease::{Hold, Lost};
-use crate::cluster::{Line, now};
+use super::lease::{LeaseGuard, LeaseLost};
+use crate::cluster::{LogEntry, now};
 use crate::error::Error;
 use crate::plan::{Change, Plan, PlannedClaim, RegisterSchema};
 use crate::runs::lease::earlier;
-use crate::runs::stored::{Book, End, Entry, Key, PlannedStep, to_bytes};
+use crate::runs::stored::{End, Entry, Key, PlannedStep, RunLog, to_bytes};
 use crate::runs::{Invocation, Owner};
 
 /// The approximate maximum size of the steps in one record. Brokers accept 1 MB by default.
-const RECORD: usize = 200_000;
+const MAX_RECORD_BYTES: usize = 200_000;
 
 /// The maximum number of step outcomes in one record.
-const ANSWERS: usize = 1_000;
+const MAX_OUTCOMES: usize = 1_000;
 
 /// A handle to the task that writes the run record.
 pub(super) struct Recorder {
-    pages: mpsc::UnboundedSender<Page>,
+    sender: mpsc::UnboundedSender<Progress>,
     is_lost: watch::Receiver<bool>,
-    task: JoinHandle<Result<(), Lost>>,
+    task: JoinHandle<Result<(), LeaseLost>>,
 }
 
 /// A request to the task that writes the run record.
-enum Page {
+enum Progress {
     Sent { steps: Vec<usize>, written: oneshot::Sender<()> },
     Answered { step: usize, outcome: Outcome },
     End,
 }
 
 /// The state of the task that writes the run record.
-struct Scribe {
-    hold: Hold,
+struct RunWriter {
+    lease_guard: LeaseGuard,
     /// The number of entries written so far.
     entries: u32,
 }
 
 impl Recorder {
     /// Records the steps of the plan, and starts the task that records their progress.
-    pub(super) async fn begin((hold, book): (Hold, &Book), plan: &Plan, errand: &Invocation) -> Result<Self, Error> {
-        let mut scribe = Scribe { hold, entries: 0 };
-        let lines = scribe.beginning(plan, errand, book);
-        scribe.hold.write(lines).await?;
-        let (pages, written) = mpsc::unbounded_channel();
+    pub(super) async fn begin(
+        (lease, run_log): (LeaseGuard, &RunLog),
+        plan: &Plan,
+        invocation: &Invocation,
+    ) -> Result<Self, Error> {
+        let mut writer = RunWriter { lease_guard: lease, entries: 0 };
+        let lines = writer.first_entries(plan, invocation, run_log);
+        writer.lease_guard.write(lines).await?;
+        let (sender, written) = mpsc::unbounded_channel();
         let (lose, is_lost) = watch::channel(false);
         let task = tokio::spawn(async move {
-            let kept = scribe.keep(written).await;
-            if kept.is_err() {
+            let result = writer.run(written).await;
+            if result.is_err() {
                 lose.send_replace(true);
             }
-            kept
+            result
         });
-        Ok(Self { pages, is_lost, task })
+        Ok(Self { sender, is_lost, task })
     }
 
     /// Returns once the cluster knows that these steps are about to be sent.
     pub(super) async fn send(&self, steps: Vec<usize>) {
         let (written, known) = oneshot::channel();
-        drop(self.pages.send(Page::Sent { steps, written }));
+        drop(self.sender.send(Progress::Sent { steps, written }));
         if known.await.is_err() {
             // The lease is lost. The run cancels this future as soon as it notices.
             std::future::pending::<()>().await;
         }
     }
 
-    pub(super) fn answer(&self, step: usize, outcome: Outcome) {
-        drop(self.pages.send(Page::Answered { step, outcome }));
+    pub(super) fn respond(&self, step: usize, outcome: Outcome) {
+        drop(self.sender.send(Progress::Answered { step, outcome }));
     }
 
     /// Resolves when the lease is lost.
@@ -86,56 +90,56 @@ impl Recorder {
 
     /// Records the end of the run, and releases the lease.
     pub(super) async fn end(self) {
-        drop(self.pages.send(Page::End));
+        drop(self.sender.send(Progress::End));
         // If the end cannot be written, the next plan reports the run as interrupted.
         drop(self.task.await);
     }
 }
 
-impl Scribe {
-    async fn keep(mut self, mut pages: mpsc::UnboundedReceiver<Page>) -> Result<(), Lost> {
+impl RunWriter {
+    async fn run(mut self, mut sender: mpsc::UnboundedReceiver<Progress>) -> Result<(), LeaseLost> {
         let mut renewed = Instant::now();
-        let mut news = Vec::new();
+        let mut pending = Vec::new();
         loop {
             tokio::select! {
-                count = pages.recv_many(&mut news, ANSWERS) => {
+                count = sender.recv_many(&mut pending, MAX_OUTCOMES) => {
                     // A closed channel means that the run was cancelled. No end is recorded, so the next run finds it
                     // interrupted.
-                    let is_over = count == 0 || news.iter().any(|page| matches!(page, Page::End));
+                    let is_over = count == 0 || pending.iter().any(|message| matches!(message, Progress::End));
                     let has_ended = count > 0;
-                    self.write(&mut news).await?;
+                    self.write(&mut pending).await?;
                     if is_over {
                         let end = End { at: now(), found_by: None };
-                        let end = (Key::RunEnd(self.hold.run.clone()).to_bytes(), Some(to_bytes(&end)));
-                        return self.hold.release(if has_ended { vec![end] } else { Vec::new() }).await;
+                        let end = (Key::RunEnd(self.lease_guard.run.clone()).to_bytes(), Some(to_bytes(&end)));
+                        return self.lease_guard.release(if has_ended { vec![end] } else { Vec::new() }).await;
                     }
                 }
-                () = sleep_until(renewed + self.hold.pace()) => {
+                () = sleep_until(renewed + self.lease_guard.renewal_interval()) => {
                     renewed = Instant::now();
-                    self.hold.renew().await?;
+                    self.lease_guard.renew().await?;
                 }
             }
         }
     }
 
-    async fn write(&mut self, news: &mut Vec<Page>) -> Result<(), Lost> {
+    async fn write(&mut self, pending: &mut Vec<Progress>) -> Result<(), LeaseLost> {
         let (mut sent, mut waiting, mut outcomes) = (Vec::new(), Vec::new(), Vec::new());
-        for page in news.drain(..) {
-            match page {
-                Page::Sent { steps, written } => {
+        for message in pending.drain(..) {
+            match message {
+                Progress::Sent { steps, written } => {
                     sent.extend(steps);
                     waiting.push(written);
                 }
-                Page::Answered { step, outcome } => outcomes.push((step, outcome)),
-                Page::End => {}
+                Progress::Answered { step, outcome } => outcomes.push((step, outcome)),
+                Progress::End => {}
             }
         }
-        let mut lines = Vec::new();
+        let mut entries = Vec::new();
         // A step is never sent after its outcome is known, so `Sent` entries go first.
-        lines.extend((!sent.is_empty()).then(|| self.line(&Entry::Sent { steps: sent })));
-        lines.extend((!outcomes.is_empty()).then(|| self.line(&Entry::Answered { outcomes })));
-        if !lines.is_empty() {
-            self.hold.write(lines).await?;
+        entries.extend((!sent.is_empty()).then(|| self.entry(&Entry::Sent { steps: sent })));
+        entries.extend((!outcomes.is_empty()).then(|| self.entry(&Entry::Answered { outcomes })));
+        if !entries.is_empty() {
+            self.lease_guard.write(entries).await?;
         }
         for written in waiting {
             // The receiver is dropped if the run was cancelled.
@@ -145,33 +149,34 @@ impl Scribe {
     }
 
     /// The first records of a run. They also close the interrupted runs of this manifest, and delete old runs.
-    fn beginning(&mut self, plan: &Plan, errand: &Invocation, book: &Book) -> Vec<Line> {
-        let (by, registry) = (errand.clone(), plan.registry.clone());
-        let began = Entry::Began { errand: by, at: now(), registry, steps: plan.steps.len() };
-        let mut lines = vec![self.line(&began)];
+    fn first_entries(&mut self, plan: &Plan, invocation: &Invocation, run_log: &RunLog) -> Vec<LogEntry> {
+        let (by, registry) = (invocation.clone(), plan.registry.clone());
+        let began = Entry::Began { invocation: by, at: now(), registry, steps: plan.steps.len() };
+        let mut entries = vec![self.entry(&began)];
         let mut chunk: Vec<PlannedStep> = Vec::new();
         let mut size = 0;
         for step in planned(plan) {
             let bytes = to_bytes(&step).len();
-            if size + bytes > RECORD && !chunk.is_empty() {
-                lines.push(self.line(&Entry::Planned { steps: std::mem::take(&mut chunk) }));
+            if size + bytes > MAX_RECORD_BYTES && !chunk.is_empty() {
+                entries.push(self.entry(&Entry::Planned { steps: std::mem::take(&mut chunk) }));
                 size = 0;
             }
             size += bytes;
             chunk.push(step);
         }
-        lines.extend((!chunk.is_empty()).then(|| self.line(&Entry::Planned { steps: chunk })));
-        let interrupted = book.unfinished(&errand.manifest);
-        let found = to_bytes(&End { at: now(), found_by: Some(self.hold.run.clone()) });
-        lines.extend(interrupted.into_iter().map(|run| (Key::RunEnd(run.id).to_bytes(), Some(found.clone()))));
+        entries.extend((!chunk.is_empty()).then(|| self.entry(&Entry::Planned { steps: chunk })));
+        let interrupted = run_log.unfinished(&invocation.manifest);
+        let found = to_bytes(&End { at: now(), found_by: Some(self.lease_guard.run.clone()) });
+        entries.extend(interrupted.into_iter().map(|run| (Key::RunEnd(run.id).to_bytes(), Some(found.clone()))));
         // The runs that held these leases are dead, or this run could not have started.
-        let leases = earlier(book, &self.hold.run).map(|(run, ..)| (Key::Lease(run.clone()).to_bytes(), None));
-        lines.extend(leases.chain(book.outdated().iter().map(|key| (key.to_bytes(), None))));
-        lines
+        let leases =
+            earlier(run_log, &self.lease_guard.run).map(|(run, ..)| (Key::Lease(run.clone()).to_bytes(), None));
+        entries.extend(leases.chain(run_log.outdated().iter().map(|key| (key.to_bytes(), None))));
+        entries
     }
 
-    fn line(&mut self, entry: &Entry) -> Line {
-        let key = Key::Run(self.hold.run.clone(), self.entries);
+    fn entry(&mut self, entry: &Entry) -> LogEntry {
+        let key = Key::Run(self.lease_guard.run.clone(), self.entries);
         self.entries += 1;
         (key.to_bytes(), Some(to_bytes(entry)))
     }
@@ -184,17 +189,17 @@ fn planned(plan: &Plan) -> impl Iterator<Item = PlannedStep> {
     plan.steps.iter().map(move |step| PlannedStep {
         id: step.id.clone(),
         reason: step.reason.clone(),
-        change: remembered(&step.change),
+        change: for_storage(&step.change),
         owner: owners.remove(step.id.as_str()),
     })
 }
 
 /// A copy of a change in which schemas that exceed the record size are replaced by a placeholder.
-fn remembered(change: &Change) -> Change {
+fn for_storage(change: &Change) -> Change {
     let mut change = change.clone();
     if let Change::RegisterSchema(RegisterSchema { schema, before, .. }) = &mut change {
-        let texts = [Some(schema), before.as_mut().map(|before| &mut before.schema)];
-        for text in texts.into_iter().flatten().filter(|text| text.len() > RECORD) {
+        let schemas = [Some(schema), before.as_mut().map(|before| &mut before.schema)];
+        for text in schemas.into_iter().flatten().filter(|text| text.len() > MAX_RECORD_BYTES) {
             *text = format!("({} bytes, too long to store)", text.len());
         }
     }

@@ -6,9 +6,9 @@ use tokio::time::{Instant, sleep};
 
 use super::batch::batches;
 use super::journal::Journal;
-use super::subjects::{REFERRED_TO, refused};
+use super::subjects::{REFERENCE_EXISTS, failure};
 use super::{Outcome, recheck};
-use crate::cluster::{Answer, Cluster};
+use crate::cluster::{Cluster, ItemResponse};
 use crate::desired::Subject;
 use crate::plan::{DeleteTopic, Step};
 use crate::registry::{Client, Refusal};
@@ -26,11 +26,13 @@ pub(super) async fn topics<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a Dele
         }
         journal.start(batch.iter().map(|(step, _)| *step)).await;
         let names: Vec<&str> = batch.iter().map(|(_, change)| change.topic.as_str()).collect();
-        let answers = cluster.delete_each(&names).await;
-        let (done, failed): (Vec<_>, Vec<_>) =
-            batch.into_iter().zip(answers).partition(|(_, answer)| matches!(answer, Answer::Done | Answer::Exists));
-        for ((step, _), answer) in failed {
-            journal.answer(step, answer);
+        let responses = cluster.delete_each(&names).await;
+        let (done, failed): (Vec<_>, Vec<_>) = batch
+            .into_iter()
+            .zip(responses)
+            .partition(|(_, response)| matches!(response, ItemResponse::Done | ItemResponse::AlreadyExists));
+        for ((step, _), response) in failed {
+            journal.respond(step, response);
         }
         let names: Vec<&str> = done.iter().map(|((_, change), _)| change.topic.as_str()).collect();
         wait_until_gone(cluster, &names).await;
@@ -43,7 +45,7 @@ pub(super) async fn topics<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a Dele
 async fn wait_until_gone(cluster: &Cluster, names: &[&str]) {
     let deadline = Instant::now() + PROPAGATION_TIMEOUT;
     while !names.is_empty() && Instant::now() < deadline {
-        if cluster.look_again(names).await.is_ok_and(|found| found.is_empty()) {
+        if cluster.refresh_topics(names).await.is_ok_and(|found| found.is_empty()) {
             return;
         }
         sleep(POLL_INTERVAL).await;
@@ -52,19 +54,23 @@ async fn wait_until_gone(cluster: &Cluster, names: &[&str]) {
 
 /// A subject or a version to delete.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Gone<'a> {
+pub(super) enum SubjectDeletion<'a> {
     Subject(&'a Subject),
     Version(&'a Subject, u32),
 }
 
 /// Deletes subjects and versions. A deletion that fails because of a schema reference is retried after the others.
-pub(super) async fn subjects<'a>(client: &Client, mut left: Vec<(&'a Step, Gone<'a>)>, journal: &mut Journal<'a>) {
-    journal.start(left.iter().map(|(step, _)| *step)).await;
-    while !left.is_empty() {
-        let requests = left.iter().map(|(_, gone)| {
-            let (subject, version) = match gone {
-                Gone::Subject(subject) => ((*subject).clone(), None),
-                Gone::Version(subject, version) => ((*subject).clone(), Some(*version)),
+pub(super) async fn subjects<'a>(
+    client: &Client,
+    mut pending: Vec<(&'a Step, SubjectDeletion<'a>)>,
+    journal: &mut Journal<'a>,
+) {
+    journal.start(pending.iter().map(|(step, _)| *step)).await;
+    while !pending.is_empty() {
+        let requests = pending.iter().map(|(_, deletion)| {
+            let (subject, version) = match deletion {
+                SubjectDeletion::Subject(subject) => ((*subject).clone(), None),
+                SubjectDeletion::Version(subject, version) => ((*subject).clone(), Some(*version)),
             };
             move |client: &Client| match version {
                 None => client.delete_subject(subject.as_str()).map(drop),
@@ -72,22 +78,22 @@ pub(super) async fn subjects<'a>(client: &Client, mut left: Vec<(&'a Step, Gone<
             }
         });
         let requests: Vec<_> = requests.collect();
-        let answers = client.side_by_side(1, requests).await;
-        let count = left.len();
-        let mut waiting: Vec<((&Step, Gone<'_>), Refusal)> = Vec::new();
-        for (item, answer) in left.into_iter().zip(answers) {
-            match answer {
-                Err(refusal) if refusal.code == REFERRED_TO => waiting.push((item, refusal)),
-                Err(refusal) if !refusal.is_absent() => journal.finish(item.0, refused(&refusal)),
+        let responses = client.concurrently(1, requests).await;
+        let count = pending.len();
+        let mut waiting: Vec<((&Step, SubjectDeletion<'_>), Refusal)> = Vec::new();
+        for (item, response) in pending.into_iter().zip(responses) {
+            match response {
+                Err(refusal) if refusal.code == REFERENCE_EXISTS => waiting.push((item, refusal)),
+                Err(refusal) if !refusal.is_absent() => journal.finish(item.0, failure(&refusal)),
                 _ => journal.finish(item.0, Outcome::Done { note: None }),
             }
         }
         if waiting.len() == count {
             for ((step, _), refusal) in waiting {
-                journal.finish(step, refused(&refusal));
+                journal.finish(step, failure(&refusal));
             }
             return;
         }
-        left = waiting.into_iter().map(|(item, _)| item).collect();
+        pending = waiting.into_iter().map(|(item, _)| item).collect();
     }
 }

@@ -11,15 +11,15 @@ use super::batch::batches;
 use super::journal::Journal;
 use super::throttle::Throttler;
 use super::{Event, Outcome};
-use crate::cluster::{Answer, Changed, Cluster, Place};
-use crate::plan::{CancelReassignment, LiftThrottle, MIN_IN_SYNC, Reassign, ReassignedPartition, ReplicaChange, Step};
+use crate::cluster::{Cluster, ConfigChanges, ItemResponse, PartitionId};
+use crate::plan::{CancelReassignment, LiftThrottle, MIN_ISR, Reassign, ReassignedPartition, ReplicaChange, Step};
 
 /// The interval between progress checks, which doubles up to the maximum.
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
-const LONGEST_PAUSE: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How long to wait until every broker has the new replica assignment.
-const SETTLING: Duration = Duration::from_secs(15);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How long the cluster may be unreachable while reassignments are running.
 const OUTAGE_TIMEOUT: Duration = Duration::from_mins(2);
@@ -43,18 +43,18 @@ pub(super) async fn begin<'a>(
             }
             ReplicaChange::Cancel(change) => journal.finish(step, outcome(cancel(cluster, throttler, change).await)),
             ReplicaChange::ElectLeaders(change) => {
-                let places: Vec<Place> =
+                let ids: Vec<PartitionId> =
                     change.partitions.iter().map(|elected| (change.topic.clone(), elected.partition)).collect();
-                journal.finish(step, outcome(all_done(cluster.elect(&places).await)));
+                journal.finish(step, outcome(all_done(cluster.elect(&ids).await)));
             }
         }
     }
     match prepare(cluster, throttler, &reassigned).await {
         Ok(()) => send(cluster, throttler, reassigned, journal).await,
-        refused => {
+        failure => {
             for (step, change) in &reassigned {
-                restore(cluster, change).await;
-                journal.finish(step, outcome(refused.clone()));
+                restore_min_isr(cluster, change).await;
+                journal.finish(step, outcome(failure.clone()));
             }
             drop(throttler.lift(&topics(&reassigned)).await);
             Vec::new()
@@ -63,25 +63,36 @@ pub(super) async fn begin<'a>(
 }
 
 /// Cancels ongoing reassignments. Partitions that have already moved stay on their new brokers.
-async fn cancel(cluster: &Cluster, throttler: &mut Throttler<'_>, change: &CancelReassignment) -> Result<(), Answer> {
-    let running = cluster.targets().await.map_err(|error| Answer::untold(&error))?;
-    let places = change.partitions.iter().map(|partition| (change.topic.clone(), partition.partition));
-    let given_up: Vec<(Place, Option<Vec<i32>>)> =
-        places.filter(|place| running.contains_key(place)).map(|place| (place, None)).collect();
-    if !given_up.is_empty() {
-        all_done(cluster.reassign(&given_up).await)?;
+async fn cancel(
+    cluster: &Cluster,
+    throttler: &mut Throttler<'_>,
+    change: &CancelReassignment,
+) -> Result<(), ItemResponse> {
+    let running = cluster.targets().await.map_err(|error| ItemResponse::from_error(&error))?;
+    let ids = change.partitions.iter().map(|partition| (change.topic.clone(), partition.partition));
+    let cancelled: Vec<(PartitionId, Option<Vec<i32>>)> =
+        ids.filter(|id| running.contains_key(id)).map(|id| (id, None)).collect();
+    if !cancelled.is_empty() {
+        all_done(cluster.reassign(&cancelled).await)?;
     }
     throttler.lift(&[&change.topic]).await
 }
 
 /// Sets the throttles and the lowered `min.insync.replicas` that apply while replicas are copied.
-async fn prepare(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: &Steps<'_, Reassign>) -> Result<(), Answer> {
+async fn prepare(
+    cluster: &Cluster,
+    throttler: &mut Throttler<'_>,
+    steps: &Steps<'_, Reassign>,
+) -> Result<(), ItemResponse> {
     let changes: Vec<&Reassign> = steps.iter().map(|(_, change)| *change).collect();
     throttler.set(&changes).await?;
-    let held = changes.iter().filter(|change| change.min_in_sync.is_some());
-    let held: Vec<(&str, String)> = held.map(|change| (change.topic.as_str(), change.before.to_string())).collect();
-    let lowered: Vec<_> =
-        held.iter().map(|(topic, count)| (*topic, Changed::from([(MIN_IN_SYNC, Some(count.as_str()))]))).collect();
+    let deferred = changes.iter().filter(|change| change.min_in_sync.is_some());
+    let deferred: Vec<(&str, String)> =
+        deferred.map(|change| (change.topic.as_str(), change.before.to_string())).collect();
+    let lowered: Vec<_> = deferred
+        .iter()
+        .map(|(topic, count)| (*topic, ConfigChanges::from([(MIN_ISR, Some(count.as_str()))])))
+        .collect();
     if lowered.is_empty() { Ok(()) } else { all_done(cluster.alter_configs(&lowered).await) }
 }
 
@@ -96,27 +107,27 @@ async fn send<'a>(
         return steps;
     }
     let running = cluster.targets().await.unwrap_or_default();
-    let mut under_way = Vec::new();
+    let mut started = Vec::new();
     for batch in batches(steps, |(_, change)| change.partitions.len()) {
-        let wanted = batch.iter().flat_map(|(_, change)| places(change));
-        let targets: Vec<(Place, Option<Vec<i32>>)> = wanted
-            .filter(|(place, partition)| running.get(place) != Some(&partition.after))
-            .map(|(place, partition)| (place, Some(partition.after.clone())))
+        let wanted = batch.iter().flat_map(|(_, change)| partition_ids(change));
+        let targets: Vec<(PartitionId, Option<Vec<i32>>)> = wanted
+            .filter(|(id, partition)| running.get(id) != Some(&partition.after))
+            .map(|(id, partition)| (id, Some(partition.after.clone())))
             .collect();
-        let answers = if targets.is_empty() { Vec::new() } else { cluster.reassign(&targets).await };
+        let responses = if targets.is_empty() { Vec::new() } else { cluster.reassign(&targets).await };
         for (step, change) in batch {
-            let of_topic = targets.iter().zip(&answers).filter(|((place, _), _)| place.0 == change.topic);
-            match all_done(of_topic.map(|(_, answer)| answer.clone()).collect()) {
-                Ok(()) => under_way.push((step, change)),
-                refused => {
-                    restore(cluster, change).await;
+            let of_topic = targets.iter().zip(&responses).filter(|((id, _), _)| id.0 == change.topic);
+            match all_done(of_topic.map(|(_, response)| response.clone()).collect()) {
+                Ok(()) => started.push((step, change)),
+                failure => {
+                    restore_min_isr(cluster, change).await;
                     drop(throttler.lift(&[&change.topic]).await);
-                    journal.finish(step, outcome(refused));
+                    journal.finish(step, outcome(failure));
                 }
             }
         }
     }
-    under_way
+    started
 }
 
 /// Waits until all reassignments complete, then reverts the settings that applied while they ran.
@@ -127,91 +138,91 @@ pub(super) async fn finish<'a>(
     journal: &mut Journal<'a>,
 ) {
     let topics = topics(&steps);
-    let mut left = steps;
-    let (mut pause, mut heard) = (FIRST_PAUSE, Instant::now());
-    while !left.is_empty() {
+    let mut pending = steps;
+    let (mut pause, mut last_response) = (POLL_INTERVAL, Instant::now());
+    while !pending.is_empty() {
         match cluster.targets().await {
             Ok(running) => {
-                heard = Instant::now();
-                let (on_their_way, arrived): (Vec<_>, Vec<_>) = left
+                last_response = Instant::now();
+                let (ongoing, finished): (Vec<_>, Vec<_>) = pending
                     .into_iter()
-                    .partition(|(_, change)| places(change).any(|(place, _)| running.contains_key(&place)));
-                left = on_their_way;
+                    .partition(|(_, change)| partition_ids(change).any(|(id, _)| running.contains_key(&id)));
+                pending = ongoing;
                 // The broker rates are shared by all reassignments, so they are removed after the last one.
-                let lifted = if left.is_empty() { throttler.lift(&topics).await } else { Ok(()) };
-                for (step, change) in arrived {
+                let lifted = if pending.is_empty() { throttler.lift(&topics).await } else { Ok(()) };
+                for (step, change) in finished {
                     journal.finish(step, outcome(settle(cluster, change).await.and(lifted.clone())));
                 }
-                tell(cluster, &left, journal).await;
+                report_progress(cluster, &pending, journal).await;
             }
-            Err(error) if heard.elapsed() > OUTAGE_TIMEOUT => {
+            Err(error) if last_response.elapsed() > OUTAGE_TIMEOUT => {
                 let why = error.to_string();
                 let help = "run `apply` again: the reassignment continues, and `apply` resumes waiting for it";
-                for (step, _) in left {
+                for (step, _) in pending {
                     journal.finish(step, Outcome::Failed { why: why.clone(), help: help.into() });
                 }
                 return;
             }
             Err(_) => {}
         }
-        if !left.is_empty() {
+        if !pending.is_empty() {
             sleep(pause).await;
-            pause = LONGEST_PAUSE.min(pause * 2);
+            pause = MAX_POLL_INTERVAL.min(pause * 2);
         }
     }
 }
 
 /// Completes a finished reassignment: waits until every broker has the new assignment, and elects the preferred
 /// leaders.
-async fn settle(cluster: &Cluster, change: &Reassign) -> Result<(), Answer> {
-    let wanted = places(change).map(|(place, partition)| (place, partition.after.clone())).collect();
-    let has_arrived = cluster.wait_until_placed(&wanted, SETTLING).await;
-    restore(cluster, change).await;
-    if !has_arrived {
-        return Err(Answer::Refused {
+async fn settle(cluster: &Cluster, change: &Reassign) -> Result<(), ItemResponse> {
+    let wanted = partition_ids(change).map(|(id, partition)| (id, partition.after.clone())).collect();
+    let is_assigned = cluster.wait_until_placed(&wanted, PROPAGATION_TIMEOUT).await;
+    restore_min_isr(cluster, change).await;
+    if !is_assigned {
+        return Err(ItemResponse::Rejected {
             why: "another client cancelled the reassignment or started a different one".into(),
             help: "plan again to see the current replica assignment".into(),
         });
     }
     let has_other_leader = |partition: &ReassignedPartition| partition.before.first() != partition.after.first();
-    let led_by_others: Vec<Place> =
-        places(change).filter(|(_, partition)| has_other_leader(partition)).map(|(place, _)| place).collect();
-    if !led_by_others.is_empty() {
+    let to_elect: Vec<PartitionId> =
+        partition_ids(change).filter(|(_, partition)| has_other_leader(partition)).map(|(id, _)| id).collect();
+    if !to_elect.is_empty() {
         // If the election fails, automatic leader rebalancing does the same within minutes.
-        drop(cluster.elect(&led_by_others).await);
+        drop(cluster.elect(&to_elect).await);
     }
     Ok(())
 }
 
 /// Reports the number of bytes copied so far.
-async fn tell<'a>(cluster: &Cluster, steps: &Steps<'a, Reassign>, journal: &Journal<'a>) {
+async fn report_progress<'a>(cluster: &Cluster, steps: &Steps<'a, Reassign>, journal: &Journal<'a>) {
     if steps.is_empty() {
         return;
     }
-    let all = steps.iter().flat_map(|(_, change)| places(change)).map(|(place, _)| place);
+    let all = steps.iter().flat_map(|(_, change)| partition_ids(change)).map(|(id, _)| id);
     let sizes = cluster.replica_sizes(all.collect()).await;
     for (step, change) in steps {
         let (mut copied, mut bytes) = (0, 0);
-        for (place, partition) in places(change) {
-            let Some(sizes) = sizes.get(&place) else { continue };
+        for (id, partition) in partition_ids(change) {
+            let Some(sizes) = sizes.get(&id) else { continue };
             let of = |broker: i32| sizes.get(&broker).copied().unwrap_or_default();
-            let whole = partition.before.iter().map(|broker| of(*broker)).max().unwrap_or_default();
-            copied += partition.copies().map(|broker| of(broker).min(whole)).sum::<u64>();
-            bytes += partition.copies().map(|_| whole).sum::<u64>();
+            let size = partition.before.iter().map(|broker| of(*broker)).max().unwrap_or_default();
+            copied += partition.copies().map(|broker| of(broker).min(size)).sum::<u64>();
+            bytes += partition.copies().map(|_| size).sum::<u64>();
         }
-        journal.tell(Event::Copying { step: &step.id, copied, bytes });
+        journal.emit(Event::Copying { step: &step.id, copied, bytes });
     }
 }
 
 /// Restores the declared `min.insync.replicas`. If that fails, the next plan finds the difference.
-async fn restore(cluster: &Cluster, change: &Reassign) {
+async fn restore_min_isr(cluster: &Cluster, change: &Reassign) {
     if let Some(value) = &change.min_in_sync {
-        let change = (change.topic.as_str(), Changed::from([(MIN_IN_SYNC, value.after.as_deref())]));
+        let change = (change.topic.as_str(), ConfigChanges::from([(MIN_ISR, value.after.as_deref())]));
         drop(cluster.alter_configs(&[change]).await);
     }
 }
 
-fn places(change: &Reassign) -> impl Iterator<Item = (Place, &ReassignedPartition)> {
+fn partition_ids(change: &Reassign) -> impl Iterator<Item = (PartitionId, &ReassignedPartition)> {
     change.partitions.iter().map(|partition| ((change.topic.clone(), partition.partition), partition))
 }
 
@@ -220,11 +231,13 @@ fn topics<'a>(steps: &Steps<'a, Reassign>) -> Vec<&'a str> {
 }
 
 /// The first failure among the responses, if there is one.
-pub(super) fn all_done(answers: Vec<Answer>) -> Result<(), Answer> {
-    let refusal = answers.into_iter().find(|answer| matches!(answer, Answer::Refused { .. } | Answer::Lost { .. }));
+pub(super) fn all_done(responses: Vec<ItemResponse>) -> Result<(), ItemResponse> {
+    let refusal = responses
+        .into_iter()
+        .find(|response| matches!(response, ItemResponse::Rejected { .. } | ItemResponse::Unknown { .. }));
     refusal.map_or(Ok(()), Err)
 }
 
-fn outcome(result: Result<(), Answer>) -> Outcome {
-    result.err().unwrap_or(Answer::Done).into()
+fn outcome(result: Result<(), ItemResponse>) -> Outcome {
+    result.err().unwrap_or(ItemResponse::Done).into()
 }

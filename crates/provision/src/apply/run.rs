@@ -1,11 +1,11 @@
 //! Executes the steps of a plan by kind, in dependency order.
 
-use super::claims::Memory;
+use super::claims::ClaimWriter;
 use super::journal::Journal;
-use super::lease::Hold;
+use super::lease::LeaseGuard;
 use super::recheck::admit;
 use super::recorder::Recorder;
-use super::removal::Gone;
+use super::removal::SubjectDeletion;
 use super::subjects::SubjectChange;
 use super::throttle::Throttler;
 use super::topics::Controller;
@@ -29,16 +29,16 @@ const STILL_NEEDED: &str = "an earlier step failed, and it may have been meant t
 
 /// How a plan is executed.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Manner<'a> {
+pub(super) struct Options<'a> {
     pub(super) parallelism: Parallelism,
     /// The manifest, user and purpose of the run, if the run is to be recorded.
-    pub(super) errand: Option<&'a Invocation>,
+    pub(super) invocation: Option<&'a Invocation>,
 }
 
 pub(super) async fn run(
     connection: &Connection,
     plan: &Plan,
-    (manner, replan): (Manner<'_>, Option<impl Future<Output = Result<Plan, Error>>>),
+    (manner, replan): (Options<'_>, Option<impl Future<Output = Result<Plan, Error>>>),
     progress: &(dyn Fn(Event<'_>) + Send + Sync),
 ) -> Result<Report, Error> {
     if plan.is_blocked() {
@@ -51,17 +51,18 @@ pub(super) async fn run(
         return Err(Error::OtherCluster { planned: plan.cluster_id.clone(), actual: cluster.id() });
     }
     let (mut updated, mut recorder, mut not_recorded) = (None, None, None);
-    if let Some(errand) = manner.errand.filter(|_| plan.has_work()) {
-        match Hold::take(&cluster, errand, progress).await {
-            Ok((mut hold, book)) => {
-                updated = match queue::update((&mut hold, &book), plan, errand, replan).await {
+    if let Some(invocation) = manner.invocation.filter(|_| plan.has_work()) {
+        match LeaseGuard::take(&cluster, invocation, progress).await {
+            Ok((mut lease, run_log)) => {
+                updated = match queue::update((&mut lease, &run_log), plan, invocation, replan).await {
                     Ok(updated) => updated,
                     Err(error) => {
-                        drop(hold.release(Vec::new()).await);
+                        drop(lease.release(Vec::new()).await);
                         return Err(error);
                     }
                 };
-                recorder = Some(Recorder::begin((hold, &book), updated.as_ref().unwrap_or(plan), errand).await?);
+                recorder =
+                    Some(Recorder::begin((lease, &run_log), updated.as_ref().unwrap_or(plan), invocation).await?);
             }
             // A principal that may not record the run still applies the plan.
             Err(error @ Error::Cluster { reason: Reason::Authorization(_), .. }) => {
@@ -89,7 +90,7 @@ async fn carry_out(
     let plan = journal.plan;
     let work = Work::of(plan);
     let preexisting = Box::pin(super::preexisting::find(cluster, registry, plan)).await;
-    let mut memory = Memory::begin(cluster, plan, &preexisting).await;
+    let mut memory = ClaimWriter::begin(cluster, plan, &preexisting).await;
     // Partitions that are added get as many replicas as the first one has by then.
     let mut throttler = Throttler::new(cluster);
     let moves = admit(cluster, work.replicas, journal).await;
@@ -110,7 +111,7 @@ async fn carry_out(
         None => journal.skip(work.subjects.iter().map(|(step, _)| *step), NO_REGISTRY),
     }
     Box::pin(renames::carry_out(cluster, work.renames, journal)).await;
-    if journal.is_well() {
+    if journal.all_succeeded() {
         Box::pin(remove((cluster, registry), passwords, work.left, journal)).await;
     } else {
         journal.skip(plan.steps.iter().filter(|step| step.change.destroys()), STILL_NEEDED);
@@ -185,7 +186,7 @@ struct Left<'a> {
     rights: Vec<(&'a Step, &'a ObservedRight)>,
     quotas: Vec<(&'a Step, &'a SetQuota)>,
     topics: Vec<(&'a Step, &'a DeleteTopic)>,
-    subjects: Vec<(&'a Step, Gone<'a>)>,
+    subjects: Vec<(&'a Step, SubjectDeletion<'a>)>,
 }
 
 impl<'a> Work<'a> {
@@ -209,9 +210,11 @@ impl<'a> Work<'a> {
                 Change::SetQuota(change) if change.destroys() => work.left.quotas.push((step, change)),
                 Change::SetQuota(change) => work.quotas.push((step, change)),
                 Change::DeleteTopic(change) => work.left.topics.push((step, change)),
-                Change::DeleteSubject(change) => work.left.subjects.push((step, Gone::Subject(&change.subject))),
+                Change::DeleteSubject(change) => {
+                    work.left.subjects.push((step, SubjectDeletion::Subject(&change.subject)))
+                }
                 Change::DeleteVersion(change) => {
-                    work.left.subjects.push((step, Gone::Version(&change.subject, change.version)));
+                    work.left.subjects.push((step, SubjectDeletion::Version(&change.subject, change.version)));
                 }
                 Change::ProtectTopic(_) | Change::HandOver(_) => work.notes.push(step),
             }

@@ -1,6 +1,6 @@
 //! Registers schemas.
 
-use super::subjects::{Said, Versions};
+use super::subjects::{SubjectResponse, Versions};
 use crate::desired::DesiredSubject;
 use crate::plan::{PlannedReference, RegisterSchema};
 use crate::registry::{Client, Refusal, SchemaReference, request};
@@ -9,7 +9,7 @@ use crate::registry::{Client, Refusal, SchemaReference, request};
 pub(super) fn register(
     change: RegisterSchema,
     known: &Versions,
-) -> impl FnOnce(&Client) -> Result<Said, Refusal> + use<> {
+) -> impl FnOnce(&Client) -> Result<SubjectResponse, Refusal> + use<> {
     let version = |to: &PlannedReference| to.version.or_else(|| known.get(&to.subject).copied());
     let versions: Vec<Option<u32>> = change.contract.references.iter().map(version).collect();
     move |client| {
@@ -31,6 +31,6 @@ pub(super) fn register(
         };
         let normalize = contract.normalize.unwrap_or(false);
         let registered = client.register(subject.as_str(), &request(&wanted, references), normalize)?;
-        Ok(Said::Registered { id: registered.id, version: registered.version })
+        Ok(SubjectResponse::Registered { id: registered.id, version: registered.version })
     }
 }

@@ -19,19 +19,19 @@ pub(super) enum SubjectChange<'a> {
 }
 
 /// The registry's error code for deleting a schema that another schema references.
-pub(super) const REFERRED_TO: u32 = 42_206;
+pub(super) const REFERENCE_EXISTS: u32 = 42_206;
 
 /// The versions that this run has registered.
 pub(super) type Versions = HashMap<Subject, u32>;
 
 /// The data that a successful registry request returns.
-pub(super) enum Said {
-    Nothing,
+pub(super) enum SubjectResponse {
+    Empty,
     Registered { id: u32, version: Option<u32> },
 }
 
 /// A request that is ready to be sent.
-type Request = Box<dyn FnOnce(&Client) -> Result<Said, Refusal> + Send>;
+type Request = Box<dyn FnOnce(&Client) -> Result<SubjectResponse, Refusal> + Send>;
 
 impl<'a> SubjectChange<'a> {
     fn subject(self) -> &'a Subject {
@@ -85,19 +85,19 @@ pub(super) async fn carry_out<'a>(
         }
         journal.start(ready.iter().map(|(step, _)| *step)).await;
         let requests: Vec<Request> = ready.iter().map(|(_, change)| change.request(&versions)).collect();
-        let answers = client.side_by_side(parallelism.get(), requests).await;
-        for ((step, change), answer) in ready.into_iter().zip(answers) {
-            let outcome = match answer {
+        let responses = client.concurrently(parallelism.get(), requests).await;
+        for ((step, change), response) in ready.into_iter().zip(responses) {
+            let outcome = match response {
                 Err(refusal) => {
                     is_reachable &= refusal.status != 0;
                     if refusal.status == 0 || refusal.status >= 500 {
-                        journal.doubt(step);
+                        journal.mark_in_doubt(step);
                     }
                     failed.insert(change.subject());
-                    refused(&refusal)
+                    failure(&refusal)
                 }
-                Ok(Said::Nothing) => Outcome::Done { note: None },
-                Ok(Said::Registered { id, version }) => {
+                Ok(SubjectResponse::Empty) => Outcome::Done { note: None },
+                Ok(SubjectResponse::Registered { id, version }) => {
                     versions.extend(version.map(|version| (change.subject().clone(), version)));
                     Outcome::Done { note: Some(format!("schema id {id}")) }
                 }
@@ -133,14 +133,14 @@ fn by_reference(mut left: Wave<'_>) -> Vec<Wave<'_>> {
     waves
 }
 
-pub(super) fn refused(refusal: &Refusal) -> Outcome {
+pub(super) fn failure(refusal: &Refusal) -> Outcome {
     let help = match (refusal.status, &refusal.reason) {
         (409, _) => "change the schema so that it is compatible, or declare a looser `compatibility` for it",
         (422, _) if refusal.code == 42_205 => {
             "the subject's mode does not allow this change: `GET /mode/SUBJECT?defaultToGlobal=true` shows the mode, \
              and `mode: readwrite` in the manifest makes the subject writable"
         }
-        (422, _) if refusal.code == REFERRED_TO => "first delete the schemas that reference it, or keep it",
+        (422, _) if refusal.code == REFERENCE_EXISTS => "first delete the schemas that reference it, or keep it",
         (422, _) => "correct the schema: the registry does not accept it",
         (_, Reason::Timeout) => "run `apply` again: registering the same schema twice yields the same id",
         (_, reason) => reason.help(Server::Registry),

@@ -16,7 +16,7 @@ fn batches_stay_below_the_limit_and_keep_every_item_in_order() {
 }
 
 #[test]
-fn an_item_above_the_limit_goes_alone() {
+fn an_oversized_item_gets_its_own_batch() {
     assert_eq!(batches(vec![1, 20_000, 2, 3], |cost| *cost), [vec![1], vec![20_000], vec![2, 3]]);
     assert!(batches(Vec::<usize>::new(), |cost| *cost).is_empty());
 }
@@ -51,7 +51,7 @@ fn refuses_a_plan_for_another_registry_before_it_connects() {
 }
 
 #[test]
-fn a_report_says_what_failed_and_what_to_do() {
+fn a_report_shows_failures_with_help() {
     let [done, noted, failed, skipped] =
         ["topic/a/create", "subject/a/schema", "topic/b/create", "subject/b/schema"].map(str::to_owned);
     let report = Report {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use super::replicas::all_done;
-use crate::cluster::{Answer, Changed, Cluster};
+use crate::cluster::{Cluster, ConfigChanges, ItemResponse};
 use crate::error::{Error, Reason};
 use crate::observed::ObservedTopic;
 use crate::plan::{KEPT_CONFIG, Reassign, ReassignedPartition};
@@ -31,7 +31,7 @@ impl<'c> Throttler<'c> {
     }
 
     /// Throttles the reassignments that have a rate.
-    pub(super) async fn set(&mut self, changes: &[&Reassign]) -> Result<(), Answer> {
+    pub(super) async fn set(&mut self, changes: &[&Reassign]) -> Result<(), ItemResponse> {
         let changes: Vec<&Reassign> = changes.iter().copied().filter(|change| change.throttle.is_some()).collect();
         let Some(rate) = changes.iter().find_map(|change| change.throttle) else { return Ok(()) };
         let names: Vec<&str> = changes.iter().map(|change| change.topic.as_str()).collect();
@@ -53,7 +53,7 @@ impl<'c> Throttler<'c> {
         for (broker, current) in self.rates(&brokers).await? {
             new.brokers.insert(broker, BrokerThrottle { rate, previous: recorded.original(broker, &current) });
         }
-        unless_forbidden(self.cluster.write_throttles(new.lines()).await)?;
+        unless_forbidden(self.cluster.write_throttles(new.entries()).await)?;
         let rates = new.brokers.keys().map(|broker| (*broker, Rates([Some(rate.to_string()), Some(rate.to_string())])));
         let rates = rates.collect();
         self.own = new;
@@ -62,7 +62,7 @@ impl<'c> Throttler<'c> {
     }
 
     /// Removes this program's throttles from these topics, and restores the broker rates that no other topic needs.
-    pub(super) async fn lift(&mut self, names: &[&str]) -> Result<(), Answer> {
+    pub(super) async fn lift(&mut self, names: &[&str]) -> Result<(), ItemResponse> {
         if names.is_empty() {
             return Ok(());
         }
@@ -97,13 +97,13 @@ impl<'c> Throttler<'c> {
         let done = Throttles { topics: lifted, brokers: recorded.brokers };
         self.own.topics.retain(|name, _| !done.topics.contains_key(name));
         self.own.brokers.retain(|broker, _| !done.brokers.contains_key(broker));
-        let tombstones = done.lines().into_iter().map(|(key, _)| (key, None)).collect();
+        let tombstones = done.entries().into_iter().map(|(key, _)| (key, None)).collect();
         unless_forbidden(self.cluster.write_throttles(tombstones).await)?;
         restored.map(drop)
     }
 
     /// Restores the rates of the recorded brokers that are live, and returns these brokers.
-    async fn restore_rates(&self, recorded: &Throttles, lifted: &[&str]) -> Result<BTreeSet<i32>, Answer> {
+    async fn restore_rates(&self, recorded: &Throttles, lifted: &[&str]) -> Result<BTreeSet<i32>, ItemResponse> {
         let current = self.rates(&recorded.brokers.keys().copied().collect()).await?;
         let in_use = self.throttled_by_others(lifted).await?;
         let original = current.iter().map(|(broker, rates)| (*broker, recorded.original(*broker, rates)));
@@ -116,8 +116,8 @@ impl<'c> Throttler<'c> {
     }
 
     /// The brokers on which running reassignments of other topics are throttled.
-    async fn throttled_by_others(&self, lifted: &[&str]) -> Result<BTreeSet<i32>, Answer> {
-        let running = self.cluster.reassignments().await.map_err(|error| Answer::untold(&error))?;
+    async fn throttled_by_others(&self, lifted: &[&str]) -> Result<BTreeSet<i32>, ItemResponse> {
+        let running = self.cluster.reassignments().await.map_err(|error| ItemResponse::from_error(&error))?;
         let names: BTreeSet<&str> = running.keys().map(|place| place.topic.as_str()).collect();
         let names: Vec<&str> = names.into_iter().filter(|name| !lifted.contains(name)).collect();
         let topics = self.topics(&names).await?;
@@ -127,7 +127,7 @@ impl<'c> Throttler<'c> {
         Ok(throttled.flat_map(|(_, reassignment)| reassignment.replicas.iter().copied()).collect())
     }
 
-    async fn recorded(&self) -> Result<Throttles, Answer> {
+    async fn recorded(&self) -> Result<Throttles, ItemResponse> {
         let mut recorded = unless_forbidden(self.cluster.throttles().await)?;
         recorded.topics.extend(self.own.topics.clone());
         // Another run may have set a newer rate.
@@ -137,19 +137,19 @@ impl<'c> Throttler<'c> {
         Ok(recorded)
     }
 
-    async fn topics(&self, names: &[&str]) -> Result<BTreeMap<String, ObservedTopic>, Answer> {
+    async fn topics(&self, names: &[&str]) -> Result<BTreeMap<String, ObservedTopic>, ItemResponse> {
         if names.is_empty() {
             return Ok(BTreeMap::new());
         }
-        self.cluster.look_again(names).await.map_err(|error| Answer::untold(&error))
+        self.cluster.refresh_topics(names).await.map_err(|error| ItemResponse::from_error(&error))
     }
 
-    async fn rates(&self, brokers: &BTreeSet<i32>) -> Result<BTreeMap<i32, Rates>, Answer> {
-        self.cluster.rates(brokers).await.map_err(|error| Answer::untold(&error))
+    async fn rates(&self, brokers: &BTreeSet<i32>) -> Result<BTreeMap<i32, Rates>, ItemResponse> {
+        self.cluster.rates(brokers).await.map_err(|error| ItemResponse::from_error(&error))
     }
 
     /// Sets rates, and waits until brokers report them: a stale value would be mistaken for an operator's.
-    async fn set_rates(&self, rates: &BTreeMap<i32, Rates>) -> Result<(), Answer> {
+    async fn set_rates(&self, rates: &BTreeMap<i32, Rates>) -> Result<(), ItemResponse> {
         all_done(vec![self.cluster.set_rates(rates).await])?;
         let (brokers, deadline) = (rates.keys().copied().collect(), Instant::now() + PROPAGATION_TIMEOUT);
         let is_known = |seen: BTreeMap<i32, Rates>| seen.iter().all(|(broker, seen)| rates[broker] == *seen);
@@ -160,10 +160,10 @@ impl<'c> Throttler<'c> {
     }
 
     /// Sets the lists of throttled replicas, and waits until brokers report them, as [`Self::set_rates`] does.
-    async fn set_lists(&self, lists: &BTreeMap<&str, [BTreeSet<String>; 2]>) -> Result<(), Answer> {
+    async fn set_lists(&self, lists: &BTreeMap<&str, [BTreeSet<String>; 2]>) -> Result<(), ItemResponse> {
         let joined = |list: &BTreeSet<String>| (!list.is_empty()).then(|| Vec::from_iter(list.clone()).join(","));
         let values: Vec<_> = lists.iter().map(|(topic, lists)| (*topic, lists.each_ref().map(joined))).collect();
-        let changes: Vec<(&str, Changed<'_>)> = values
+        let changes: Vec<(&str, ConfigChanges<'_>)> = values
             .iter()
             .map(|(topic, values)| (*topic, KEPT_CONFIG.into_iter().zip(values.iter().map(Option::as_deref)).collect()))
             .collect();
@@ -185,9 +185,9 @@ fn replicas_to_throttle(change: &Reassign) -> [BTreeSet<String>; 2] {
 
 /// Ignores authorization errors. A principal without access to the ownership topic can still throttle; only recovery
 /// after a kill is lost.
-fn unless_forbidden<T: Default>(result: Result<T, Error>) -> Result<T, Answer> {
+fn unless_forbidden<T: Default>(result: Result<T, Error>) -> Result<T, ItemResponse> {
     match result {
         Err(Error::Cluster { reason: Reason::Authorization(_), .. }) => Ok(T::default()),
-        result => result.map_err(|error| Answer::untold(&error)),
+        result => result.map_err(|error| ItemResponse::from_error(&error)),
     }
 }

@@ -8,12 +8,12 @@ use topology::name::TopicName;
 use super::Outcome;
 use super::batch::batches;
 use super::journal::Journal;
-use crate::cluster::{Answer, Cluster, TopicToCreate};
+use crate::cluster::{Cluster, ItemResponse, TopicToCreate};
 use crate::observed::ObservedTopic;
 use crate::plan::{CreateTopic, Step};
 use crate::setting::same_config;
 
-const PAUSE: Duration = Duration::from_millis(500);
+const AMBIGUOUS_POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A change that is sent to the controller in batches of topics.
 pub(super) trait TopicChange: Sized {
@@ -23,15 +23,15 @@ pub(super) trait TopicChange: Sized {
     fn records(&self) -> usize;
 
     /// Sends changes in one request, and returns a response for each.
-    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<Answer>;
+    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<ItemResponse>;
 
     /// If this response leaves the outcome open, returns how to determine it from the topic. Another client, or an
     /// earlier attempt whose response was lost, may have made the same change.
-    fn in_doubt(answer: &Answer) -> Option<Tell<Self>>;
+    fn in_doubt(response: &ItemResponse) -> Option<IsApplied<Self>>;
 }
 
 /// Checks whether a topic already reflects a change.
-pub(super) type Tell<C> = fn(&C, &ObservedTopic) -> bool;
+pub(super) type IsApplied<C> = fn(&C, &ObservedTopic) -> bool;
 
 /// Sends batches to the controller, and skips the remaining batches once a request gets no response.
 pub(super) struct Controller<'r, 'a> {
@@ -57,13 +57,15 @@ impl<'r, 'a> Controller<'r, 'a> {
             }
             self.journal.start(sent).await;
             let changes: Vec<&C> = batch.iter().map(|(_, change)| *change).collect();
-            let answers = settled(self.cluster, &changes, C::send(self.cluster, &changes).await).await;
-            for ((step, change), answer) in batch.into_iter().zip(answers) {
-                self.is_reachable &= !matches!(answer, Answer::Lost { .. });
-                match answer {
-                    Answer::Done => done.push((step, change)),
-                    Answer::Exists => self.journal.finish(step, conflict(self.cluster, change.topic()).await),
-                    refused => self.journal.answer(step, refused),
+            let responses = resolve_ambiguous(self.cluster, &changes, C::send(self.cluster, &changes).await).await;
+            for ((step, change), response) in batch.into_iter().zip(responses) {
+                self.is_reachable &= !matches!(response, ItemResponse::Unknown { .. });
+                match response {
+                    ItemResponse::Done => done.push((step, change)),
+                    ItemResponse::AlreadyExists => {
+                        self.journal.finish(step, conflict(self.cluster, change.topic()).await)
+                    }
+                    failure => self.journal.respond(step, failure),
                 }
             }
         }
@@ -73,37 +75,45 @@ impl<'r, 'a> Controller<'r, 'a> {
 
 /// Resolves ambiguous responses by describing their topics. A request that has timed out may still be in progress on
 /// the controller, so its topics are polled.
-async fn settled<C: TopicChange>(cluster: &Cluster, changes: &[&C], mut answers: Vec<Answer>) -> Vec<Answer> {
+async fn resolve_ambiguous<C: TopicChange>(
+    cluster: &Cluster,
+    changes: &[&C],
+    mut responses: Vec<ItemResponse>,
+) -> Vec<ItemResponse> {
     let deadline = Instant::now() + cluster.timeouts().longest_request();
     loop {
-        let open: Vec<(&C, Tell<C>, &mut Answer)> = changes
+        let open: Vec<(&C, IsApplied<C>, &mut ItemResponse)> = changes
             .iter()
-            .zip(&mut answers)
-            .filter_map(|(change, answer)| Some((*change, C::in_doubt(answer)?, answer)))
+            .zip(&mut responses)
+            .filter_map(|(change, response)| Some((*change, C::in_doubt(response)?, response)))
             .collect();
         if open.is_empty() {
-            return answers;
+            return responses;
         }
         let names: Vec<&str> = open.iter().map(|(change, ..)| change.topic().as_str()).collect();
-        match cluster.look_again(&names).await {
+        match cluster.refresh_topics(&names).await {
             Ok(found) => {
-                for (change, is_fulfilled, answer) in open {
-                    if found.get(change.topic().as_str()).is_some_and(|topic| is_fulfilled(change, topic)) {
-                        *answer = Answer::Done;
+                for (change, is_applied, response) in open {
+                    if found.get(change.topic().as_str()).is_some_and(|topic| is_applied(change, topic)) {
+                        *response = ItemResponse::Done;
                     }
                 }
             }
             Err(error) => {
-                for (.., answer) in open.into_iter().filter(|(.., answer)| !matches!(answer, Answer::Lost { .. })) {
-                    *answer = Answer::untold(&error);
+                for (.., response) in
+                    open.into_iter().filter(|(.., response)| !matches!(response, ItemResponse::Unknown { .. }))
+                {
+                    *response = ItemResponse::from_error(&error);
                 }
-                return answers;
+                return responses;
             }
         }
-        if Instant::now() > deadline || !answers.iter().any(|answer| matches!(answer, Answer::Lost { .. })) {
-            return answers;
+        if Instant::now() > deadline
+            || !responses.iter().any(|response| matches!(response, ItemResponse::Unknown { .. }))
+        {
+            return responses;
         }
-        sleep(PAUSE).await;
+        sleep(AMBIGUOUS_POLL_INTERVAL).await;
     }
 }
 
@@ -130,18 +140,18 @@ impl TopicChange for CreateTopic {
         1 + self.partitions as usize + self.config.len()
     }
 
-    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<Answer> {
+    async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<ItemResponse> {
         let topics = changes.iter().map(|change| TopicToCreate::planned(change));
         cluster.create_topics(&topics.collect::<Vec<_>>()).await
     }
 
-    fn in_doubt(answer: &Answer) -> Option<Tell<Self>> {
-        let is_fulfilled: Tell<Self> = |change, topic| {
+    fn in_doubt(response: &ItemResponse) -> Option<IsApplied<Self>> {
+        let is_applied: IsApplied<Self> = |change, topic| {
             let mut config = change.config.clone();
             config.retain(|key, value| !topic.implies(key, value));
             (topic.partitions, topic.replication_factor) == (change.partitions, change.replication_factor)
                 && same_config(&topic.config, &config)
         };
-        matches!(answer, Answer::Exists | Answer::Lost { .. }).then_some(is_fulfilled)
+        matches!(response, ItemResponse::AlreadyExists | ItemResponse::Unknown { .. }).then_some(is_applied)
     }
 }

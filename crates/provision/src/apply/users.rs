@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::Outcome;
 use super::batch::batches;
 use super::journal::Journal;
-use crate::cluster::{Answer, Cluster, Credential, CredentialChange};
+use crate::cluster::{Cluster, Credential, CredentialChange, ItemResponse};
 use crate::passwords::Passwords;
 use crate::plan::{SetUser, Step};
 
@@ -19,18 +19,18 @@ pub(super) async fn carry_out<'a>(
 ) {
     for batch in batches(steps, |_| 1) {
         journal.start(batch.iter().map(|(step, _)| *step)).await;
-        let mut left: Vec<(&Step, &SetUser, VecDeque<Credential<'_>>)> =
+        let mut pending: Vec<(&Step, &SetUser, VecDeque<Credential<'_>>)> =
             batch.into_iter().map(|(step, change)| (step, change, credentials(change, passwords))).collect();
         let mut done = Vec::new();
-        while !left.is_empty() {
-            let changes: Vec<CredentialChange<'_>> = left
+        while !pending.is_empty() {
+            let changes: Vec<CredentialChange<'_>> = pending
                 .iter_mut()
                 .filter_map(|(_, change, credentials)| Some((change.user.as_str(), credentials.pop_front()?)))
                 .collect();
-            let mut answers = cluster.change_credentials(&changes).await.into_iter();
-            left.retain(|(step, change, credentials)| match answers.next() {
-                Some(refused @ (Answer::Refused { .. } | Answer::Lost { .. })) => {
-                    journal.answer(step, refused);
+            let mut responses = cluster.change_credentials(&changes).await.into_iter();
+            pending.retain(|(step, change, credentials)| match responses.next() {
+                Some(failure @ (ItemResponse::Rejected { .. } | ItemResponse::Unknown { .. })) => {
+                    journal.respond(step, failure);
                     false
                 }
                 _ if credentials.is_empty() => {
@@ -43,7 +43,7 @@ pub(super) async fn carry_out<'a>(
         // Brokers apply metadata changes in order, so waiting for the last one is enough. A changed password is not
         // observable.
         if let Some((_, last)) = done.iter().rfind(|(_, change)| change.adds() || change.destroys()) {
-            cluster.wait_until_user_known(&last.user, !last.destroys()).await;
+            cluster.wait_for_user(&last.user, !last.destroys()).await;
         }
         for (step, _) in done {
             journal.finish(step, Outcome::Done { note: None });

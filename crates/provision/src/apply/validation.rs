@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::batch::batches;
 use super::topics::TopicChange;
 use crate::claims::Claimed;
-use crate::cluster::{Changed, Cluster, TopicToCreate, Validation};
+use crate::cluster::{Cluster, ConfigChanges, TopicToCreate, Validation};
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::plan::{AddPartitions, AlterConfig, Change, Notice, Plan, Problem};
@@ -23,9 +23,9 @@ use crate::plan::{AddPartitions, AlterConfig, Change, Notice, Plan, Problem};
 pub async fn validate(connection: &Connection, plan: &mut Plan) -> Result<(), Error> {
     // The brokers would validate these topics against the replicas that they have before the plan runs.
     let reassigned = plan.steps.iter().filter(|step| matches!(step.change, Change::Replicas(_)));
-    let reassigned: BTreeSet<Claimed> = reassigned.map(|step| step.change.subject_matter()).collect();
+    let reassigned: BTreeSet<Claimed> = reassigned.map(|step| step.change.resource()).collect();
     let (mut created, mut grown, mut altered) = (Vec::new(), Vec::new(), Vec::new());
-    for step in plan.steps.iter().filter(|step| !reassigned.contains(&step.change.subject_matter())) {
+    for step in plan.steps.iter().filter(|step| !reassigned.contains(&step.change.resource())) {
         match &step.change {
             Change::CreateTopic(change) => created.push(change),
             Change::AddPartitions(change) => grown.push(change),
@@ -85,6 +85,6 @@ fn total(change: &AddPartitions) -> (&str, u32) {
     (change.topic.as_str(), change.after)
 }
 
-fn configs(change: &AlterConfig) -> (&str, Changed<'_>) {
+fn configs(change: &AlterConfig) -> (&str, ConfigChanges<'_>) {
     (change.topic.as_str(), change.config.iter().map(|(key, value)| (key.as_str(), value.after.as_deref())).collect())
 }

@@ -56,11 +56,11 @@ impl Applied {
         let clients = &observed.clients;
         match claimed {
             Claimed::User(name) => {
-                let credentials = clients.users.told()?.get(name)?.clone();
+                let credentials = clients.users.available()?.get(name)?.clone();
                 Some(Self::User { credentials, revision: None })
             }
             Claimed::Quota(wanted) => {
-                let quota = clients.quotas.told()?.iter().find(|quota| quota.clients == *wanted)?;
+                let quota = clients.quotas.available()?.iter().find(|quota| quota.clients == *wanted)?;
                 Some(Self::Quota { limits: quota.limits.clone() })
             }
             _ => None,

@@ -11,7 +11,7 @@ use krafka::__private::protocol::ApiKey;
 use krafka::error::{ErrorCode, KrafkaError};
 use tokio::time::{Instant, sleep};
 
-use super::{Answer, Cluster, failed};
+use super::{Cluster, ItemResponse, failed};
 use crate::error::Error;
 use crate::observed::{NO_AUTHORIZER, ObservedAccess, ObservedRight};
 
@@ -35,7 +35,7 @@ impl Cluster {
     /// ID.
     pub(crate) async fn access_naming(&self, is_named: impl Fn(&str) -> bool) -> Result<ObservedAccess, Error> {
         let code = match self.acls(is_named).await {
-            Ok(rights) => return Ok(ObservedAccess::Told(rights)),
+            Ok(acls) => return Ok(ObservedAccess::Told(acls)),
             Err(KrafkaError::Broker { code, .. }) => code,
             Err(error) => return Err(failed("return its ACLs", error)),
         };
@@ -49,11 +49,12 @@ impl Cluster {
     }
 
     async fn acls(&self, is_named: impl Fn(&str) -> bool) -> Result<Vec<ObservedRight>, KrafkaError> {
-        let unfiltered = wire::told(&mut self.ask(ApiKey::DescribeAcls, &wire::about_all()).await?)?;
+        let unfiltered =
+            wire::decode_described(&mut self.send_to_any(ApiKey::DescribeAcls, &wire::describe_all()).await?)?;
         if !unfiltered.iter().any(resource_ids::has_numeric_id) {
             return Ok(unfiltered);
         }
-        match wire::told(&mut self.ask(ApiKey::DescribeAcls, &resource_ids::request()).await?) {
+        match wire::decode_described(&mut self.send_to_any(ApiKey::DescribeAcls, &resource_ids::request()).await?) {
             Ok(translated) => Ok(resource_ids::merged(unfiltered, translated, is_named)),
             // Some implementations reject principal types that they do not know.
             Err(KrafkaError::Broker { code: ErrorCode::InvalidRequest | ErrorCode::InvalidPrincipalType, .. }) => {
@@ -64,43 +65,43 @@ impl Cluster {
     }
 
     /// Creates ACLs in one request, which the caller keeps below the controller's limit. Returns one result per ACL.
-    pub(crate) async fn grant(&self, rights: &[&ObservedRight]) -> Vec<Answer> {
-        self.change(ApiKey::CreateAcls, rights, wire::granted).await
+    pub(crate) async fn create_acls(&self, acls: &[&ObservedRight]) -> Vec<ItemResponse> {
+        self.change(ApiKey::CreateAcls, acls, wire::decode_created).await
     }
 
     /// Deletes exactly these ACLs. A missing ACL is not an error.
-    pub(crate) async fn revoke(&self, rights: &[&ObservedRight]) -> Vec<Answer> {
-        self.change(ApiKey::DeleteAcls, rights, wire::revoked).await
+    pub(crate) async fn delete_acls(&self, acls: &[&ObservedRight]) -> Vec<ItemResponse> {
+        self.change(ApiKey::DeleteAcls, acls, wire::decode_deleted).await
     }
 
-    async fn change(&self, api: ApiKey, rights: &[&ObservedRight], read: wire::ReadOutcomes) -> Vec<Answer> {
-        let outcomes = match wire::about_each(rights) {
-            Ok(question) => self.ask(api, &question).await.and_then(|mut answer| read(&mut answer)),
+    async fn change(&self, api: ApiKey, acls: &[&ObservedRight], read: wire::ReadOutcomes) -> Vec<ItemResponse> {
+        let outcomes = match wire::encode_acls(acls) {
+            Ok(request) => self.send_to_any(api, &request).await.and_then(|mut response| read(&mut response)),
             Err(error) => Err(error),
         };
         match outcomes {
-            Ok(outcomes) if outcomes.len() == rights.len() => outcomes.into_iter().map(answer_of).collect(),
-            Ok(_) => vec![answer_of(Err(KrafkaError::timeout("a result for each ACL"))); rights.len()],
-            Err(error) => vec![answer_of(Err(error)); rights.len()],
+            Ok(outcomes) if outcomes.len() == acls.len() => outcomes.into_iter().map(response_of).collect(),
+            Ok(_) => vec![response_of(Err(KrafkaError::timeout("a result for each ACL"))); acls.len()],
+            Err(error) => vec![response_of(Err(error)); acls.len()],
         }
     }
 
     /// Waits until every live broker reports the ACL as present or as absent, according to `should_exist`.
-    pub(crate) async fn wait_until_known(&self, right: &ObservedRight, is_there: bool) {
+    pub(crate) async fn wait_for_acl(&self, acl: &ObservedRight, should_exist: bool) {
         let deadline = Instant::now() + PROPAGATION_TIMEOUT;
-        let Ok(question) = wire::about(right) else { return };
-        while !self.is_known(&question, is_there).await && Instant::now() < deadline {
+        let Ok(request) = wire::describe_one(acl) else { return };
+        while !self.is_acl_propagated(&request, should_exist).await && Instant::now() < deadline {
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    async fn is_known(&self, question: &[u8], is_there: bool) -> bool {
+    async fn is_acl_propagated(&self, request: &[u8], should_exist: bool) -> bool {
         let pool = krafka::__private::kafka_pool(&self.kafka);
         for broker in krafka::__private::kafka_metadata(&self.kafka).brokers() {
             let Ok(connection) = pool.get_connection(broker.address()).await else { continue };
-            let answer = send(&connection, ApiKey::DescribeAcls, question).await;
-            let told = answer.and_then(|mut answer| wire::told(&mut answer));
-            if told.is_ok_and(|rights| rights.is_empty() == is_there) {
+            let reply = send(&connection, ApiKey::DescribeAcls, request).await;
+            let response = reply.and_then(|mut reply| wire::decode_described(&mut reply));
+            if response.is_ok_and(|acls| acls.is_empty() == should_exist) {
                 return false;
             }
         }
@@ -109,25 +110,25 @@ impl Cluster {
 
     /// Sends a request to the first reachable broker. Every broker has all ACLs, and forwards changes to the
     /// controller.
-    async fn ask(&self, api: ApiKey, question: &[u8]) -> Result<Bytes, KrafkaError> {
-        send(&*self.any_broker().await?, api, question).await
+    async fn send_to_any(&self, api: ApiKey, request: &[u8]) -> Result<Bytes, KrafkaError> {
+        send(&*self.any_broker().await?, api, request).await
     }
 }
 
-async fn send(connection: &BrokerConnection, api: ApiKey, question: &[u8]) -> Result<Bytes, KrafkaError> {
+async fn send(connection: &BrokerConnection, api: ApiKey, request: &[u8]) -> Result<Bytes, KrafkaError> {
     let write = |buffer: &mut bytes::BytesMut| {
-        buffer.put_slice(question);
+        buffer.put_slice(request);
         Ok(())
     };
     connection.send_request(api, wire::VERSION, write).await
 }
 
-fn answer_of(outcome: Result<(), KrafkaError>) -> Answer {
+fn response_of(outcome: Result<(), KrafkaError>) -> ItemResponse {
     match outcome {
-        Err(KrafkaError::Broker { code: ErrorCode::ClusterAuthorizationFailed, .. }) => Answer::Refused {
+        Err(KrafkaError::Broker { code: ErrorCode::ClusterAuthorizationFailed, .. }) => ItemResponse::Rejected {
             why: "this principal is not authorized to change ACLs".to_owned(),
             help: "grant this principal Alter on the cluster, or use another principal".to_owned(),
         },
-        outcome => Answer::of(outcome),
+        outcome => ItemResponse::of(outcome),
     }
 }

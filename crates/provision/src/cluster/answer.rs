@@ -12,41 +12,41 @@ mod tests;
 
 /// The cluster's response to one item of an admin request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum ItemResponse {
     /// The change was made.
     Done,
     /// The resource already exists, possibly with other settings than requested.
-    Exists,
+    AlreadyExists,
     /// The change was rejected, and nothing changed.
-    Refused { why: String, help: String },
+    Rejected { why: String, help: String },
     /// There was no response, so the change may or may not have been made.
-    Lost { why: String, help: String },
+    Unknown { why: String, help: String },
 }
 
-impl Answer {
+impl ItemResponse {
     pub(super) fn of(result: Result<(), KrafkaError>) -> Self {
         match result {
             Ok(()) => Self::Done,
-            Err(KrafkaError::Broker { code: ErrorCode::TopicAlreadyExists, .. }) => Self::Exists,
-            Err(KrafkaError::Broker { code: ErrorCode::RequestTimedOut, message }) => Self::lost(message),
+            Err(KrafkaError::Broker { code: ErrorCode::TopicAlreadyExists, .. }) => Self::AlreadyExists,
+            Err(KrafkaError::Broker { code: ErrorCode::RequestTimedOut, message }) => Self::unknown(message),
             Err(KrafkaError::Broker { code, message }) => {
-                Self::Refused { help: help(code).into(), why: refusal(code, &message) }
+                Self::Rejected { help: help(code).into(), why: refusal(code, &message) }
             }
             Err(KrafkaError::Config { message }) => {
-                Self::Refused { why: message, help: "correct the manifest and plan again".into() }
+                Self::Rejected { why: message, help: "correct the manifest and plan again".into() }
             }
-            Err(error) => Self::lost(reason(&error).to_string()),
+            Err(error) => Self::unknown(reason(&error).to_string()),
         }
     }
 
     /// The response for an error that leaves the outcome unknown.
-    pub(crate) fn untold(error: &Error) -> Self {
-        Self::Lost { why: error.to_string(), help: error.help() }
+    pub(crate) fn from_error(error: &Error) -> Self {
+        Self::Unknown { why: error.to_string(), help: error.help() }
     }
 
-    fn lost(why: String) -> Self {
+    fn unknown(why: String) -> Self {
         let help = "run `apply` again: the step may or may not have taken effect, and completed steps are not repeated";
-        Self::Lost { why, help: help.into() }
+        Self::Unknown { why, help: help.into() }
     }
 }
 

@@ -26,9 +26,9 @@ impl Cluster {
     pub(crate) async fn hidden_topics(&self, topics: &[&str]) -> Result<BTreeSet<String>, Error> {
         let mut hidden = BTreeSet::new();
         for names in topics.chunks(TOPICS_PER_REQUEST) {
-            let asked = async { broker::metadata(&*self.any_broker().await?, names.to_vec()).await };
-            let answer = asked.await.map_err(|error| failed("describe its topics", error))?;
-            let denied = answer.topics.into_iter().filter(|it| it.error_code == ErrorCode::TopicAuthorizationFailed);
+            let request = async { broker::metadata(&*self.any_broker().await?, names.to_vec()).await };
+            let response = request.await.map_err(|error| failed("describe its topics", error))?;
+            let denied = response.topics.into_iter().filter(|it| it.error_code == ErrorCode::TopicAuthorizationFailed);
             hidden.extend(denied.filter_map(|topic| topic.name));
         }
         Ok(hidden)
@@ -49,9 +49,9 @@ impl Cluster {
     async fn allows_everyone(&self) -> Option<bool> {
         let broker = krafka::__private::kafka_metadata(&self.kafka).brokers().first()?.id();
         let options = DescribeConfigsOptions::default().config_names(vec![ALLOW_EVERYONE.to_owned()]);
-        let asked = self.admin.describe_configs([ConfigResource::broker(broker)], options);
-        let mut answer = tokio::time::timeout(self.timeouts.request, asked).await.ok()?.ok()?;
-        let entries = answer.drain().next()?.1.ok()?;
+        let request = self.admin.describe_configs([ConfigResource::broker(broker)], options);
+        let mut response = tokio::time::timeout(self.timeouts.request, request).await.ok()?.ok()?;
+        let entries = response.drain().next()?.1.ok()?;
         match entries.into_iter().find(|entry| entry.name == ALLOW_EVERYONE) {
             Some(entry) => entry.value?.trim().to_ascii_lowercase().parse().ok(),
             None => Some(false),

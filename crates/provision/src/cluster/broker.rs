@@ -17,11 +17,11 @@ use crate::connection::Connection;
 use crate::error::{Attempt, Error, Reason};
 
 /// The timeout for finding out why each bootstrap server is unreachable.
-const DIAGNOSIS: Duration = Duration::from_secs(2);
+const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Checks that each bootstrap server responds, and reports a controller and at least `brokers` live brokers.
-pub(crate) async fn probe(connection: &Connection, brokers: usize, deadline: Duration) -> Result<(), String> {
-    let mut failures = each_server(connection, deadline, move |metadata| {
+pub(crate) async fn probe(connection: &Connection, brokers: usize, limit: Duration) -> Result<(), String> {
+    let mut failures = each_server(connection, limit, move |metadata| {
         let known = metadata.brokers.len();
         if known < brokers {
             return Err(Reason::Other(format!("reports {known} of {brokers} brokers")));
@@ -41,7 +41,7 @@ pub(crate) async fn probe(connection: &Connection, brokers: usize, deadline: Dur
 
 /// The error for a failed connection, with the cause at each bootstrap server.
 pub(super) async fn unreachable(connection: &Connection, error: Option<&KrafkaError>) -> Error {
-    let mut attempts = each_server(connection, DIAGNOSIS, |_| Ok(())).await;
+    let mut attempts = each_server(connection, DIAGNOSIS_TIMEOUT, |_| Ok(())).await;
     attempts.sort_by(|one, other| one.server.cmp(&other.server));
     if attempts.is_empty() {
         // The servers respond by now, or the client failed on its settings before it tried an address.
@@ -63,48 +63,50 @@ pub(super) async fn unreachable(connection: &Connection, error: Option<&KrafkaEr
 /// Requests metadata from all bootstrap servers concurrently, and returns the failures.
 async fn each_server(
     connection: &Connection,
-    deadline: Duration,
+    limit: Duration,
     check: impl Fn(&MetadataResponse) -> Result<(), Reason> + Clone + Send + 'static,
 ) -> Vec<Attempt> {
-    let mut asked = JoinSet::new();
+    let mut tasks = JoinSet::new();
     for server in connection.bootstrap_servers.iter().cloned() {
-        let config = config(connection, deadline);
+        let config = config(connection, limit);
         let check = check.clone();
-        asked.spawn(async move {
-            let answer = match timeout(deadline, Box::pin(ask(&server, config))).await {
-                Ok(answer) => answer.map_err(|error| reason(&error)),
+        tasks.spawn(async move {
+            let response = match timeout(limit, Box::pin(fetch_metadata(&server, config))).await {
+                Ok(response) => response.map_err(|error| reason(&error)),
                 Err(_) => Err(Reason::Timeout),
             };
-            answer.and_then(|metadata| check(&metadata)).err().map(|reason| Attempt { server, reason })
+            response.and_then(|metadata| check(&metadata)).err().map(|reason| Attempt { server, reason })
         });
     }
-    asked.join_all().await.into_iter().flatten().collect()
+    tasks.join_all().await.into_iter().flatten().collect()
 }
 
 /// Opens a connection to one server.
 pub(super) async fn connect(
     server: &str,
     connection: &Connection,
-    deadline: Duration,
+    limit: Duration,
 ) -> Result<BrokerConnection, KrafkaError> {
-    let mut config = config(connection, deadline)?;
+    let mut config = config(connection, limit)?;
     config.init_tls().await?;
     BrokerConnection::connect(server, config).await
 }
 
 /// Requests metadata from one server, over a temporary connection.
-async fn ask(server: &str, config: Result<ConnectionConfig, KrafkaError>) -> Result<MetadataResponse, KrafkaError> {
+async fn fetch_metadata(
+    server: &str,
+    config: Result<ConnectionConfig, KrafkaError>,
+) -> Result<MetadataResponse, KrafkaError> {
     let mut config = config?;
     config.init_tls().await?;
     let connection = BrokerConnection::connect(server, config).await?;
-    let answer = metadata(&connection, Vec::new()).await;
+    let response = metadata(&connection, Vec::new()).await;
     connection.close().await;
-    answer
+    response
 }
 
-fn config(connection: &Connection, deadline: Duration) -> Result<ConnectionConfig, KrafkaError> {
-    let mut builder =
-        ConnectionConfig::builder().client_id(CLIENT_ID).connect_timeout(deadline).request_timeout(deadline);
+fn config(connection: &Connection, limit: Duration) -> Result<ConnectionConfig, KrafkaError> {
+    let mut builder = ConnectionConfig::builder().client_id(CLIENT_ID).connect_timeout(limit).request_timeout(limit);
     let (auth, tunnel) = super::login::config(connection);
     if let Some(auth) = auth {
         builder = builder.auth(auth);
@@ -124,9 +126,9 @@ pub(super) async fn metadata(
         .negotiate_api_version(ApiKey::Metadata, versions::METADATA_MAX, versions::METADATA_MIN)
         .unwrap_or(versions::METADATA_MIN);
     let request = MetadataRequest::for_topics(topics);
-    let mut answer =
+    let mut response =
         connection.send_request(ApiKey::Metadata, version, |buffer| request.encode_versioned(version, buffer)).await?;
-    MetadataResponse::decode_versioned(version, &mut answer)
+    MetadataResponse::decode_versioned(version, &mut response)
 }
 
 /// The config overrides of a topic as one broker reports them; `None` if the broker does not know the topic.
@@ -146,11 +148,11 @@ pub(super) async fn overrides(
         include_synonyms: false,
         include_documentation: false,
     };
-    let mut answer = connection
+    let mut response = connection
         .send_request(ApiKey::DescribeConfigs, version, |buffer| request.encode_versioned(version, buffer))
         .await?;
-    let answer = DescribeConfigsResponse::decode_versioned(version, &mut answer)?;
-    let known = answer.results.into_iter().find(|result| result.error_code.is_ok());
+    let response = DescribeConfigsResponse::decode_versioned(version, &mut response)?;
+    let known = response.results.into_iter().find(|result| result.error_code.is_ok());
     Ok(known.map(|result| {
         let set = result.configs.into_iter().filter(|entry| entry.config_source == DYNAMIC_TOPIC_CONFIG);
         set.filter_map(|entry| Some((entry.name, entry.value?))).collect()

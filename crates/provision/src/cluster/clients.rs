@@ -2,7 +2,7 @@
 
 use krafka::error::{ErrorCode, KrafkaError, ProtocolErrorKind};
 
-use super::{Answer, Cluster, failed};
+use super::{Cluster, ItemResponse, failed};
 use crate::desired::DesiredAccess;
 use crate::error::Error;
 use crate::observed::{ObservedClients, Reply};
@@ -41,12 +41,12 @@ pub(super) fn withheld<T>(error: KrafkaError, action: &'static str) -> Result<Re
 }
 
 /// Converts the result of a change that needs permissions on the cluster. `resources` names their kind for the message.
-pub(super) fn answer_of(outcome: Result<(), KrafkaError>, things: &str) -> Answer {
+pub(super) fn response_of(outcome: Result<(), KrafkaError>, resources: &str) -> ItemResponse {
     match outcome {
-        Err(KrafkaError::Broker { code: ErrorCode::ClusterAuthorizationFailed, .. }) => Answer::Refused {
-            why: format!("this principal is not authorized to change {things}"),
+        Err(KrafkaError::Broker { code: ErrorCode::ClusterAuthorizationFailed, .. }) => ItemResponse::Rejected {
+            why: format!("this principal is not authorized to change {resources}"),
             help: "grant this principal Alter and AlterConfigs on the cluster, or use another principal".to_owned(),
         },
-        outcome => Answer::of(outcome),
+        outcome => ItemResponse::of(outcome),
     }
 }

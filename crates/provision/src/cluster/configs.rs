@@ -7,7 +7,7 @@ use krafka::admin::{ConfigEntry, ConfigOp, ConfigResource, DescribeConfigsOption
 use krafka::error::{ErrorCode, KrafkaError};
 use tokio::time::{Instant, sleep};
 
-use super::{Answer, Cluster, answer_for, failed};
+use super::{Cluster, ItemResponse, failed, response_for};
 use crate::error::Error;
 use crate::observed::{Defaults, ObservedTopic};
 
@@ -30,11 +30,11 @@ const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 
 /// The new value of each changed override. `None` resets a config to the broker's default.
-pub(crate) type Changed<'a> = BTreeMap<&'a str, Option<&'a str>>;
+pub(crate) type ConfigChanges<'a> = BTreeMap<&'a str, Option<&'a str>>;
 
 /// Topics that override the same configs and inherit the same values for all others. Thousands of topics form a few
 /// groups.
-struct Kind {
+struct ConfigGroup {
     inherited: Vec<ConfigEntry>,
     /// Never empty.
     topics: Vec<String>,
@@ -47,7 +47,7 @@ impl Cluster {
         names: &[String],
         topics: &mut BTreeMap<String, ObservedTopic>,
     ) -> Result<(), Error> {
-        let mut kinds: Vec<Kind> = Vec::new();
+        let mut groups: Vec<ConfigGroup> = Vec::new();
         for names in names.chunks(TOPICS_PER_CONFIG_REQUEST) {
             for (name, entries) in self.entries(names, DescribeConfigsOptions::default()).await? {
                 let Some(topic) = topics.get_mut(&name) else { continue };
@@ -57,31 +57,32 @@ impl Cluster {
                 };
                 let (set, inherited): (Vec<_>, Vec<_>) = entries.into_iter().partition(is_override);
                 topic.config = set.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
-                match kinds.iter_mut().rfind(|kind| kind.has(&inherited)) {
-                    Some(kind) => kind.topics.push(name),
-                    None => kinds.push(Kind { inherited, topics: vec![name] }),
+                match groups.iter_mut().rfind(|group| group.has(&inherited)) {
+                    Some(group) => group.topics.push(name),
+                    None => groups.push(ConfigGroup { inherited, topics: vec![name] }),
                 }
             }
         }
-        self.fill_in_defaults(kinds, topics).await
+        self.fill_in_defaults(groups, topics).await
     }
 
     /// The default behind an override is reported only among its synonyms, which make up most of a response. Synonyms
     /// are therefore requested for only one topic of each group.
     async fn fill_in_defaults(
         &self,
-        kinds: Vec<Kind>,
+        groups: Vec<ConfigGroup>,
         topics: &mut BTreeMap<String, ObservedTopic>,
     ) -> Result<(), Error> {
         let has_overrides = |name: &&String| topics.get(*name).is_some_and(|topic| !topic.config.is_empty());
-        let examples: Vec<String> = kinds.iter().map(|kind| &kind.topics[0]).filter(has_overrides).cloned().collect();
-        let mut told = HashMap::new();
+        let examples: Vec<String> =
+            groups.iter().map(|group| &group.topics[0]).filter(has_overrides).cloned().collect();
+        let mut response = HashMap::new();
         for names in examples.chunks(TOPICS_PER_CONFIG_REQUEST) {
-            told.extend(self.entries(names, DescribeConfigsOptions::default().include_synonyms(true)).await?);
+            response.extend(self.entries(names, DescribeConfigsOptions::default().include_synonyms(true)).await?);
         }
         let mut retention = None;
-        for kind in kinds {
-            let entries = told.remove(&kind.topics[0]).flatten().unwrap_or(kind.inherited);
+        for group in groups {
+            let entries = response.remove(&group.topics[0]).flatten().unwrap_or(group.inherited);
             let values = entries.iter().filter_map(|entry| Some((entry.name.clone(), inherited(entry)?)));
             let mut defaults: BTreeMap<String, String> = values.collect();
             if !defaults.contains_key(RETENTION) {
@@ -91,7 +92,7 @@ impl Cluster {
                 defaults.extend(retention.clone().flatten().map(|value| (RETENTION.to_owned(), value)));
             }
             let defaults = Defaults::from(defaults);
-            for name in kind.topics {
+            for name in group.topics {
                 topics.entry(name).and_modify(|topic| topic.defaults = defaults.clone());
             }
         }
@@ -106,22 +107,22 @@ impl Cluster {
     ) -> Result<Vec<(String, Option<Vec<ConfigEntry>>)>, Error> {
         let fail = |error| failed("return its topic configurations", error);
         let deadline = Instant::now() + PROPAGATION_TIMEOUT;
-        let answers = loop {
+        let responses = loop {
             let resources = names.iter().map(ConfigResource::topic);
-            let answers = self.admin.describe_configs(resources, options.clone()).await.map_err(fail)?;
-            let has_unknown_topic = answers.values().any(|entries| {
+            let responses = self.admin.describe_configs(resources, options.clone()).await.map_err(fail)?;
+            let has_unknown_topic = responses.values().any(|entries| {
                 matches!(entries, Err(KrafkaError::Broker { code: ErrorCode::UnknownTopicOrPartition, .. }))
             });
             if !has_unknown_topic || Instant::now() >= deadline {
-                break answers;
+                break responses;
             }
             sleep(RETRY_BACKOFF).await;
         };
-        let told = answers.into_iter().map(|(resource, entries)| match entries {
+        let response = responses.into_iter().map(|(resource, entries)| match entries {
             Err(KrafkaError::Broker { code: ErrorCode::TopicAuthorizationFailed, .. }) => Ok((resource.name, None)),
             entries => Ok((resource.name, Some(entries.map_err(fail)?))),
         });
-        told.collect()
+        response.collect()
     }
 
     /// The broker's default for `retention.ms`; `None` if it cannot be read, as on platforms that hide broker configs.
@@ -129,8 +130,8 @@ impl Cluster {
         let broker = krafka::__private::kafka_metadata(&self.kafka).brokers().first()?.id();
         let keys = BROKER_RETENTION.iter().map(|(key, _)| (*key).to_owned()).collect();
         let options = DescribeConfigsOptions::default().config_names(keys);
-        let mut answer = self.admin.describe_configs([ConfigResource::broker(broker)], options).await.ok()?;
-        let entries = answer.drain().next()?.1.ok()?;
+        let mut response = self.admin.describe_configs([ConfigResource::broker(broker)], options).await.ok()?;
+        let entries = response.drain().next()?.1.ok()?;
         let milliseconds = BROKER_RETENTION.iter().find_map(|(key, unit)| {
             let entry = entries.iter().find(|entry| entry.name == *key)?;
             let value: i64 = entry.value.as_ref()?.parse().ok()?;
@@ -140,17 +141,17 @@ impl Cluster {
     }
 
     /// Sets and resets overrides of topics in one request, and returns a response for each topic.
-    pub(crate) async fn alter_configs(&self, topics: &[(&str, Changed<'_>)]) -> Vec<Answer> {
+    pub(crate) async fn alter_configs(&self, topics: &[(&str, ConfigChanges<'_>)]) -> Vec<ItemResponse> {
         let changes = topics.iter().map(|(name, changes)| (ConfigResource::topic(*name), operations(changes)));
         let result = self.admin.incremental_alter_configs(changes, IncrementalAlterConfigsOptions::default()).await;
         let mut result = result.map(|items| {
             items.into_iter().map(|(resource, result)| (resource.name, result)).collect::<HashMap<_, _>>()
         });
-        topics.iter().map(|(name, _)| answer_for(name, &mut result)).collect()
+        topics.iter().map(|(name, _)| response_for(name, &mut result)).collect()
     }
 }
 
-impl Kind {
+impl ConfigGroup {
     fn has(&self, inherited: &[ConfigEntry]) -> bool {
         let is_same = |(one, other): (&ConfigEntry, &ConfigEntry)| one.name == other.name && one.value == other.value;
         self.inherited.len() == inherited.len() && self.inherited.iter().zip(inherited).all(is_same)
@@ -170,7 +171,7 @@ fn inherited(entry: &ConfigEntry) -> Option<String> {
     entry.synonyms.iter().find(|synonym| synonym.source != DYNAMIC_TOPIC_CONFIG)?.value.clone()
 }
 
-pub(super) fn operations(changes: &Changed<'_>) -> Vec<ConfigOp> {
+pub(super) fn operations(changes: &ConfigChanges<'_>) -> Vec<ConfigOp> {
     let operation = |(key, value): (&str, Option<&str>)| match value {
         Some(value) => ConfigOp::set(key, value),
         None => ConfigOp::delete(key),

@@ -19,7 +19,7 @@ use super::{Cluster, failed};
 use crate::error::{Error, Reason};
 use crate::observed::ObservedTopic;
 
-const POLL: Duration = Duration::from_millis(100);
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
 const READ: &str = "return the records of a topic";
 const WRITE: &str = "accept the copied records";
@@ -45,7 +45,7 @@ pub(crate) struct Records {
     partition: i32,
     end: i64,
     fetched: VecDeque<ConsumerRecord>,
-    patience: Duration,
+    timeout: Duration,
 }
 
 /// The records that the destination already has, with the number of occurrences of each.
@@ -71,13 +71,13 @@ impl Cluster {
             let builder =
                 builder.isolation_level(IsolationLevel::ReadCommitted).auto_offset_reset(AutoOffsetReset::Earliest);
             let first = [(TopicPartition::new(topic, partition), offsets.start)];
-            let consumer = builder.fetch_max_wait(POLL).initial_offsets(first).build().await?;
+            let consumer = builder.fetch_max_wait(POLL_TIMEOUT).initial_offsets(first).build().await?;
             consumer.assign(topic, vec![partition]).await?;
             consumer.seek(topic, partition, offsets.start).await.map(|()| consumer)
         };
         let consumer = opened.await.map_err(|error| failed(READ, error))?;
-        let (topic, patience) = (topic.to_owned(), self.timeouts.call);
-        Ok(Records { consumer, topic, partition, end: offsets.end, fetched: VecDeque::new(), patience })
+        let (topic, timeout) = (topic.to_owned(), self.timeouts.call);
+        Ok(Records { consumer, topic, partition, end: offsets.end, fetched: VecDeque::new(), timeout })
     }
 
     /// Copies the records before offset `until`, except those in `existing`. Returns once the brokers have acknowledged
@@ -86,13 +86,13 @@ impl Cluster {
         &self,
         (records, until): (&mut Records, i64),
         destination: Destination<'_>,
-        there: &mut Fingerprints,
+        existing: &mut Fingerprints,
     ) -> Result<(), Error> {
         let fail = |error| failed(WRITE, error);
         let producer = self.copier(destination, Compression::Gzip).await?;
         let mut sent = Vec::new();
         while let Some(record) = records.next_before(until).await? {
-            if there.take(&record) {
+            if existing.take(&record) {
                 continue;
             }
             if size(&record) <= destination.batch_bytes {
@@ -155,7 +155,7 @@ impl Cluster {
 impl Records {
     /// The offset of the next record, or the end of the range if there is none.
     pub(crate) async fn peek(&mut self) -> Result<i64, Error> {
-        let (mut known, mut deadline) = (None, Instant::now() + self.patience);
+        let (mut known, mut deadline) = (None, Instant::now() + self.timeout);
         while self.fetched.is_empty() {
             // Aborted records and transaction markers advance the position without being returned.
             let position = self.consumer.position(&self.topic, self.partition).await;
@@ -163,24 +163,24 @@ impl Records {
                 return Ok(self.end);
             }
             if position != known {
-                (known, deadline) = (position, Instant::now() + self.patience);
+                (known, deadline) = (position, Instant::now() + self.timeout);
             } else if Instant::now() > deadline {
                 return Err(failed(READ, KrafkaError::timeout(READ)));
             }
-            self.fetched.extend(self.consumer.poll(POLL).await.map_err(|error| failed(READ, error))?);
+            self.fetched.extend(self.consumer.poll(POLL_TIMEOUT).await.map_err(|error| failed(READ, error))?);
         }
         Ok(self.fetched[0].offset.min(self.end))
     }
 
     /// Reads the remaining records, and returns their fingerprints.
     pub(crate) async fn fingerprints(mut self) -> Result<Fingerprints, Error> {
-        let mut there = Fingerprints::default();
+        let mut existing = Fingerprints::default();
         while let Some(record) = self.next_before(self.end).await? {
             let time = (record.timestamp_type == TimestampType::CreateTime).then_some(record.timestamp);
-            *there.0.entry((digest(&record), time)).or_default() += 1;
+            *existing.0.entry((digest(&record), time)).or_default() += 1;
         }
         self.close().await;
-        Ok(there)
+        Ok(existing)
     }
 
     pub(crate) async fn close(self) {

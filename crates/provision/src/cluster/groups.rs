@@ -10,7 +10,7 @@ use krafka::admin::{
 use krafka::error::{ErrorCode, KrafkaError};
 use tokio::task::JoinSet;
 
-use super::positions::Positions;
+use super::positions::CommittedOffsets;
 use super::{Cluster, answer::reason, failed};
 use crate::desired::DesiredReader;
 use crate::error::Error;
@@ -28,21 +28,21 @@ impl Cluster {
         subscriptions: &[Subscription],
     ) -> Result<Vec<GroupStatus>, Error> {
         let described = self.admin.describe_consumer_groups(names, DescribeConsumerGroupsOptions::default());
-        let (described, mut positions) = tokio::join!(described, each_positions(&self.admin, names));
+        let (described, mut committed_offsets) = tokio::join!(described, fetch_each(&self.admin, names));
         let described = described.map_err(|error| failed("describe its consumer groups", error))?;
-        let mut described: HashMap<String, Result<Described, KrafkaError>> =
-            described.into_iter().map(|(name, described)| (name, described.map(Described::from))).collect();
-        self.add_subscriptions(&mut positions, subscriptions);
-        let committed = positions.values().flatten().flat_map(BTreeMap::keys);
+        let mut described: HashMap<String, Result<GroupDescription, KrafkaError>> =
+            described.into_iter().map(|(name, described)| (name, described.map(GroupDescription::from))).collect();
+        self.add_subscriptions(&mut committed_offsets, subscriptions);
+        let committed = committed_offsets.values().flatten().flat_map(BTreeMap::keys);
         let assigned = described.values().flatten().flat_map(|described| &described.assigned);
         let wanted: BTreeSet<(String, i32)> = committed.chain(assigned).cloned().collect();
         let ends = self.ends(&wanted).await?;
         Ok(names
             .iter()
             .map(|name| {
-                let description = described.remove(*name).unwrap_or_else(|| Err(silent()));
-                let positions = positions.remove(*name).unwrap_or_else(|| Err(silent()));
-                status(name, description, positions, &ends)
+                let description = described.remove(*name).unwrap_or_else(|| Err(no_result()));
+                let committed_offsets = committed_offsets.remove(*name).unwrap_or_else(|| Err(no_result()));
+                status(name, description, committed_offsets, &ends)
             })
             .collect())
     }
@@ -75,9 +75,9 @@ impl Cluster {
 
     /// The names of all groups whose coordinator responds.
     pub(crate) async fn group_names(&self) -> Result<BTreeSet<String>, Error> {
-        let answers = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;
-        let answers = answers.map_err(|error| failed("list its consumer groups", error))?;
-        Ok(answers.into_values().flatten().flatten().map(|group| group.group_id).collect())
+        let responses = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;
+        let responses = responses.map_err(|error| failed("list its consumer groups", error))?;
+        Ok(responses.into_values().flatten().flatten().map(|group| group.group_id).collect())
     }
 
     /// The distinct topics and metadata of each group's committed offsets. Groups that cannot be read are omitted.
@@ -119,25 +119,25 @@ pub(super) async fn committed(
     admin: &Arc<AdminClient>,
     names: &[&str],
 ) -> HashMap<String, Result<Committed, KrafkaError>> {
-    let mut asked = JoinSet::new();
+    let mut tasks = JoinSet::new();
     for name in names.iter().map(|name| (*name).to_owned()) {
         let admin = admin.clone();
-        asked.spawn(async move {
+        tasks.spawn(async move {
             let options = ListConsumerGroupOffsetsOptions::default();
             let offsets = admin.list_consumer_group_offsets(name.clone(), options).await;
             (name, offsets)
         });
     }
-    asked.join_all().await.into_iter().collect()
+    tasks.join_all().await.into_iter().collect()
 }
 
-pub(super) fn silent() -> KrafkaError {
+pub(super) fn no_result() -> KrafkaError {
     KrafkaError::broker(ErrorCode::UnknownServerError, "the coordinator returned no result for it")
 }
 
 /// The state and the members of a group, as its coordinator describes them.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Described {
+pub(super) struct GroupDescription {
     /// The group state, such as `Stable`.
     pub(super) state: String,
     consumers: Vec<GroupMember>,
@@ -145,14 +145,14 @@ pub(super) struct Described {
     pub(super) assigned: Vec<(String, i32)>,
 }
 
-impl Described {
+impl GroupDescription {
     /// A group without members.
     pub(super) fn empty(state: String) -> Self {
         Self { state, ..Self::default() }
     }
 }
 
-impl From<ConsumerGroupDescription> for Described {
+impl From<ConsumerGroupDescription> for GroupDescription {
     fn from(description: ConsumerGroupDescription) -> Self {
         let consumers = consumers(&description);
         let assigned = description.members.iter().flat_map(assigned_to).collect();
@@ -161,15 +161,19 @@ impl From<ConsumerGroupDescription> for Described {
 }
 
 /// Fetches the committed offsets of these groups, with one request for each group.
-pub(super) async fn each_positions(
+pub(super) async fn fetch_each(
     admin: &Arc<AdminClient>,
     names: &[&str],
-) -> HashMap<String, Result<Positions, KrafkaError>> {
+) -> HashMap<String, Result<CommittedOffsets, KrafkaError>> {
     let position = |(partition, offset): (TopicPartition, Result<GroupOffset, KrafkaError>)| {
         ((partition.topic, partition.partition), offset.ok().and_then(|offset| offset.offset))
     };
-    let positions = |committed: Committed| committed.into_iter().map(position).collect();
-    committed(admin, names).await.into_iter().map(|(name, committed)| (name, committed.map(positions))).collect()
+    let committed_offsets = |committed: Committed| committed.into_iter().map(position).collect();
+    committed(admin, names)
+        .await
+        .into_iter()
+        .map(|(name, committed)| (name, committed.map(committed_offsets)))
+        .collect()
 }
 
 pub(super) fn assigned_to(member: &ConsumerGroupMember) -> impl Iterator<Item = (String, i32)> {
@@ -190,22 +194,24 @@ fn consumers(description: &ConsumerGroupDescription) -> Vec<GroupMember> {
 
 pub(super) fn status(
     name: &str,
-    described: Result<Described, KrafkaError>,
-    positions: Result<Positions, KrafkaError>,
+    described: Result<GroupDescription, KrafkaError>,
+    committed_offsets: Result<CommittedOffsets, KrafkaError>,
     ends: &BTreeMap<(String, i32), i64>,
 ) -> GroupStatus {
     let mut problems = Vec::new();
-    let Described { state, consumers, assigned } = match described {
+    let GroupDescription { state, consumers, assigned } = match described {
         Ok(described) => described,
-        Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound, .. }) => Described::empty("Absent".to_owned()),
+        Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound, .. }) => {
+            GroupDescription::empty("Absent".to_owned())
+        }
         Err(error) => {
             problems.push(reason(&error).to_string());
-            Described::empty("Unknown".to_owned())
+            GroupDescription::empty("Unknown".to_owned())
         }
     };
-    let mut offsets: Positions = assigned.into_iter().map(|partition| (partition, None)).collect();
-    match positions {
-        Ok(positions) => offsets.extend(positions),
+    let mut offsets: CommittedOffsets = assigned.into_iter().map(|partition| (partition, None)).collect();
+    match committed_offsets {
+        Ok(committed_offsets) => offsets.extend(committed_offsets),
         Err(error) => problems.push(reason(&error).to_string()),
     }
     let partitions: Vec<PartitionLag> =

@@ -34,7 +34,7 @@ const RELEASES: [(i16, &str); 15] = [
 ];
 
 type Topics = BTreeMap<String, Vec<Partition>>;
-type Folders = Result<HashMap<String, Result<LogDirDescription, KrafkaError>>, KrafkaError>;
+type LogDirs = Result<HashMap<String, Result<LogDirDescription, KrafkaError>>, KrafkaError>;
 
 impl Cluster {
     /// Reads the brokers and every partition. If a broker does not respond, its data is missing and its `problem` has
@@ -104,10 +104,10 @@ impl Cluster {
             tokio::join!(self.offsets(&all, OffsetSpec::Earliest), self.offsets(&all, OffsetSpec::Latest));
         let (firsts, ends) = (firsts.unwrap_or_default(), ends.unwrap_or_default());
         for (topic, partitions) in topics {
-            let mut place = (topic.clone(), 0);
+            let mut id = (topic.clone(), 0);
             for partition in partitions {
-                place.1 = partition.number;
-                (partition.first, partition.end) = (firsts.get(&place).copied(), ends.get(&place).copied());
+                id.1 = partition.number;
+                (partition.first, partition.end) = (firsts.get(&id).copied(), ends.get(&id).copied());
             }
         }
     }
@@ -128,7 +128,7 @@ fn partitions(topic: &TopicInfo) -> Vec<Partition> {
 }
 
 /// The log directories of a broker, and the error if one cannot be read. Adds the size of each replica to `topics`.
-fn sizes(folders: Folders, topics: &mut Topics) -> (Vec<Folder>, Option<String>) {
+fn sizes(folders: LogDirs, topics: &mut Topics) -> (Vec<Folder>, Option<String>) {
     let folders = match folders {
         Ok(folders) => folders,
         Err(error) => return (Vec::new(), Some(reason(&error).to_string())),
@@ -144,11 +144,11 @@ fn sizes(folders: Folders, topics: &mut Topics) -> (Vec<Folder>, Option<String>)
         };
         let bytes = |count: Option<i64>| count.and_then(|count| u64::try_from(count).ok());
         let mut sum = 0;
-        for (place, replica) in folder.replicas {
+        for (id, replica) in folder.replicas {
             let size = u64::try_from(replica.size).unwrap_or_default();
             sum += size;
-            if let Some(partitions) = topics.get_mut(&place.topic)
-                && let Ok(index) = partitions.binary_search_by_key(&place.partition, |partition| partition.number)
+            if let Some(partitions) = topics.get_mut(&id.topic)
+                && let Ok(index) = partitions.binary_search_by_key(&id.partition, |partition| partition.number)
             {
                 partitions[index].bytes += size;
             }
@@ -162,17 +162,17 @@ fn sizes(folders: Folders, topics: &mut Topics) -> (Vec<Folder>, Option<String>)
 
 /// The Kafka release of each broker, inferred from the highest `metadata.version` that it supports.
 async fn releases(cluster: &Arc<Cluster>, brokers: &[BrokerInfo]) -> HashMap<i32, String> {
-    let mut asked = JoinSet::new();
+    let mut tasks = JoinSet::new();
     for id in brokers.iter().map(BrokerInfo::id) {
         let cluster = cluster.clone();
-        asked.spawn(async move {
+        tasks.spawn(async move {
             let features =
                 cluster.admin.describe_features(DescribeFeaturesOptions::default().node_id(id)).await.ok()?;
             let level = features.supported.iter().find(|feature| feature.name == "metadata.version")?.max_version;
             Some((id, release(level)?.to_owned()))
         });
     }
-    asked.join_all().await.into_iter().flatten().collect()
+    tasks.join_all().await.into_iter().flatten().collect()
 }
 
 fn release(level: i16) -> Option<&'static str> {

@@ -20,27 +20,27 @@ use crate::observed::{BrokerLiveness, ClusterLiveness};
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a broker is still reported after it has left the cluster metadata. After that it counts as decommissioned.
-const MEMORY: Duration = Duration::from_mins(10);
+const REMOVED_BROKER_RETENTION: Duration = Duration::from_mins(10);
 
 /// Probes the brokers of a cluster over persistent connections.
-pub(crate) struct Beats {
+pub(crate) struct LivenessProbe {
     connection: Connection,
-    brokers: BTreeMap<i32, Known>,
+    brokers: BTreeMap<i32, BrokerState>,
     /// The broker that clients send admin requests to. With a controller quorum, this can be any broker.
     controller: Option<i32>,
     /// The bootstrap servers that failed in the last probe. They are tried only when no known broker responds.
     unreached: Vec<(String, Reason)>,
 }
 
-struct Known {
+struct BrokerState {
     address: String,
-    line: Option<BrokerConnection>,
+    link: Option<BrokerConnection>,
     /// When the broker stopped responding or, while it responds, when it was last probed.
     since: Instant,
     problem: Option<Reason>,
 }
 
-impl Beats {
+impl LivenessProbe {
     pub(crate) fn new(connection: &Connection) -> Self {
         Self { connection: connection.clone(), brokers: BTreeMap::new(), controller: None, unreached: Vec::new() }
     }
@@ -50,32 +50,33 @@ impl Beats {
         self.unreached.clear();
         if self.brokers.values().all(|known| known.problem.is_some()) {
             // No broker is known yet, or all of them may have new addresses.
-            let asked = self.connection.bootstrap_servers.iter().cloned().map(|server| {
-                let answer = ask(self.connection.clone(), server.clone(), None);
-                async move { (server, answer.await) }
+            let tasks = self.connection.bootstrap_servers.iter().cloned().map(|server| {
+                let reply = fetch_metadata(self.connection.clone(), server.clone(), None);
+                async move { (server, reply.await) }
             });
-            for (server, answer) in asked.collect::<JoinSet<_>>().join_all().await {
-                match answer {
-                    Ok((told, _)) => self.learn(&told),
+            for (server, reply) in tasks.collect::<JoinSet<_>>().join_all().await {
+                match reply {
+                    Ok((response, _)) => self.update(&response),
                     Err(reason) => self.unreached.push((server, reason)),
                 }
             }
         }
-        let (mut asked, now) = (JoinSet::new(), Instant::now());
+        let (mut tasks, now) = (JoinSet::new(), Instant::now());
         for (id, known) in &mut self.brokers {
             if known.problem.is_none() {
                 known.since = now;
             }
-            let (id, question) = (*id, ask(self.connection.clone(), known.address.clone(), known.line.take()));
-            asked.spawn(async move { (id, question.await) });
+            let (id, request) =
+                (*id, fetch_metadata(self.connection.clone(), known.address.clone(), known.link.take()));
+            tasks.spawn(async move { (id, request.await) });
         }
         let mut counted = BTreeSet::new();
-        for (id, answer) in asked.join_all().await {
-            let problem = match answer {
-                Ok((told, line)) => {
-                    counted.extend(told.brokers.iter().map(|broker| broker.node_id));
-                    self.learn(&told);
-                    self.brokers.entry(id).and_modify(|known| known.line = Some(line));
+        for (id, reply) in tasks.join_all().await {
+            let problem = match reply {
+                Ok((response, link)) => {
+                    counted.extend(response.brokers.iter().map(|broker| broker.node_id));
+                    self.update(&response);
+                    self.brokers.entry(id).and_modify(|known| known.link = Some(link));
                     None
                 }
                 Err(reason) => Some(reason),
@@ -83,18 +84,21 @@ impl Beats {
             self.brokers.entry(id).and_modify(|known| known.problem = problem);
         }
         self.brokers.retain(|id, known| {
-            known.problem.is_none() || counted.is_empty() || counted.contains(id) || known.since.elapsed() < MEMORY
+            known.problem.is_none()
+                || counted.is_empty()
+                || counted.contains(id)
+                || known.since.elapsed() < REMOVED_BROKER_RETENTION
         });
         self.liveness()
     }
 
     /// Updates the known brokers from a Metadata response.
-    fn learn(&mut self, told: &MetadataResponse) {
-        self.controller = Some(told.controller_id).filter(|id| *id >= 0);
-        for broker in &told.brokers {
+    fn update(&mut self, response: &MetadataResponse) {
+        self.controller = Some(response.controller_id).filter(|id| *id >= 0);
+        for broker in &response.brokers {
             let host = if broker.host.contains(':') { format!("[{}]", broker.host) } else { broker.host.clone() };
             let address = format!("{host}:{}", broker.port);
-            let new = || Known { address: address.clone(), line: None, since: Instant::now(), problem: None };
+            let new = || BrokerState { address: address.clone(), link: None, since: Instant::now(), problem: None };
             let known = self.brokers.entry(broker.node_id).or_insert_with(new);
             if known.address != address {
                 *known = new();
@@ -131,23 +135,23 @@ impl Beats {
 }
 
 /// Requests metadata from an address, and returns the response with the connection for reuse.
-async fn ask(
+async fn fetch_metadata(
     connection: Connection,
     address: String,
-    line: Option<BrokerConnection>,
+    link: Option<BrokerConnection>,
 ) -> Result<(MetadataResponse, BrokerConnection), Reason> {
-    let asking = async {
-        if let Some(line) = line
-            && let Ok(told) = broker::metadata(&line, Vec::new()).await
+    let request = async {
+        if let Some(link) = link
+            && let Ok(response) = broker::metadata(&link, Vec::new()).await
         {
-            return Ok((told, line));
+            return Ok((response, link));
         }
         // The broker may have restarted since the last poll.
-        let line = broker::connect(&address, &connection, RESPONSE_TIMEOUT).await?;
-        Ok((broker::metadata(&line, Vec::new()).await?, line))
+        let link = broker::connect(&address, &connection, RESPONSE_TIMEOUT).await?;
+        Ok((broker::metadata(&link, Vec::new()).await?, link))
     };
-    match timeout(RESPONSE_TIMEOUT, Box::pin(asking)).await {
-        Ok(answer) => answer.map_err(|error| reason(&error)),
+    match timeout(RESPONSE_TIMEOUT, Box::pin(request)).await {
+        Ok(reply) => reply.map_err(|error| reason(&error)),
         Err(_) => Err(Reason::Timeout),
     }
 }

@@ -35,11 +35,11 @@ impl Cluster {
     async fn sizes(&self, topics: &BTreeSet<&str>) -> Result<BTreeMap<(String, i32), u64>, Error> {
         let brokers: Vec<_> =
             krafka::__private::kafka_metadata(&self.kafka).brokers().iter().map(krafka::BrokerInfo::id).collect();
-        let answers = self.admin.describe_log_dirs(brokers, DescribeLogDirsOptions::default()).await;
-        let answers = answers.map_err(|error| failed("return the sizes of its topics", error))?;
+        let responses = self.admin.describe_log_dirs(brokers, DescribeLogDirsOptions::default()).await;
+        let responses = responses.map_err(|error| failed("return the sizes of its topics", error))?;
         let mut sizes: BTreeMap<(String, i32), u64> = BTreeMap::new();
-        for answer in answers.into_values() {
-            let folders = answer.map_err(|error| failed("return the sizes of its topics", error))?;
+        for response in responses.into_values() {
+            let folders = response.map_err(|error| failed("return the sizes of its topics", error))?;
             let replicas = folders.into_values().flatten().flat_map(|folder| folder.replicas);
             for (partition, replica) in replicas.filter(|(partition, _)| topics.contains(partition.topic.as_str())) {
                 let size = sizes.entry((partition.topic, partition.partition)).or_default();
@@ -53,15 +53,15 @@ impl Cluster {
     pub(super) async fn offsets(
         &self,
         partitions: &BTreeMap<(String, i32), u64>,
-        place: OffsetSpec,
+        spec: OffsetSpec,
     ) -> Result<BTreeMap<(String, i32), i64>, Error> {
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let specs = partitions.keys().map(|(topic, number)| (TopicPartition::new(topic.clone(), *number), place));
-        let answer = self.admin.list_offsets(specs, ListOffsetsOptions::default()).await;
-        let answer = answer.map_err(|error| failed("return the start and end offsets of its partitions", error))?;
-        let found = answer
+        let specs = partitions.keys().map(|(topic, number)| (TopicPartition::new(topic.clone(), *number), spec));
+        let response = self.admin.list_offsets(specs, ListOffsetsOptions::default()).await;
+        let response = response.map_err(|error| failed("return the start and end offsets of its partitions", error))?;
+        let found = response
             .into_iter()
             .filter_map(|(partition, offset)| Some(((partition.topic, partition.partition), offset.ok()?.offset)));
         Ok(found.collect())

@@ -12,19 +12,19 @@ use krafka::consumer::{CompactedTable, CompactedTopicConsumer, Consumer, Consume
 use krafka::error::{ErrorCode, KrafkaError};
 use krafka::producer::Producer;
 
-use super::{Answer, Cluster, TopicToCreate, failed};
+use super::{Cluster, ItemResponse, TopicToCreate, failed};
 use crate::claims::CLAIMS_TOPIC;
 use crate::error::{Error, Reason};
-use crate::runs::lease::Place;
-use crate::runs::stored::{Book, Kept};
+use crate::runs::lease::RecordPosition;
+use crate::runs::stored::{RunLog, StoredRecord};
 
 /// The replication factor of the topic, if the cluster has enough brokers.
-const REPLICAS: u32 = 3;
+const REPLICATION_FACTOR: u32 = 3;
 
 /// How long to wait until the new topic has a leader.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 
-const POLL: Duration = Duration::from_millis(500);
+const POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The timestamp with which `ListOffsets` returns the end offset.
 const LATEST: i64 = -1;
@@ -33,43 +33,43 @@ const LATEST: i64 = -1;
 const FETCH_VERSION: i16 = 11;
 
 /// The key and the value of a record. A value of `None` is a tombstone.
-pub(crate) type Line = (Vec<u8>, Option<Vec<u8>>);
+pub(crate) type LogEntry = (Vec<u8>, Option<Vec<u8>>);
 
 /// A consumer of the ownership topic, with the latest value of each key.
-pub(crate) struct Reader {
+pub(crate) struct LogReader {
     consumer: Consumer,
     table: CompactedTable,
 }
 
 /// A producer for the ownership topic.
-pub(crate) struct Writer {
+pub(crate) struct LogWriter {
     producer: Producer,
 }
 
 impl Cluster {
     /// Reads the run log, which is empty if no manifest has been applied yet.
-    pub(crate) async fn book(&self) -> Result<Book, Error> {
+    pub(crate) async fn run_log(&self) -> Result<RunLog, Error> {
         let fail = |error| failed("return its run history", error);
-        if !self.has_memory() {
+        if !self.has_ownership_log() {
             let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
-            return if is_hidden { Err(fail(read_denied())) } else { Ok(Book::default()) };
+            return if is_hidden { Err(fail(read_denied())) } else { Ok(RunLog::default()) };
         }
-        let reader = self.reader().await.map_err(fail)?;
-        let book = reader.book();
+        let reader = self.log_reader().await.map_err(fail)?;
+        let run_log = reader.run_log();
         reader.close().await;
-        Ok(book)
+        Ok(run_log)
     }
 
     /// Whether the ownership topic exists and this principal may describe it.
-    pub(super) fn has_memory(&self) -> bool {
+    pub(super) fn has_ownership_log(&self) -> bool {
         krafka::__private::kafka_metadata(&self.kafka).topic_arc(CLAIMS_TOPIC).is_some()
     }
 
     /// Reads the whole topic, and keeps the consumer open for further records.
-    pub(crate) async fn reader(&self) -> Result<Reader, KrafkaError> {
+    pub(crate) async fn log_reader(&self) -> Result<LogReader, KrafkaError> {
         let mut table = CompactedTable::new();
         let consumer = self.scan(|records| table.ingest(records)).await?;
-        Ok(Reader { consumer, table })
+        Ok(LogReader { consumer, table })
     }
 
     /// Calls `visit` with all records of the topic in order, and returns the consumer, which the caller must close.
@@ -103,48 +103,48 @@ impl Cluster {
         let mut request = FetchRequest::default();
         request.topics = vec![topic];
         let broker = self.any_broker().await?;
-        let mut answer = broker
+        let mut response = broker
             .send_request(ApiKey::Fetch, FETCH_VERSION, |buffer| request.encode_versioned(FETCH_VERSION, buffer))
             .await?;
-        let answer = FetchResponse::decode_versioned(FETCH_VERSION, &mut answer)?;
-        let mut partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+        let response = FetchResponse::decode_versioned(FETCH_VERSION, &mut response)?;
+        let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
         Ok(partitions.any(|partition| partition.error_code == ErrorCode::TopicAuthorizationFailed))
     }
 
     /// Creates a producer with this delivery timeout. It is idempotent, because a late duplicate of a lease request
     /// would lose its position in the queue.
-    pub(crate) async fn writer(&self, patience: Duration) -> Result<Writer, KrafkaError> {
+    pub(crate) async fn log_writer(&self, timeout: Duration) -> Result<LogWriter, KrafkaError> {
         let producer = self.kafka.producer().idempotent(true).metrics_push(false);
-        Ok(Writer { producer: producer.delivery_timeout(patience).build().await? })
+        Ok(LogWriter { producer: producer.delivery_timeout(timeout).build().await? })
     }
 
     /// Creates the ownership topic if it does not exist.
-    pub(crate) async fn make_memory(&self) -> Result<(), Error> {
-        if self.has_memory() {
+    pub(crate) async fn ensure_ownership_log(&self) -> Result<(), Error> {
+        if self.has_ownership_log() {
             return Ok(());
         }
         let brokers = self.overview().brokers;
         let config = BTreeMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
-        let replication_factor = brokers.clamp(1, REPLICAS);
+        let replication_factor = brokers.clamp(1, REPLICATION_FACTOR);
         let topic = TopicToCreate { name: CLAIMS_TOPIC, partitions: 1, replication_factor, config: &config };
         let action = "store the ownership records";
         let fail = |reason: Reason| Error::Cluster { action, source: Box::new(reason.clone()), reason };
         match self.create_topics(&[topic]).await.pop() {
-            Some(Answer::Refused { why, .. }) => {
+            Some(ItemResponse::Rejected { why, .. }) => {
                 return Err(fail(Reason::Authorization(format!("cannot create topic {CLAIMS_TOPIC}: {why}"))));
             }
             // The controller may still create the topic after a timeout, which happens right after it has started.
-            Some(Answer::Lost { why, .. }) => {
+            Some(ItemResponse::Unknown { why, .. }) => {
                 let topic = BTreeMap::from([(CLAIMS_TOPIC.to_owned(), 1)]);
                 if !self.wait_until_usable(topic, self.timeouts.longest_request(), |_| {}).await.is_empty() {
                     return Err(fail(Reason::Other(format!("cannot create topic {CLAIMS_TOPIC}: {why}"))));
                 }
             }
             // The write shows whether a topic that is hidden from this principal can be used.
-            Some(Answer::Exists) if !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty() => {}
+            Some(ItemResponse::AlreadyExists) if !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty() => {}
             None => {}
             // A topic that a concurrent run has just created has no leader yet either.
-            Some(Answer::Done | Answer::Exists) => {
+            Some(ItemResponse::Done | ItemResponse::AlreadyExists) => {
                 let topic = BTreeMap::from([(CLAIMS_TOPIC.to_owned(), 1)]);
                 self.wait_until_usable(topic, PROPAGATION_TIMEOUT, |_| {}).await;
             }
@@ -153,24 +153,24 @@ impl Cluster {
     }
 }
 
-impl Reader {
+impl LogReader {
     pub(super) fn table(&self) -> &CompactedTable {
         &self.table
     }
 
     /// The run records that have been read so far.
-    pub(crate) fn book(&self) -> Book {
-        let records = self.table().iter().map(|(key, entry)| Kept {
+    pub(crate) fn run_log(&self) -> RunLog {
+        let records = self.table().iter().map(|(key, entry)| StoredRecord {
             key: key.clone(),
             value: entry.value.clone(),
-            place: Place { offset: entry.offset, time: entry.timestamp_ms },
+            position: RecordPosition { offset: entry.offset, time: entry.timestamp_ms },
         });
-        Book::new(records, now())
+        RunLog::new(records, now())
     }
 
     /// Reads new records, waiting briefly if there are none.
-    pub(crate) async fn read_on(&mut self) -> Result<(), KrafkaError> {
-        self.table.ingest(&self.consumer.poll(POLL).await?);
+    pub(crate) async fn poll(&mut self) -> Result<(), KrafkaError> {
+        self.table.ingest(&self.consumer.poll(POLL_TIMEOUT).await?);
         Ok(())
     }
 
@@ -180,11 +180,11 @@ impl Reader {
     }
 }
 
-impl Writer {
+impl LogWriter {
     /// Writes records in order, and returns the offset of the last one.
-    pub(crate) async fn write(&self, lines: Vec<Line>) -> Result<i64, KrafkaError> {
-        let mut sent = Vec::with_capacity(lines.len());
-        for (key, value) in lines {
+    pub(crate) async fn write(&self, entries: Vec<LogEntry>) -> Result<i64, KrafkaError> {
+        let mut sent = Vec::with_capacity(entries.len());
+        for (key, value) in entries {
             let record = match value {
                 Some(value) => Record::new(CLAIMS_TOPIC, value).key(key),
                 None => Record::tombstone(CLAIMS_TOPIC, key),
@@ -208,7 +208,7 @@ async fn read_to_end(consumer: &Consumer, mut visit: impl FnMut(&[ConsumerRecord
     for (partition, end) in consumer.offsets_for_times_for_topic(CLAIMS_TOPIC, LATEST).await? {
         let end = end?;
         while consumer.position(CLAIMS_TOPIC, partition).await.unwrap_or(0) < end {
-            visit(&consumer.poll(POLL).await?);
+            visit(&consumer.poll(POLL_TIMEOUT).await?);
         }
     }
     Ok(())
@@ -228,6 +228,6 @@ fn read_denied() -> KrafkaError {
 }
 
 /// Whether the error means that this principal may not access the ownership topic.
-pub(crate) fn is_refusal(error: &KrafkaError) -> bool {
+pub(crate) fn is_unauthorized(error: &KrafkaError) -> bool {
     matches!(error, KrafkaError::Broker { code: ErrorCode::TopicAuthorizationFailed, .. })
 }

@@ -11,58 +11,62 @@ use krafka::error::{ErrorCode, KrafkaError};
 pub(super) const VERSION: i16 = 8;
 
 /// The committed offsets of a group, by topic and partition; `None` for a partition without a commit.
-pub(super) type Positions = BTreeMap<(String, i32), Option<i64>>;
+pub(super) type CommittedOffsets = BTreeMap<(String, i32), Option<i64>>;
 
 /// Encodes an OffsetFetch request for all committed offsets of these groups.
-pub(super) fn question(groups: &[String]) -> Result<Vec<u8>, KrafkaError> {
-    let mut question = Vec::new();
-    encode_unsigned_varint(u32::try_from(groups.len()).unwrap_or(u32::MAX - 1) + 1, &mut question);
+pub(super) fn encode_request(groups: &[String]) -> Result<Vec<u8>, KrafkaError> {
+    let mut request = Vec::new();
+    encode_unsigned_varint(u32::try_from(groups.len()).unwrap_or(u32::MAX - 1) + 1, &mut request);
     for group in groups {
-        KafkaString::new(group).try_encode_compact(&mut question)?;
+        KafkaString::new(group).try_encode_compact(&mut request)?;
         // No list of topics, which means all of them, and no tagged fields.
-        question.extend([0, 0]);
+        request.extend([0, 0]);
     }
     // `require_stable` is false, so pending transactional offsets are ignored; no tagged fields.
-    question.extend([0, 0]);
-    Ok(question)
+    request.extend([0, 0]);
+    Ok(request)
 }
 
 /// Decodes an OffsetFetch response into the committed offsets or the error of each group.
-pub(super) fn told(answer: &mut Bytes) -> Result<HashMap<String, Result<Positions, KrafkaError>>, KrafkaError> {
-    let _throttled = i32::decode(answer)?;
+pub(super) fn decode_response(
+    response: &mut Bytes,
+) -> Result<HashMap<String, Result<CommittedOffsets, KrafkaError>>, KrafkaError> {
+    let _throttled = i32::decode(response)?;
     let mut groups = HashMap::new();
-    for _ in 0..count(answer)? {
-        let group = text(answer)?;
-        let positions = positions(answer)?;
-        let code = ErrorCode::from_i16(i16::decode(answer)?);
-        TaggedFields::decode(answer)?;
-        let told = if code.is_ok() { Ok(positions) } else { Err(KrafkaError::broker(code, format!("{code:?}"))) };
-        groups.insert(group, told);
+    for _ in 0..array_length(response)? {
+        let group = string(response)?;
+        let committed_offsets = decode_offsets(response)?;
+        let code = ErrorCode::from_i16(i16::decode(response)?);
+        TaggedFields::decode(response)?;
+        let offsets =
+            if code.is_ok() { Ok(committed_offsets) } else { Err(KrafkaError::broker(code, format!("{code:?}"))) };
+        groups.insert(group, offsets);
     }
     Ok(groups)
 }
 
-fn positions(answer: &mut Bytes) -> Result<Positions, KrafkaError> {
-    let mut positions = Positions::new();
-    for _ in 0..count(answer)? {
-        let topic = text(answer)?;
-        for _ in 0..count(answer)? {
-            let (partition, offset, _epoch) = (i32::decode(answer)?, i64::decode(answer)?, i32::decode(answer)?);
-            let _metadata = KafkaString::decode_compact(answer)?;
-            let code = ErrorCode::from_i16(i16::decode(answer)?);
-            TaggedFields::decode(answer)?;
-            positions.insert((topic.clone(), partition), Some(offset).filter(|offset| code.is_ok() && *offset >= 0));
+fn decode_offsets(response: &mut Bytes) -> Result<CommittedOffsets, KrafkaError> {
+    let mut committed_offsets = CommittedOffsets::new();
+    for _ in 0..array_length(response)? {
+        let topic = string(response)?;
+        for _ in 0..array_length(response)? {
+            let (partition, offset, _epoch) = (i32::decode(response)?, i64::decode(response)?, i32::decode(response)?);
+            let _metadata = KafkaString::decode_compact(response)?;
+            let code = ErrorCode::from_i16(i16::decode(response)?);
+            TaggedFields::decode(response)?;
+            committed_offsets
+                .insert((topic.clone(), partition), Some(offset).filter(|offset| code.is_ok() && *offset >= 0));
         }
-        TaggedFields::decode(answer)?;
+        TaggedFields::decode(response)?;
     }
-    Ok(positions)
+    Ok(committed_offsets)
 }
 
 /// Decodes the length of a compact array.
-fn count(answer: &mut Bytes) -> Result<u32, KrafkaError> {
-    Ok(decode_unsigned_varint(answer)?.saturating_sub(1))
+fn array_length(response: &mut Bytes) -> Result<u32, KrafkaError> {
+    Ok(decode_unsigned_varint(response)?.saturating_sub(1))
 }
 
-fn text(answer: &mut Bytes) -> Result<String, KrafkaError> {
-    Ok(KafkaString::decode_compact(answer)?.0.unwrap_or_default())
+fn string(response: &mut Bytes) -> Result<String, KrafkaError> {
+    Ok(KafkaString::decode_compact(response)?.0.unwrap_or_default())
 }

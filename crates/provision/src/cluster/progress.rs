@@ -1,6 +1,6 @@
 //! Reads the progress of partition reassignments.
 
-use super::{Cluster, Place};
+use super::{Cluster, PartitionId};
 use crate::error::Error;
 use crate::observed::Reassignment;
 
@@ -11,8 +11,8 @@ impl Cluster {
         if running.is_empty() {
             return Ok(Vec::new());
         }
-        let places: Vec<Place> = running.keys().map(|place| (place.topic.clone(), place.partition)).collect();
-        let sizes = self.replica_sizes(places).await;
+        let ids: Vec<PartitionId> = running.keys().map(|place| (place.topic.clone(), place.partition)).collect();
+        let sizes = self.replica_sizes(ids).await;
         let of = |(place, running): (krafka::admin::TopicPartition, krafka::admin::PartitionReassignment)| {
             let (adding, removing) = (&running.adding_replicas, &running.removing_replicas);
             let but = |gone: &[i32]| running.replicas.iter().copied().filter(|id| !gone.contains(id)).collect();

@@ -8,24 +8,24 @@ use krafka::admin::{
 use krafka::error::KrafkaError;
 use topology::ir::{Clients, Limit, Limits, Quota, Trait, Usage};
 
-use super::clients::{answer_of, withheld};
-use super::{Answer, Cluster};
+use super::clients::{response_of, withheld};
+use super::{Cluster, ItemResponse};
 use crate::error::Error;
 use crate::observed::Reply;
 use crate::plan::SetQuota;
 
 /// Kafka's names of the entity types.
-const TRAITS: [(Trait, &str); 2] = [(Trait::User, "user"), (Trait::ClientId, "client-id")];
+const ENTITY_TYPES: [(Trait, &str); 2] = [(Trait::User, "user"), (Trait::ClientId, "client-id")];
 
 impl Cluster {
     /// Lists the quotas of all users and client ids.
     pub(crate) async fn quotas(&self) -> Result<Reply<Vec<Quota>>, Error> {
         let options = DescribeClientQuotasOptions::default();
-        let told = match self.admin.describe_client_quotas(ClientQuotaFilter::all(), options).await {
-            Ok(told) => told,
+        let response = match self.admin.describe_client_quotas(ClientQuotaFilter::all(), options).await {
+            Ok(response) => response,
             Err(error) => return withheld(error, "return its client quotas"),
         };
-        let quotas = told.into_iter().filter_map(|(entity, values)| {
+        let quotas = response.into_iter().filter_map(|(entity, values)| {
             let limit = |usage: Usage| Some((usage, Limit::try_from(*values.get(usage.as_str())?).ok()?));
             let limits: Limits = Usage::ALL.into_iter().filter_map(limit).collect();
             Some((clients(&entity)?, limits)).filter(|(_, limits)| !limits.is_empty())
@@ -35,7 +35,7 @@ impl Cluster {
     }
 
     /// Changes quotas in one request, and returns a response for each.
-    pub(crate) async fn set_quotas(&self, changes: &[&SetQuota]) -> Vec<Answer> {
+    pub(crate) async fn set_quotas(&self, changes: &[&SetQuota]) -> Vec<ItemResponse> {
         let alterations = changes.iter().map(|change| {
             let limit = |(usage, limit): (&Usage, &crate::plan::LimitChange)| {
                 (usage.as_str().to_owned(), limit.after.map(Limit::get))
@@ -50,18 +50,19 @@ impl Cluster {
             }
             Err(error) => Err(error.clone()),
         };
-        changes.iter().map(|change| answer_of(outcome(change), "quotas")).collect()
+        changes.iter().map(|change| response_of(outcome(change), "quotas")).collect()
     }
 }
 
 fn entity(clients: &Clients) -> ClientQuotaEntity {
-    let word = |wanted: Trait| TRAITS.iter().find(|(known, _)| *known == wanted).map_or("", |(_, word)| word);
-    clients.0.iter().map(|(kind, name)| (word(*kind), name.clone())).collect()
+    let type_name =
+        |wanted: Trait| ENTITY_TYPES.iter().find(|(known, _)| *known == wanted).map_or("", |(_, type_name)| type_name);
+    clients.0.iter().map(|(kind, name)| (type_name(*kind), name.clone())).collect()
 }
 
 /// `None` if the entity has another type, such as an IP address.
 fn clients(entity: &ClientQuotaEntity) -> Option<Clients> {
-    let known = |word: &str| TRAITS.iter().find(|(_, known)| *known == word).map(|(kind, _)| *kind);
-    let parts = entity.0.iter().map(|(word, name)| Some((known(word)?, name.clone())));
+    let known = |type_name: &str| ENTITY_TYPES.iter().find(|(_, known)| *known == type_name).map(|(kind, _)| *kind);
+    let parts = entity.0.iter().map(|(type_name, name)| Some((known(type_name)?, name.clone())));
     parts.collect::<Option<BTreeMap<_, _>>>().map(Clients)
 }

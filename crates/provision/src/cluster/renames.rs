@@ -9,15 +9,15 @@ use std::collections::BTreeMap;
 use krafka::admin::{AlterConsumerGroupOffsetsOptions, ListOffsetsOptions, OffsetSpec, TopicPartition};
 use krafka::error::KrafkaError;
 
-use super::groups::each_positions;
-use super::positions::Positions;
-use super::uses::silent;
+use super::groups::fetch_each;
+use super::positions::CommittedOffsets;
+use super::uses::leader_unavailable;
 use super::{Cluster, failed};
 use crate::error::Error;
 use crate::observed::{ObservedRename, Stretch};
 
 /// The name prefix of the groups that store copy progress. It is a stored format, and must never change.
-pub(super) const PROGRESS: &str = "__topology_rename.1.";
+pub(super) const PROGRESS_GROUP_PREFIX: &str = "__topology_rename.1.";
 
 impl Cluster {
     /// Reads the state of the old topic of a rename, and how much of it has been copied. The new topic need not exist
@@ -28,14 +28,17 @@ impl Cluster {
         let stable = self.bounds(old, OffsetSpec::Latest, ListOffsetsOptions::default().read_committed(true)).await?;
         let begins = self.bounds(old, OffsetSpec::Earliest, ListOffsetsOptions::default()).await?;
         let written = self.bounds(new, OffsetSpec::Latest, ListOffsetsOptions::default()).await?;
-        let progress =
-            if written.is_empty() { Positions::new() } else { self.positions_of(&self.progress_group(new)).await? };
+        let progress = if written.is_empty() {
+            CommittedOffsets::new()
+        } else {
+            self.committed_offsets(&self.progress_group(new)).await?
+        };
         let stretch = |(number, (begin, end)): (i32, (&i64, &i64))| Stretch {
             begin: *begin,
             end: *end,
             copied: progress.get(&(old.to_owned(), number)).copied().flatten(),
         };
-        let seen = self.uses(&BTreeMap::from([(old.to_owned(), count)])).await?.remove(old);
+        let seen = self.topic_usage(&BTreeMap::from([(old.to_owned(), count)])).await?.remove(old);
         let partitions: Vec<Stretch> = (0..).zip(begins.iter().zip(&ends)).map(stretch).collect();
         let new_begins = self.bounds(new, OffsetSpec::Earliest, ListOffsetsOptions::default()).await?;
         let deleted = (0..).zip(partitions.iter().zip(new_begins)).filter_map(|(number, (stretch, new_begin))| {
@@ -60,19 +63,19 @@ impl Cluster {
     pub(crate) fn progress_group(&self, new: &str) -> String {
         let id = krafka::__private::kafka_metadata(&self.kafka).topic_id_for_name(new).filter(|id| *id != [0; 16]);
         let name = id.map_or_else(|| new.to_owned(), |id| format!("{:032x}", u128::from_be_bytes(id)));
-        format!("{PROGRESS}{name}")
+        format!("{PROGRESS_GROUP_PREFIX}{name}")
     }
 
     /// Fetches the committed offsets of a group.
-    pub(crate) async fn positions_of(&self, group: &str) -> Result<Positions, Error> {
-        let positions = each_positions(&self.admin, &[group]).await.remove(group);
+    pub(crate) async fn committed_offsets(&self, group: &str) -> Result<CommittedOffsets, Error> {
+        let positions = fetch_each(&self.admin, &[group]).await.remove(group);
         positions
-            .unwrap_or_else(|| Ok(Positions::new()))
+            .unwrap_or_else(|| Ok(CommittedOffsets::new()))
             .map_err(|error| failed("return the committed offsets of a group", error))
     }
 
     /// Commits offsets of a group for the same partition of several topics, in one request.
-    pub(crate) async fn set_positions(
+    pub(crate) async fn commit_offsets(
         &self,
         group: &str,
         partition: i32,
@@ -81,15 +84,15 @@ impl Cluster {
         let offsets: Vec<_> =
             offsets.iter().map(|(topic, offset)| (TopicPartition::new(*topic, partition), *offset)).collect();
         let options = AlterConsumerGroupOffsetsOptions::default();
-        let answers = self.admin.alter_consumer_group_offsets(group, offsets, options).await;
-        let set: Result<(), KrafkaError> = answers.and_then(|answers| answers.into_values().collect());
+        let responses = self.admin.alter_consumer_group_offsets(group, offsets, options).await;
+        let set: Result<(), KrafkaError> = responses.and_then(|responses| responses.into_values().collect());
         set.map_err(|error| failed("commit the offsets of a group", error))
     }
 
     /// The end offset of a partition.
-    pub(crate) async fn end_of(&self, topic: &str, partition: i32) -> Result<i64, Error> {
+    pub(crate) async fn end_offset(&self, topic: &str, partition: i32) -> Result<i64, Error> {
         let place = (topic.to_owned(), partition);
-        self.ends(&[place.clone()].into()).await?.remove(&place).ok_or_else(|| silent(&place))
+        self.ends(&[place.clone()].into()).await?.remove(&place).ok_or_else(|| leader_unavailable(&place))
     }
 
     /// 0 for a topic that does not exist.
@@ -103,10 +106,10 @@ impl Cluster {
         let numbers = (0..self.partition_count(topic)).map(u32::cast_signed);
         let specs = numbers.clone().map(|number| (TopicPartition::new(topic, number), spec));
         let action = "return the start and end offsets of its partitions";
-        let mut answers = self.admin.list_offsets(specs, options).await.map_err(|error| failed(action, error))?;
-        let offset = |number| match answers.remove(&TopicPartition::new(topic, number)) {
-            Some(answer) => answer.map(|answer| answer.offset).map_err(|error| failed(action, error)),
-            None => Err(silent(&(topic.to_owned(), number))),
+        let mut responses = self.admin.list_offsets(specs, options).await.map_err(|error| failed(action, error))?;
+        let offset = |number| match responses.remove(&TopicPartition::new(topic, number)) {
+            Some(response) => response.map(|response| response.offset).map_err(|error| failed(action, error)),
+            None => Err(leader_unavailable(&(topic.to_owned(), number))),
         };
         numbers.map(offset).collect()
     }

@@ -11,17 +11,17 @@ use krafka::error::KrafkaError;
 use krafka::{PartitionInfo, TopicInfo};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Answer, Cluster, broker, failed};
+use super::{Cluster, ItemResponse, broker, failed};
 use crate::error::Error;
 use crate::observed::{PlacedBroker, PlacedPartition, Placement};
 
 /// The timeout for asking one broker about replica sizes or assignments. A frozen broker uses all of it.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
-const PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A topic name and a partition number.
-pub(crate) type Place = (String, i32);
+pub(crate) type PartitionId = (String, i32);
 
 impl Cluster {
     /// Reads the brokers, and the replica assignments and sizes of the topics that have a chosen partition.
@@ -60,32 +60,32 @@ impl Cluster {
     }
 
     async fn add_sizes(&self, placement: &mut Placement) {
-        let places = placement
+        let ids = placement
             .topics
             .iter()
             .flat_map(|(topic, partitions)| (0..).zip(partitions).map(|(number, _)| (topic.clone(), number)));
-        let sizes = self.replica_sizes(places.collect()).await;
+        let sizes = self.replica_sizes(ids.collect()).await;
         for (topic, partitions) in &mut placement.topics {
             for (number, partition) in (0..).zip(partitions) {
-                let place = (topic.clone(), number);
-                partition.bytes = sizes.get(&place).and_then(|brokers| brokers.values().max().copied());
+                let id = (topic.clone(), number);
+                partition.bytes = sizes.get(&id).and_then(|brokers| brokers.values().max().copied());
             }
         }
     }
 
     /// The size in bytes of these partitions on each broker that responds in time.
-    pub(crate) async fn replica_sizes(&self, places: Vec<Place>) -> BTreeMap<Place, BTreeMap<i32, u64>> {
+    pub(crate) async fn replica_sizes(&self, ids: Vec<PartitionId>) -> BTreeMap<PartitionId, BTreeMap<i32, u64>> {
         let brokers: Vec<i32> =
             krafka::__private::kafka_metadata(&self.kafka).brokers().iter().map(krafka::BrokerInfo::id).collect();
-        let partitions = places.into_iter().map(|(topic, number)| TopicPartition::new(topic, number)).collect();
+        let partitions = ids.into_iter().map(|(topic, number)| TopicPartition::new(topic, number)).collect();
         let options =
             DescribeLogDirsOptions::default().partitions(partitions).timeout(RESPONSE_TIMEOUT.min(self.timeouts.call));
-        let mut sizes: BTreeMap<Place, BTreeMap<i32, u64>> = BTreeMap::new();
+        let mut sizes: BTreeMap<PartitionId, BTreeMap<i32, u64>> = BTreeMap::new();
         for (broker, folders) in self.admin.describe_log_dirs(brokers, options).await.unwrap_or_default() {
             let folders = folders.unwrap_or_default().into_values().flatten();
-            for (place, replica) in folders.flat_map(|folder| folder.replicas) {
+            for (id, replica) in folders.flat_map(|folder| folder.replicas) {
                 let size = u64::try_from(replica.size).unwrap_or_default();
-                sizes.entry((place.topic, place.partition)).or_default().insert(broker, size);
+                sizes.entry((id.topic, id.partition)).or_default().insert(broker, size);
             }
         }
         sizes
@@ -98,33 +98,33 @@ impl Cluster {
     }
 
     /// The target replicas of the partitions that are being reassigned.
-    pub(crate) async fn targets(&self) -> Result<BTreeMap<Place, Vec<i32>>, Error> {
+    pub(crate) async fn targets(&self) -> Result<BTreeMap<PartitionId, Vec<i32>>, Error> {
         let running = self.reassignments().await?.into_iter();
-        Ok(running.map(|(place, running)| ((place.topic, place.partition), target(&running))).collect())
+        Ok(running.map(|(id, running)| ((id.topic, id.partition), target(&running))).collect())
     }
 
     /// Waits until every live broker reports these replica assignments. Returns `false` on timeout.
-    pub(crate) async fn wait_until_placed(&self, wanted: &BTreeMap<Place, Vec<i32>>, deadline: Duration) -> bool {
-        let deadline = Instant::now() + deadline;
+    pub(crate) async fn wait_until_placed(&self, wanted: &BTreeMap<PartitionId, Vec<i32>>, limit: Duration) -> bool {
+        let limit = Instant::now() + limit;
         while !self.is_placed_everywhere(wanted).await {
-            if Instant::now() > deadline {
+            if Instant::now() > limit {
                 return false;
             }
-            sleep(PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
         true
     }
 
-    async fn is_placed_everywhere(&self, wanted: &BTreeMap<Place, Vec<i32>>) -> bool {
+    async fn is_placed_everywhere(&self, wanted: &BTreeMap<PartitionId, Vec<i32>>) -> bool {
         let names: BTreeSet<&str> = wanted.keys().map(|(topic, _)| topic.as_str()).collect();
         for broker in krafka::__private::kafka_metadata(&self.kafka).brokers() {
-            let asking = async {
+            let request = async {
                 let connection =
                     krafka::__private::kafka_pool(&self.kafka).get_connection(broker.address()).await.ok()?;
                 broker::metadata(&connection, names.iter().copied().collect()).await.ok()
             };
             // A broker that is down or unresponsive gets the assignment when it returns.
-            let Ok(Some(known)) = timeout(RESPONSE_TIMEOUT, asking).await else { continue };
+            let Ok(Some(known)) = timeout(RESPONSE_TIMEOUT, request).await else { continue };
             let partitions = known.topics.iter().flat_map(|topic| {
                 let name = topic.name.clone().unwrap_or_default();
                 topic
@@ -132,8 +132,8 @@ impl Cluster {
                     .iter()
                     .map(move |partition| ((name.clone(), partition.partition_index), &partition.replica_nodes))
             });
-            let known: BTreeMap<Place, &Vec<i32>> = partitions.collect();
-            if !wanted.iter().all(|(place, brokers)| known.get(place) == Some(&brokers)) {
+            let known: BTreeMap<PartitionId, &Vec<i32>> = partitions.collect();
+            if !wanted.iter().all(|(id, brokers)| known.get(id) == Some(&brokers)) {
                 return false;
             }
         }
@@ -141,19 +141,19 @@ impl Cluster {
     }
 
     /// Reassigns partitions in one request, and returns a response for each. A target of `None` cancels a reassignment.
-    pub(crate) async fn reassign(&self, targets: &[(Place, Option<Vec<i32>>)]) -> Vec<Answer> {
-        let wanted = targets.iter().map(|(place, brokers)| (partition(place), brokers.clone()));
+    pub(crate) async fn reassign(&self, targets: &[(PartitionId, Option<Vec<i32>>)]) -> Vec<ItemResponse> {
+        let wanted = targets.iter().map(|(id, brokers)| (partition(id), brokers.clone()));
         let options = AlterPartitionReassignmentsOptions::default();
-        let answer = self.admin.alter_partition_reassignments(wanted, options).await;
-        answers(targets.iter().map(|(place, _)| place), answer)
+        let response = self.admin.alter_partition_reassignments(wanted, options).await;
+        answers(targets.iter().map(|(id, _)| id), response)
     }
 
     /// Elects the preferred leaders of these partitions, and returns a response for each.
-    pub(crate) async fn elect(&self, places: &[Place]) -> Vec<Answer> {
-        let partitions = places.iter().map(partition).collect();
-        let answer =
+    pub(crate) async fn elect(&self, ids: &[PartitionId]) -> Vec<ItemResponse> {
+        let partitions = ids.iter().map(partition).collect();
+        let response =
             self.admin.elect_leaders(ElectionType::Preferred, Some(partitions), ElectLeadersOptions::default());
-        answers(places.iter(), answer.await)
+        answers(ids.iter(), response.await)
     }
 }
 
@@ -179,18 +179,18 @@ fn target(running: &PartitionReassignment) -> Vec<i32> {
     running.replicas.iter().copied().filter(|broker| !running.removing_replicas.contains(broker)).collect()
 }
 
-fn partition((topic, number): &Place) -> TopicPartition {
+fn partition((topic, number): &PartitionId) -> TopicPartition {
     TopicPartition::new(topic.clone(), *number)
 }
 
 fn answers<'p>(
-    places: impl Iterator<Item = &'p Place>,
-    answer: Result<HashMap<TopicPartition, Result<(), KrafkaError>>, KrafkaError>,
-) -> Vec<Answer> {
-    let mut answer = answer;
-    let of = |place: &Place| match &mut answer {
-        Ok(answers) => Answer::of(answers.remove(&partition(place)).unwrap_or(Ok(()))),
-        Err(error) => Answer::of(Err(error.clone())),
+    ids: impl Iterator<Item = &'p PartitionId>,
+    response: Result<HashMap<TopicPartition, Result<(), KrafkaError>>, KrafkaError>,
+) -> Vec<ItemResponse> {
+    let mut response = response;
+    let of = |id: &PartitionId| match &mut response {
+        Ok(responses) => ItemResponse::of(responses.remove(&partition(id)).unwrap_or(Ok(()))),
+        Err(error) => ItemResponse::of(Err(error.clone())),
     };
-    places.map(of).collect()
+    ids.map(of).collect()
 }

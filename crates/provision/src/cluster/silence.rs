@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::Beats;
+use super::LivenessProbe;
 use crate::connection::Connection;
 use crate::error::Reason;
 
@@ -32,7 +32,7 @@ impl fmt::Display for SilentBroker {
 
 /// Lists the brokers that do not respond.
 pub(crate) async fn silent(connection: &Connection) -> Vec<SilentBroker> {
-    let mut beats = Beats::new(connection);
-    beats.probe().await;
-    beats.silent()
+    let mut probe = LivenessProbe::new(connection);
+    probe.probe().await;
+    probe.silent()
 }

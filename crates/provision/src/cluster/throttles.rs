@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use krafka::admin::{ConfigEntry, ConfigOp, ConfigResource, DescribeConfigsOptions, IncrementalAlterConfigsOptions};
 
-use super::{Answer, Cluster, Line, failed};
+use super::{Cluster, ItemResponse, LogEntry, failed};
 use crate::error::Error;
 use crate::observed::Observed;
-use crate::plan::held_back;
+use crate::plan::listed_brokers;
 use crate::throttles::{Rates, Throttles};
 
 const RATES: [&str; 2] = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
@@ -18,10 +18,10 @@ const DYNAMIC_BROKER_CONFIG: i8 = 2;
 impl Cluster {
     /// The throttles that this program has set.
     pub(crate) async fn throttles(&self) -> Result<Throttles, Error> {
-        if !self.has_memory() {
+        if !self.has_ownership_log() {
             return Ok(Throttles::default());
         }
-        let reader = self.reader().await.map_err(|error| failed("return the record of its throttles", error))?;
+        let reader = self.log_reader().await.map_err(|error| failed("return the record of its throttles", error))?;
         let throttles = Throttles::read(reader.table().iter().map(|(key, entry)| (&key[..], &entry.value[..])));
         reader.close().await;
         Ok(throttles)
@@ -29,7 +29,7 @@ impl Cluster {
 
     /// The observed topics that have a throttle of this program; empty if the throttle records cannot be read.
     pub(crate) async fn throttled_topics(&self, observed: &Observed) -> BTreeSet<String> {
-        if observed.topics.values().all(|topic| held_back(&topic.config).is_empty()) {
+        if observed.topics.values().all(|topic| listed_brokers(&topic.config).is_empty()) {
             return BTreeSet::new();
         }
         let mut own = self.throttles().await.unwrap_or_default().topics;
@@ -38,11 +38,11 @@ impl Cluster {
     }
 
     /// Writes or deletes records of throttles.
-    pub(crate) async fn write_throttles(&self, lines: Vec<Line>) -> Result<(), Error> {
-        self.make_memory().await?;
+    pub(crate) async fn write_throttles(&self, entries: Vec<LogEntry>) -> Result<(), Error> {
+        self.ensure_ownership_log().await?;
         let written = async {
-            let writer = self.writer(self.timeouts.call).await?;
-            writer.write(lines).await?;
+            let writer = self.log_writer(self.timeouts.call).await?;
+            writer.write(entries).await?;
             writer.close().await
         };
         written.await.map_err(|error| failed("record its throttles", error))
@@ -58,11 +58,11 @@ impl Cluster {
         }
         let fail = |error| failed("return the throttle rates of its brokers", error);
         let resources: Vec<_> = live.iter().map(|id| ConfigResource::broker(*id)).collect();
-        let mut answers =
+        let mut responses =
             self.admin.describe_configs(resources, DescribeConfigsOptions::default()).await.map_err(fail)?;
         let mut rates = BTreeMap::new();
         for id in live {
-            let Some(entries) = answers.remove(&ConfigResource::broker(id)).transpose().map_err(fail)? else {
+            let Some(entries) = responses.remove(&ConfigResource::broker(id)).transpose().map_err(fail)? else {
                 continue;
             };
             let is_set = |entry: &ConfigEntry, key| entry.name == key && entry.config_source == DYNAMIC_BROKER_CONFIG;
@@ -75,9 +75,9 @@ impl Cluster {
     }
 
     /// Sets the throttle rates of brokers. A rate of `None` is deleted.
-    pub(crate) async fn set_rates(&self, brokers: &BTreeMap<i32, Rates>) -> Answer {
+    pub(crate) async fn set_rates(&self, brokers: &BTreeMap<i32, Rates>) -> ItemResponse {
         if brokers.is_empty() {
-            return Answer::Done;
+            return ItemResponse::Done;
         }
         let operation = |(key, rate): (&&str, &Option<String>)| {
             rate.as_ref().map_or_else(|| ConfigOp::delete(*key), |rate| ConfigOp::set(*key, rate))
@@ -86,7 +86,7 @@ impl Cluster {
             .iter()
             .map(|(id, rates)| (ConfigResource::broker(*id), RATES.iter().zip(&rates.0).map(operation).collect()))
             .collect();
-        let answer = self.admin.incremental_alter_configs(changes, IncrementalAlterConfigsOptions::default()).await;
-        Answer::of(answer.and_then(|answers| answers.into_values().collect()))
+        let response = self.admin.incremental_alter_configs(changes, IncrementalAlterConfigsOptions::default()).await;
+        ItemResponse::of(response.and_then(|responses| responses.into_values().collect()))
     }
 }

@@ -7,7 +7,7 @@ use krafka::error::{ErrorCode, KrafkaError};
 use krafka::{PartitionInfo, TopicInfo};
 use tokio::time::timeout;
 
-use super::{Answer, Cluster, answer_for, failed, result_for};
+use super::{Cluster, ItemResponse, failed, response_for, result_for};
 use crate::desired::DesiredTopic;
 use crate::error::Error;
 use crate::observed::{Defaults, Observed, ObservedTopic};
@@ -57,7 +57,7 @@ impl Cluster {
     }
 
     /// Fetches the current metadata and configs of these topics. Topics that do not exist are omitted.
-    pub(crate) async fn look_again(&self, topics: &[&str]) -> Result<BTreeMap<String, ObservedTopic>, Error> {
+    pub(crate) async fn refresh_topics(&self, topics: &[&str]) -> Result<BTreeMap<String, ObservedTopic>, Error> {
         let metadata = krafka::__private::kafka_metadata(&self.kafka);
         let action = "describe its topics";
         let refreshed = timeout(self.timeouts.call, metadata.force_refresh(Some(topics))).await;
@@ -74,8 +74,8 @@ impl Cluster {
 
     /// Creates topics in one request, which the caller keeps below the controller's limit. Returns a response for each
     /// topic.
-    pub(crate) async fn create_topics(&self, topics: &[TopicToCreate<'_>]) -> Vec<Answer> {
-        self.send_topics(topics, CreateTopicsOptions::default()).await.into_iter().map(Answer::of).collect()
+    pub(crate) async fn create_topics(&self, topics: &[TopicToCreate<'_>]) -> Vec<ItemResponse> {
+        self.send_topics(topics, CreateTopicsOptions::default()).await.into_iter().map(ItemResponse::of).collect()
     }
 
     /// Sends CreateTopics. A topic that is rejected for a setting that old brokers imply is sent again without that setting.
@@ -89,10 +89,10 @@ impl Cluster {
             let config = without_unknown(topic.config, result.as_ref().err()?)?;
             Some((new_topic(&TopicToCreate { config: &config, ..topic.clone() }), result))
         });
-        let (again, places): (Vec<_>, Vec<_>) = retries.unzip();
+        let (again, slots): (Vec<_>, Vec<_>) = retries.unzip();
         if !again.is_empty() {
-            for (place, result) in places.into_iter().zip(self.send_once(again, options).await) {
-                *place = result;
+            for (slot, result) in slots.into_iter().zip(self.send_once(again, options).await) {
+                *slot = result;
             }
         }
         results
@@ -110,26 +110,26 @@ impl Cluster {
 
     /// Deletes topics with their records. A missing topic is not an error.
     pub(crate) async fn delete_topics(&self, topics: &[String]) -> Result<(), Error> {
-        let deleted = self.deleted(topics).await.and_then(|answers| answers.into_values().collect());
+        let deleted = self.deleted(topics).await.and_then(|responses| responses.into_values().collect());
         deleted.map_err(|error| failed("delete topics", error))
     }
 
     /// Like [`Self::delete_topics`], but returns a response for each topic.
-    pub(crate) async fn delete_each(&self, topics: &[&str]) -> Vec<Answer> {
+    pub(crate) async fn delete_each(&self, topics: &[&str]) -> Vec<ItemResponse> {
         let mut result = self.deleted(topics).await;
-        topics.iter().map(|name| answer_for(name, &mut result)).collect()
+        topics.iter().map(|name| response_for(name, &mut result)).collect()
     }
 
     async fn deleted<T: AsRef<str>>(
         &self,
         topics: &[T],
     ) -> Result<HashMap<String, Result<(), KrafkaError>>, KrafkaError> {
-        let mut answers = self.admin.delete_topics(topics, DeleteTopicsOptions::default()).await?;
-        let is_gone = |answer: &Result<(), KrafkaError>| {
-            matches!(answer, Err(KrafkaError::Broker { code: ErrorCode::UnknownTopicOrPartition, .. }))
+        let mut responses = self.admin.delete_topics(topics, DeleteTopicsOptions::default()).await?;
+        let is_gone = |response: &Result<(), KrafkaError>| {
+            matches!(response, Err(KrafkaError::Broker { code: ErrorCode::UnknownTopicOrPartition, .. }))
         };
-        answers.values_mut().filter(|answer| is_gone(answer)).for_each(|answer| *answer = Ok(()));
-        Ok(answers)
+        responses.values_mut().filter(|response| is_gone(response)).for_each(|response| *response = Ok(()));
+        Ok(responses)
     }
 
     /// The topic ids of these topics, where the cluster reports them.
@@ -145,10 +145,10 @@ impl Cluster {
     }
 
     /// Increases the partition counts of topics to these totals in one request, and returns a response for each.
-    pub(crate) async fn add_partitions(&self, totals: &[(&str, u32)]) -> Vec<Answer> {
+    pub(crate) async fn add_partitions(&self, totals: &[(&str, u32)]) -> Vec<ItemResponse> {
         let requested = totals.iter().map(|(name, total)| (*name, i32::try_from(*total).unwrap_or(i32::MAX)));
         let mut result = self.admin.create_partitions(requested, CreatePartitionsOptions::default()).await;
-        totals.iter().map(|(name, _)| answer_for(name, &mut result)).collect()
+        totals.iter().map(|(name, _)| response_for(name, &mut result)).collect()
     }
 }
 

@@ -9,13 +9,13 @@ use std::time::Duration;
 use krafka::__private::protocol::MetadataTopicResponse;
 use tokio::time::{Instant, sleep};
 
-use super::{Changed, Cluster, broker};
+use super::{Cluster, ConfigChanges, broker};
 use crate::setting::same_value;
 
 /// The first poll interval. It doubles after each poll, to limit the load on brokers.
-const FIRST_PAUSE: Duration = Duration::from_millis(25);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The maximum number of topics in one Metadata request.
 const TOPICS_PER_REQUEST: usize = 2_000;
@@ -26,19 +26,19 @@ impl Cluster {
     pub(crate) async fn wait_until_usable(
         &self,
         mut topics: BTreeMap<String, u32>,
-        deadline: Duration,
+        limit: Duration,
         waiting: impl Fn(usize),
     ) -> BTreeMap<String, u32> {
-        let deadline = Instant::now() + deadline;
-        let mut pause = FIRST_PAUSE;
+        let limit = Instant::now() + limit;
+        let mut pause = POLL_INTERVAL;
         loop {
             topics = self.not_usable(&topics).await;
-            if topics.is_empty() || Instant::now() >= deadline {
+            if topics.is_empty() || Instant::now() >= limit {
                 return topics;
             }
             waiting(topics.len());
             sleep(pause).await;
-            pause = LONGEST_PAUSE.min(pause * 2);
+            pause = MAX_POLL_INTERVAL.min(pause * 2);
         }
     }
 
@@ -46,16 +46,16 @@ impl Cluster {
     ///
     /// Brokers apply metadata changes in the controller's order, so waiting for the last change covers all earlier
     /// ones.
-    pub(crate) async fn wait_until_altered(&self, topic: &str, changes: &Changed<'_>, deadline: Duration) {
-        let deadline = Instant::now() + deadline;
-        let mut pause = FIRST_PAUSE;
-        while !self.is_altered_everywhere(topic, changes).await && Instant::now() < deadline {
+    pub(crate) async fn wait_until_altered(&self, topic: &str, changes: &ConfigChanges<'_>, limit: Duration) {
+        let limit = Instant::now() + limit;
+        let mut pause = POLL_INTERVAL;
+        while !self.is_altered_everywhere(topic, changes).await && Instant::now() < limit {
             sleep(pause).await;
-            pause = LONGEST_PAUSE.min(pause * 2);
+            pause = MAX_POLL_INTERVAL.min(pause * 2);
         }
     }
 
-    async fn is_altered_everywhere(&self, topic: &str, changes: &Changed<'_>) -> bool {
+    async fn is_altered_everywhere(&self, topic: &str, changes: &ConfigChanges<'_>) -> bool {
         let pool = krafka::__private::kafka_pool(&self.kafka);
         for broker in krafka::__private::kafka_metadata(&self.kafka).brokers() {
             let Ok(connection) = pool.get_connection(broker.address()).await else {
@@ -64,11 +64,11 @@ impl Cluster {
             let Ok(Some(overrides)) = broker::overrides(&connection, topic).await else {
                 return false;
             };
-            let is_there = |key: &str, value: Option<&str>| match (overrides.get(key), value) {
+            let is_applied = |key: &str, value: Option<&str>| match (overrides.get(key), value) {
                 (Some(known), Some(after)) => same_value(key, known, after),
                 (known, after) => known.is_none() && after.is_none(),
             };
-            if !changes.iter().all(|(key, value)| is_there(key, *value)) {
+            if !changes.iter().all(|(key, value)| is_applied(key, *value)) {
                 return false;
             }
         }
@@ -89,8 +89,10 @@ impl Cluster {
             };
             let names: Vec<&str> = topics.keys().map(String::as_str).collect();
             for names in names.chunks(TOPICS_PER_REQUEST) {
-                let known =
-                    broker::metadata(&connection, names.to_vec()).await.map(|answer| answer.topics).unwrap_or_default();
+                let known = broker::metadata(&connection, names.to_vec())
+                    .await
+                    .map(|response| response.topics)
+                    .unwrap_or_default();
                 let known: BTreeMap<&str, &MetadataTopicResponse> =
                     known.iter().filter_map(|topic| Some((topic.name.as_deref()?, topic))).collect();
                 for name in names {

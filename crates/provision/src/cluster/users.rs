@@ -17,13 +17,13 @@ use sha2::{Sha256, Sha512};
 use tokio::time::{Instant, sleep};
 use topology::ir::{Credentials, ScramMechanism};
 
-use super::clients::{answer_of, withheld};
-use super::{Answer, Cluster};
+use super::clients::{response_of, withheld};
+use super::{Cluster, ItemResponse};
 use crate::error::Error;
 use crate::observed::Reply;
 
 /// The length of the random salt in bytes.
-const SALT: usize = 32;
+const SALT_BYTES: usize = 32;
 
 /// How long to wait until every broker has a change to a user.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,11 +45,11 @@ impl Cluster {
     /// Lists all SCRAM users with their mechanisms and iterations.
     pub(crate) async fn users(&self) -> Result<Reply<BTreeMap<String, Credentials>>, Error> {
         // A null list also means all users, but Apache Kafka then sends no response instead of an authorization error.
-        let everybody = Some(Vec::new());
-        let asked =
-            self.admin.describe_user_scram_credentials(everybody, DescribeUserScramCredentialsOptions::default());
-        let told = match asked.await {
-            Ok(told) => told,
+        let all_users = Some(Vec::new());
+        let request =
+            self.admin.describe_user_scram_credentials(all_users, DescribeUserScramCredentialsOptions::default());
+        let response = match request.await {
+            Ok(response) => response,
             Err(error) => return withheld(error, "list its SCRAM users"),
         };
         let credentials = |(name, infos): (String, Result<Vec<krafka::admin::ScramCredentialInfo>, KrafkaError>)| {
@@ -58,12 +58,12 @@ impl Cluster {
             });
             Some((name, known.collect()))
         };
-        Ok(Reply::Told(told.into_iter().filter_map(credentials).collect()))
+        Ok(Reply::Told(response.into_iter().filter_map(credentials).collect()))
     }
 
     /// Changes one credential of each of these users in one request, and returns a response for each. Removing a
     /// missing credential is not an error.
-    pub(crate) async fn change_credentials(&self, changes: &[CredentialChange<'_>]) -> Vec<Answer> {
+    pub(crate) async fn change_credentials(&self, changes: &[CredentialChange<'_>]) -> Vec<ItemResponse> {
         let (mut deletions, mut upsertions) = (Vec::new(), Vec::new());
         for (user, credential) in changes {
             let name = (*user).to_owned();
@@ -72,16 +72,16 @@ impl Cluster {
                     match salted(*mechanism, *iterations, password) {
                         Ok((salt, salted_password)) => upsertions.push(ScramCredentialUpsertion {
                             name,
-                            mechanism: theirs(*mechanism),
+                            mechanism: to_client_mechanism(*mechanism),
                             iterations: i32::try_from(*iterations).unwrap_or(i32::MAX),
                             salt: salt.into(),
                             salted_password: salted_password.into(),
                         }),
-                        Err(error) => return vec![no_chance(error); changes.len()],
+                        Err(error) => return vec![rng_failure(error); changes.len()],
                     }
                 }
                 Credential::Remove(mechanism) => {
-                    deletions.push(ScramCredentialDeletion { name, mechanism: theirs(*mechanism) });
+                    deletions.push(ScramCredentialDeletion { name, mechanism: to_client_mechanism(*mechanism) });
                 }
             }
         }
@@ -95,31 +95,32 @@ impl Cluster {
             },
             Err(error) => Err(error.clone()),
         };
-        changes.iter().map(|(user, _)| answer_of(outcome(user), "users")).collect()
+        changes.iter().map(|(user, _)| response_of(outcome(user), "users")).collect()
     }
 }
 
 impl Cluster {
     /// Waits until every live broker reports the user as present or as absent, according to `should_exist`.
-    pub(crate) async fn wait_until_user_known(&self, user: &str, is_there: bool) {
+    pub(crate) async fn wait_for_user(&self, user: &str, should_exist: bool) {
         let deadline = Instant::now() + PROPAGATION_TIMEOUT;
-        while !self.is_user_known(user, is_there).await && Instant::now() < deadline {
+        while !self.is_user_propagated(user, should_exist).await && Instant::now() < deadline {
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    async fn is_user_known(&self, user: &str, is_there: bool) -> bool {
-        let question = DescribeUserScramCredentialsRequest { users: Some(vec![user.to_owned()]) };
+    async fn is_user_propagated(&self, user: &str, should_exist: bool) -> bool {
+        let request = DescribeUserScramCredentialsRequest { users: Some(vec![user.to_owned()]) };
         let pool = krafka::__private::kafka_pool(&self.kafka);
         for broker in krafka::__private::kafka_metadata(&self.kafka).brokers() {
             let Ok(connection) = pool.get_connection(broker.address()).await else { continue };
-            let write = |buffer: &mut bytes::BytesMut| question.encode_versioned(0, buffer);
-            let answer = connection.send_request(ApiKey::DescribeUserScramCredentials, 0, write).await;
-            let told =
-                answer.and_then(|mut answer| DescribeUserScramCredentialsResponse::decode_versioned(0, &mut answer));
-            let knows =
-                |told: &DescribeUserScramCredentialsResponse| told.results.iter().any(|user| user.error_code.is_ok());
-            if told.is_ok_and(|told| knows(&told) != is_there) {
+            let write = |buffer: &mut bytes::BytesMut| request.encode_versioned(0, buffer);
+            let reply = connection.send_request(ApiKey::DescribeUserScramCredentials, 0, write).await;
+            let response =
+                reply.and_then(|mut reply| DescribeUserScramCredentialsResponse::decode_versioned(0, &mut reply));
+            let knows = |response: &DescribeUserScramCredentialsResponse| {
+                response.results.iter().any(|user| user.error_code.is_ok())
+            };
+            if response.is_ok_and(|response| knows(&response) != should_exist) {
                 return false;
             }
         }
@@ -129,7 +130,7 @@ impl Cluster {
 
 /// Generates a salt, and returns it with the salted password that SCRAM stores (RFC 5802).
 fn salted(mechanism: ScramMechanism, iterations: u32, password: &str) -> Result<(Vec<u8>, Vec<u8>), getrandom::Error> {
-    let mut salt = vec![0; SALT];
+    let mut salt = vec![0; SALT_BYTES];
     getrandom::fill(&mut salt)?;
     let password = password.as_bytes();
     let salted = match mechanism {
@@ -147,14 +148,14 @@ fn salted(mechanism: ScramMechanism, iterations: u32, password: &str) -> Result<
     Ok((salt, salted))
 }
 
-fn no_chance(error: getrandom::Error) -> Answer {
-    Answer::Refused {
+fn rng_failure(error: getrandom::Error) -> ItemResponse {
+    ItemResponse::Rejected {
         why: format!("cannot get random numbers from the operating system: {error}"),
         help: "run `apply` again, or on another machine".to_owned(),
     }
 }
 
-fn theirs(mechanism: ScramMechanism) -> krafka::auth::ScramMechanism {
+fn to_client_mechanism(mechanism: ScramMechanism) -> krafka::auth::ScramMechanism {
     match mechanism {
         ScramMechanism::Sha256 => krafka::auth::ScramMechanism::Sha256,
         ScramMechanism::Sha512 => krafka::auth::ScramMechanism::Sha512,
@@ -162,8 +163,8 @@ fn theirs(mechanism: ScramMechanism) -> krafka::auth::ScramMechanism {
 }
 
 /// `None` for a mechanism of a newer Kafka version.
-fn mechanism(theirs: krafka::auth::ScramMechanism) -> Option<ScramMechanism> {
-    match theirs {
+fn mechanism(mechanism: krafka::auth::ScramMechanism) -> Option<ScramMechanism> {
+    match mechanism {
         krafka::auth::ScramMechanism::Sha256 => Some(ScramMechanism::Sha256),
         krafka::auth::ScramMechanism::Sha512 => Some(ScramMechanism::Sha512),
         _ => None,

@@ -9,7 +9,7 @@ use krafka::admin::{
 use krafka::error::{ErrorCode, KrafkaError};
 
 use super::groups::{assigned_to, committed};
-use super::renames::PROGRESS;
+use super::renames::PROGRESS_GROUP_PREFIX;
 use super::{Cluster, failed};
 use crate::claims::{TopicReader, TopicUse};
 use crate::error::Error;
@@ -24,7 +24,10 @@ struct Readers {
 
 impl Cluster {
     /// Reads the record counts and consumer groups of these topics, which are given with their partition counts.
-    pub(crate) async fn uses(&self, topics: &BTreeMap<String, u32>) -> Result<BTreeMap<String, TopicUse>, Error> {
+    pub(crate) async fn topic_usage(
+        &self,
+        topics: &BTreeMap<String, u32>,
+    ) -> Result<BTreeMap<String, TopicUse>, Error> {
         let (records, readers) = tokio::join!(self.records_in(topics), self.readers_of(topics));
         let (records, Readers { mut by_topic, hidden }) = (records?, readers?);
         let uses = records.into_iter().map(|(topic, records)| {
@@ -47,7 +50,7 @@ impl Cluster {
         let mut records: BTreeMap<String, u64> = topics.keys().map(|topic| (topic.clone(), 0)).collect();
         for partition in partitions.into_keys() {
             let (Some(begin), Some(end)) = (begins.get(&partition), ends.get(&partition)) else {
-                return Err(silent(&partition));
+                return Err(leader_unavailable(&partition));
             };
             *records.entry(partition.0).or_default() += u64::try_from(end - begin).unwrap_or_default();
         }
@@ -57,7 +60,7 @@ impl Cluster {
     /// Finds the groups of each topic. Fails if a group cannot be read, because it might consume any topic.
     async fn readers_of(&self, topics: &BTreeMap<String, u32>) -> Result<Readers, Error> {
         let mut groups = self.listed_groups().await?;
-        groups.retain(|group| !group.group_id.starts_with(PROGRESS));
+        groups.retain(|group| !group.group_id.starts_with(PROGRESS_GROUP_PREFIX));
         let names: Vec<&str> = groups.iter().map(|group| group.group_id.as_str()).collect();
         let described = self.admin.describe_consumer_groups(&names, DescribeConsumerGroupsOptions::default());
         let (described, mut committed) = tokio::join!(described, committed(&self.admin, &names));
@@ -69,24 +72,24 @@ impl Cluster {
                 readers.hidden.push(name.to_owned());
                 continue;
             }
-            let positions = if is_share(&group) {
+            let committed_offsets = if is_share(&group) {
                 let options = DescribeShareGroupOffsetsOptions::default();
-                known(self.admin.describe_share_group_offsets(name, options).await)?.map(topics_of)
+                if_supported(self.admin.describe_share_group_offsets(name, options).await)?.map(topics_of)
             } else {
                 let has_position = |offset: &GroupOffset| offset.offset.is_some();
-                let committed = committed.remove(name).map(known).transpose()?.flatten();
+                let committed = committed.remove(name).map(if_supported).transpose()?.flatten();
                 committed.map(|offsets| {
                     topics_of(offsets.into_iter().filter(|(_, offset)| offset.as_ref().is_ok_and(has_position)))
                 })
             };
-            let positions = positions.unwrap_or_default();
-            let description = described.remove(name).map(known).transpose()?.flatten();
+            let committed_offsets = committed_offsets.unwrap_or_default();
+            let description = described.remove(name).map(if_supported).transpose()?.flatten();
             let mut members = description.as_ref().map(members_by_topic).unwrap_or_default();
             if members.is_empty() && is_alive(&group) {
                 // The group is about to rebalance, or its protocol does not expose assignments.
-                members = positions.iter().map(|topic| (topic.clone(), 1)).collect();
+                members = committed_offsets.iter().map(|topic| (topic.clone(), 1)).collect();
             }
-            let touched: BTreeSet<String> = positions.into_iter().chain(members.keys().cloned()).collect();
+            let touched: BTreeSet<String> = committed_offsets.into_iter().chain(members.keys().cloned()).collect();
             for topic in touched.into_iter().filter(|topic| topics.contains_key(topic)) {
                 let members = members.get(&topic).copied().unwrap_or_default();
                 readers.by_topic.entry(topic).or_default().push(TopicReader { group: name.to_owned(), members });
@@ -97,23 +100,23 @@ impl Cluster {
 
     /// Lists the groups of every type. Fails if a broker does not list its groups.
     async fn listed_groups(&self) -> Result<Vec<ConsumerGroupListing>, Error> {
-        let answers = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;
-        let answers = answers.and_then(|answers| answers.into_values().collect::<Result<Vec<_>, _>>());
-        answers.map(|lists| lists.concat()).map_err(|error| failed("list its consumer groups", error))
+        let responses = self.admin.list_consumer_groups(ListConsumerGroupsOptions::default()).await;
+        let responses = responses.and_then(|responses| responses.into_values().collect::<Result<Vec<_>, _>>());
+        responses.map(|lists| lists.concat()).map_err(|error| failed("list its consumer groups", error))
     }
 }
 
 /// Maps the errors for a deleted group, and for a group type that the request does not support, to `None`.
-fn known<T>(answer: Result<T, KrafkaError>) -> Result<Option<T>, Error> {
-    match answer {
+fn if_supported<T>(response: Result<T, KrafkaError>) -> Result<Option<T>, Error> {
+    match response {
         Ok(found) => Ok(Some(found)),
         Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion, .. }) => Ok(None),
         Err(error) => Err(failed("list the consumers of its topics", error)),
     }
 }
 
-fn is_hidden<T>(answer: &Result<T, KrafkaError>) -> bool {
-    matches!(answer, Err(KrafkaError::Broker { code: ErrorCode::GroupAuthorizationFailed, .. }))
+fn is_hidden<T>(response: &Result<T, KrafkaError>) -> bool {
+    matches!(response, Err(KrafkaError::Broker { code: ErrorCode::GroupAuthorizationFailed, .. }))
 }
 
 fn is_share(group: &ConsumerGroupListing) -> bool {
@@ -140,7 +143,7 @@ fn members_by_topic(group: &ConsumerGroupDescription) -> BTreeMap<String, usize>
     members
 }
 
-pub(super) fn silent((topic, number): &(String, i32)) -> Error {
+pub(super) fn leader_unavailable((topic, number): &(String, i32)) -> Error {
     let reason = crate::error::Reason::Other(format!("the leader of partition {number} of `{topic}` does not respond"));
     Error::Cluster { action: "return the record counts of its topics", source: Box::new(reason.clone()), reason }
 }

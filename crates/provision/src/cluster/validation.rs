@@ -6,7 +6,7 @@ use krafka::admin::{ConfigResource, CreatePartitionsOptions, CreateTopicsOptions
 use krafka::error::{ErrorCode, KrafkaError};
 
 use super::configs::operations;
-use super::{Answer, Changed, Cluster, TopicToCreate, result_for};
+use super::{Cluster, ConfigChanges, ItemResponse, TopicToCreate, result_for};
 
 /// The result of validating a change without making it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ impl Cluster {
         totals.iter().map(|(name, _)| Validation::of(result_for(name, &mut result))).collect()
     }
 
-    pub(crate) async fn validate_configs(&self, topics: &[(&str, Changed<'_>)]) -> Vec<Validation> {
+    pub(crate) async fn validate_configs(&self, topics: &[(&str, ConfigChanges<'_>)]) -> Vec<Validation> {
         let options = IncrementalAlterConfigsOptions::default().validate_only(true).timeout(self.timeouts.request);
         let changes = topics.iter().map(|(name, changes)| (ConfigResource::topic(*name), operations(changes)));
         let mut result = self.admin.incremental_alter_configs(changes, options).await.map(|items| {
@@ -47,13 +47,13 @@ impl Cluster {
 impl Validation {
     fn of(result: Result<(), KrafkaError>) -> Self {
         let code = if let Err(KrafkaError::Broker { code, .. }) = &result { Some(*code) } else { None };
-        match (Answer::of(result), code) {
-            (Answer::Done | Answer::Exists, _) => Self::Accepted,
+        match (ItemResponse::of(result), code) {
+            (ItemResponse::Done | ItemResponse::AlreadyExists, _) => Self::Accepted,
             (_, Some(ErrorCode::TopicAuthorizationFailed | ErrorCode::ClusterAuthorizationFailed)) => {
                 Self::Unchecked("this principal is not authorized to make these changes".to_owned())
             }
-            (Answer::Refused { why, help }, Some(code)) if is_rejection(code) => Self::Rejected { why, help },
-            (Answer::Refused { why, .. } | Answer::Lost { why, .. }, _) => Self::Unchecked(why),
+            (ItemResponse::Rejected { why, help }, Some(code)) if is_rejection(code) => Self::Rejected { why, help },
+            (ItemResponse::Rejected { why, .. } | ItemResponse::Unknown { why, .. }, _) => Self::Unchecked(why),
         }
     }
 }

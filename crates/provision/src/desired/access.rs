@@ -15,7 +15,7 @@ use super::{Desired, DesiredUser};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DesiredAccess {
     /// The ACLs that each principal needs, sorted and deduplicated.
-    pub rights: Vec<DesiredRight>,
+    pub rights: Vec<DesiredAcl>,
     /// The other ACLs of `access.acls`, each with its reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "without_reasons")]
     pub acls: BTreeMap<Acl, String>,
@@ -33,7 +33,7 @@ pub struct DesiredAccess {
 
 /// An ACL that a principal needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DesiredRight {
+pub struct DesiredAcl {
     /// The principal.
     pub principal: PrincipalName,
     /// The operation and the resource.
@@ -109,7 +109,7 @@ impl DesiredAccess {
         for Need { principal, right, reason, place, .. } in needs(topology) {
             reasons.entry((principal, right)).or_insert_with(|| with_line(&reason, place));
         }
-        let rights = reasons.into_iter().map(|((principal, right), reason)| DesiredRight { principal, right, reason });
+        let rights = reasons.into_iter().map(|((principal, right), reason)| DesiredAcl { principal, right, reason });
         let users = access.users.iter().map(|user| (user.name.value.clone(), DesiredUser::of(user)));
         let quotas = access.quotas.iter().map(|quota| quota.value.clone());
         let mut desired =

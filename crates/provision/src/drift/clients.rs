@@ -14,11 +14,11 @@ pub(super) fn fate(
     declared: Option<&Applied>,
     observed: &Observed,
 ) -> Option<Fate> {
-    let is_told = match claimed {
-        Claimed::User(_) => observed.clients.users.told().is_some(),
-        _ => observed.clients.quotas.told().is_some(),
+    let is_listed = match claimed {
+        Claimed::User(_) => observed.clients.users.available().is_some(),
+        _ => observed.clients.quotas.available().is_some(),
     };
-    let Some(seen) = Applied::seen(claimed, observed) else { return is_told.then_some(Fate::Gone) };
+    let Some(seen) = Applied::seen(claimed, observed) else { return is_listed.then_some(Fate::Gone) };
     let seen = settings(&seen);
     let applied = settings(applied?);
     if applied == seen || declared.is_some_and(|declared| settings(declared) == seen) {
@@ -36,8 +36,8 @@ pub(super) fn fate(
 fn settings(applied: &Applied) -> BTreeMap<String, String> {
     match applied {
         Applied::User { credentials, .. } => {
-            let way = |iterations: &u32| format!("{iterations} iterations");
-            credentials.iter().map(|(mechanism, count)| (mechanism.as_str().to_owned(), way(count))).collect()
+            let describe = |iterations: &u32| format!("{iterations} iterations");
+            credentials.iter().map(|(mechanism, count)| (mechanism.as_str().to_owned(), describe(count))).collect()
         }
         Applied::Quota { limits } => {
             limits.iter().map(|(usage, limit)| (usage.as_str().to_owned(), limit.to_string())).collect()

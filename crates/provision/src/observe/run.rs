@@ -21,7 +21,7 @@ use crate::runs::Run;
 pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed, Claims), Error> {
     let cluster = Cluster::connect(connection).await?;
     let mut observed = cluster.overview();
-    let touched: BTreeSet<Claimed> = run.steps.iter().map(|step| step.change.subject_matter()).collect();
+    let touched: BTreeSet<Claimed> = run.steps.iter().map(|step| step.change.resource()).collect();
     let topics = touched.iter().filter_map(|claimed| match claimed {
         Claimed::Topic(name) => Some(name.clone()),
         _ => None,
@@ -48,16 +48,16 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
         observed.clients = cluster.all_clients().await?;
     }
     let mut claims = cluster.claims(&run.errand.manifest).await?;
-    let made = run.steps.iter().filter_map(|step| match &step.change {
+    let created = run.steps.iter().filter_map(|step| match &step.change {
         Change::CreateTopic(change) => {
             let topic = observed.topics.get(change.topic.as_str())?;
             Some((change.topic.to_string(), topic.partitions))
         }
         _ => None,
     });
-    let made: BTreeMap<String, u32> = made.collect();
-    if !made.is_empty() {
-        claims.uses = cluster.uses(&made).await?;
+    let created: BTreeMap<String, u32> = created.collect();
+    if !created.is_empty() {
+        claims.uses = cluster.topic_usage(&created).await?;
     }
     let subjects = touched.into_iter().filter_map(|claimed| match claimed {
         Claimed::Subject(name) => Subject::try_from(name).ok(),

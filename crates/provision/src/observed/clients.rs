@@ -29,7 +29,7 @@ pub enum Reply<T> {
 
 impl<T> Reply<T> {
     /// The response, if there is one.
-    pub fn told(&self) -> Option<&T> {
+    pub fn available(&self) -> Option<&T> {
         if let Self::Told(told) = self { Some(told) } else { None }
     }
 }

@@ -16,35 +16,37 @@ const NOT_NEEDED: &str = "nothing in the manifest needs it";
 pub(super) fn compare(desired: &Desired, observed: &Observed, log: &ClaimLog, findings: &mut Findings) {
     let Some(wanted) = &desired.access else { return };
     match &observed.access {
-        Some(ObservedAccess::Told(seen)) => compare_rights(wanted, seen, log, findings),
+        Some(ObservedAccess::Told(seen)) => compare_acls(wanted, seen, log, findings),
         Some(ObservedAccess::Withheld(why)) => findings.notices.push(Notice::AccessNotCompared { why: why.clone() }),
         None => {}
     }
 }
 
-fn compare_rights(wanted: &DesiredAccess, seen: &[ObservedRight], log: &ClaimLog, findings: &mut Findings) {
-    let (held, others): (Vec<&ObservedRight>, Vec<&ObservedRight>) = seen.iter().partition(|row| wanted.declares(row));
-    let held: BTreeSet<&ObservedRight> = held.into_iter().collect();
+fn compare_acls(wanted: &DesiredAccess, seen: &[ObservedRight], log: &ClaimLog, findings: &mut Findings) {
+    let (present, others): (Vec<&ObservedRight>, Vec<&ObservedRight>) =
+        seen.iter().partition(|existing| wanted.declares(existing));
+    let present: BTreeSet<&ObservedRight> = present.into_iter().collect();
     // A DENY ACL that the manifest declares is intended, so only the others are reported.
-    let denials: Vec<&ObservedRight> = others.iter().copied().filter(|row| row.is_denial).collect();
+    let denials: Vec<&ObservedRight> = others.iter().copied().filter(|existing| existing.is_denial).collect();
     for (acl, reason) in wanted.all() {
-        if !acl.is_denial && denials.iter().any(|row| row.keeps(&acl.principal, &acl.right)) {
+        if !acl.is_denial && denials.iter().any(|existing| existing.keeps(&acl.principal, &acl.right)) {
             findings.notices.push(Notice::RightDenied { right: acl.to_string(), reason: reason.to_owned() });
         }
-        if held.contains(&&acl) {
-            findings.unchanged_rights += 1;
+        if present.contains(&&acl) {
+            findings.unchanged_acls += 1;
         } else {
             findings.steps.push(step("grant", reason, acl, Change::GrantRight));
         }
     }
     let principals = wanted.principals();
-    let surplus = others.into_iter().filter(|row| !row.is_denial && principals.contains(row.principal.as_str()));
-    let (surplus, unowned): (Vec<_>, Vec<_>) = surplus.partition(|row| has_owner(row, log));
+    let surplus =
+        others.into_iter().filter(|existing| !existing.is_denial && principals.contains(existing.principal.as_str()));
+    let (surplus, unowned): (Vec<_>, Vec<_>) = surplus.partition(|existing| has_owner(existing, log));
     if !unowned.is_empty() {
         findings.notices.push(Notice::AclsNotOwned { acls: unowned.iter().map(ToString::to_string).collect() });
     }
     if wanted.revokes {
-        let revoke = |row: &ObservedRight| step("revoke", NOT_NEEDED, row.clone(), Change::RevokeRight);
+        let revoke = |existing: &ObservedRight| step("revoke", NOT_NEEDED, existing.clone(), Change::RevokeRight);
         findings.steps.extend(surplus.into_iter().map(revoke));
         return;
     }
@@ -57,7 +59,7 @@ fn compare_rights(wanted: &DesiredAccess, seen: &[ObservedRight], log: &ClaimLog
 /// Whether any manifest owns an ACL; the ownership rules later exclude the ACLs of other manifests. A caller that does
 /// not track ownership manages every ACL of the principals that it names.
 fn has_owner(acl: &ObservedRight, log: &ClaimLog) -> bool {
-    *log == ClaimLog::Unasked || log.told().is_some_and(|claims| claims.contains_key(&Claimed::Right(acl.clone())))
+    *log == ClaimLog::Unasked || log.available().is_some_and(|claims| claims.contains_key(&Claimed::Right(acl.clone())))
 }
 
 fn step(verb: &str, reason: &str, right: ObservedRight, change: fn(ObservedRight) -> Change) -> Step {

@@ -269,7 +269,7 @@ pub(crate) enum Phase {
     AddPartitions,
     MoveReplicas,
     AlterConfigs,
-    GrantRights,
+    CreateAcls,
     SetQuotas,
     SetUsers,
     OpenSubjects,
@@ -280,9 +280,9 @@ pub(crate) enum Phase {
     CloseSubjects,
     CopyRecords,
     DeleteUsers,
-    RevokeRights,
+    DeleteAcls,
     DeleteQuotas,
-    WriteNotes,
+    UpdateOwnership,
     DeleteTopics,
     DeleteSubjects,
 }
@@ -300,7 +300,7 @@ impl Change {
     }
 
     /// Whether the change affects only an ownership record.
-    pub(crate) fn is_note(&self) -> bool {
+    pub(crate) fn is_ownership_only(&self) -> bool {
         matches!(self, Self::ProtectTopic(_) | Self::HandOver(_))
     }
 
@@ -358,8 +358,8 @@ impl Change {
                 Mode::ReadWrite | Mode::Import => Phase::OpenSubjects,
             },
             Self::RegisterSchema(_) => Phase::RegisterSchemas,
-            Self::GrantRight(_) => Phase::GrantRights,
-            Self::RevokeRight(_) => Phase::RevokeRights,
+            Self::GrantRight(_) => Phase::CreateAcls,
+            Self::RevokeRight(_) => Phase::DeleteAcls,
             Self::SetUser(change) => {
                 if change.destroys() {
                     Phase::DeleteUsers
@@ -374,14 +374,14 @@ impl Change {
                     Phase::SetQuotas
                 }
             }
-            Self::ProtectTopic(_) | Self::HandOver(_) => Phase::WriteNotes,
+            Self::ProtectTopic(_) | Self::HandOver(_) => Phase::UpdateOwnership,
             Self::DeleteTopic(_) => Phase::DeleteTopics,
             Self::DeleteSubject(_) | Self::DeleteVersion(_) => Phase::DeleteSubjects,
         }
     }
 
     /// The resource that is changed.
-    pub(crate) fn subject_matter(&self) -> Claimed {
+    pub(crate) fn resource(&self) -> Claimed {
         match self {
             Self::CreateTopic(CreateTopic { topic, .. })
             | Self::AddPartitions(AddPartitions { topic, .. })

@@ -10,14 +10,14 @@ use topology::name::TopicName;
 
 use super::change::{Change, DeleteSubject, DeleteTopic, ProtectTopic, RegisterSchema};
 use super::findings::{Findings, Notice, Problem, Step};
-use super::handover::not_known;
+use super::handover::records_unavailable;
 use super::origin::{Lineage, name_shared};
 use super::{protection, quotas, renames, users};
 use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicUse};
 use crate::desired::{Desired, DesiredAccess, DesiredTopic, Subject};
 use crate::observed::{Observed, ObservedAccess, ObservedRename, ObservedRight};
 
-pub(super) const LEFT: &str = "it was removed from the manifest";
+pub(super) const REMOVED: &str = "it was removed from the manifest";
 const DESTROYED: &str = "this manifest owns it";
 
 /// The ownership change that accompanies a step.
@@ -36,12 +36,12 @@ pub struct PlannedClaim {
 }
 
 /// The inputs of the ownership rules: the manifest, the cluster, and the cluster's ownership records.
-pub(super) struct View<'a> {
+pub(super) struct Ownership<'a> {
     pub(super) desired: &'a Desired,
     pub(super) observed: &'a Observed,
     pub(super) claims: &'a Claims,
     pub(super) claimant: &'a Claimant,
-    pub(super) claimed: &'a BTreeMap<Claimed, Claim>,
+    pub(super) records: &'a BTreeMap<Claimed, Claim>,
     pub(super) lineage: Lineage,
 }
 
@@ -55,52 +55,59 @@ pub(super) fn compare(
     let deletion = desired.claimant.as_ref().and_then(|claimant| claimant.deletion.as_ref());
     let destroys = deletion.is_some_and(|deletion| deletion.everything);
     match &claims.log {
-        ClaimLog::Later => findings.problems.push(not_known(&claims.log)),
-        ClaimLog::Withheld(_) if destroys => findings.problems.push(not_known(&claims.log)),
+        ClaimLog::Later => findings.problems.push(records_unavailable(&claims.log)),
+        ClaimLog::Withheld(_) if destroys => findings.problems.push(records_unavailable(&claims.log)),
         ClaimLog::Withheld(why) => findings.notices.push(Notice::ClaimsNotKnown { why: why.clone() }),
         _ => {}
     }
-    let Some(view) = View::of(desired, observed, claims) else { return Vec::new() };
-    view.leave_to_others(findings);
+    let Some(view) = Ownership::of(desired, observed, claims) else { return Vec::new() };
+    view.respect_other_owners(findings);
     view.protect(findings);
-    view.take_leave(findings);
+    view.handle_removed(findings);
     view.explain_absence(findings);
     if destroys {
         findings.steps.iter_mut().for_each(|step| DESTROYED.clone_into(&mut step.reason));
     }
-    view.hand_on(findings);
+    view.transfer_shared(findings);
     view.release_external(findings);
-    view.warn_of_namesake(findings);
+    view.warn_of_name_conflict(findings);
     view.warn_of_environments(findings);
     view.warn_of_unowned(findings);
     view.warn_of_foreign_schemas(findings);
     view.keep_declared_subjects(findings);
     view.name_dependents(findings);
     findings.external_uses = view.external_uses();
-    view.tell_unclaimed(findings);
-    findings.mended = view.repairs(findings);
+    view.report_unowned(findings);
+    findings.repairs = view.repairs(findings);
     view.record_environment(findings);
     view.planned(&findings.steps)
 }
 
-impl<'a> View<'a> {
+impl<'a> Ownership<'a> {
     /// `None` if ownership is not tracked, or the ownership records could not be read.
     pub(super) fn of(desired: &'a Desired, observed: &'a Observed, claims: &'a Claims) -> Option<Self> {
         let ClaimLog::Told(claimed) = &claims.log else { return None };
         let claimant = desired.claimant.as_ref()?;
-        Some(Self { desired, observed, claims, claimant, claimed, lineage: Lineage::of(desired, claimant, claimed) })
+        Some(Self {
+            desired,
+            observed,
+            claims,
+            claimant,
+            records: claimed,
+            lineage: Lineage::of(desired, claimant, claimed),
+        })
     }
 }
 
-impl View<'_> {
+impl Ownership<'_> {
     /// The owner of a resource, if that is another manifest.
-    pub(super) fn other(&self, claimed: &Claimed) -> Option<&str> {
-        self.manifest(claimed).filter(|manifest| *manifest != self.claimant.manifest)
+    pub(super) fn other_owner(&self, claimed: &Claimed) -> Option<&str> {
+        self.owner(claimed).filter(|manifest| *manifest != self.claimant.manifest)
     }
 
     /// The manifest that owns a resource. A topic that was deleted or recreated has no owner.
-    pub(super) fn manifest(&self, claimed: &Claimed) -> Option<&str> {
-        let claim = self.claimed.get(claimed)?;
+    pub(super) fn owner(&self, claimed: &Claimed) -> Option<&str> {
+        let claim = self.records.get(claimed)?;
         let is_same = match claimed {
             Claimed::Topic(name) => self.observed.topics.get(name).is_some_and(|topic| claim.is_about(topic)),
             _ => true,
@@ -109,17 +116,17 @@ impl View<'_> {
     }
 
     /// The ACLs of the cluster, if they could be read.
-    pub(super) fn granted(&self) -> BTreeSet<&ObservedRight> {
-        let told = if let Some(ObservedAccess::Told(seen)) = &self.observed.access { seen.as_slice() } else { &[] };
-        told.iter().collect()
+    pub(super) fn existing_acls(&self) -> BTreeSet<&ObservedRight> {
+        let acls = if let Some(ObservedAccess::Told(seen)) = &self.observed.access { seen.as_slice() } else { &[] };
+        acls.iter().collect()
     }
 
     /// Keeps the plan from changing resources that another manifest owns.
-    fn leave_to_others(&self, findings: &mut Findings) {
-        let is_others_right = |right: &ObservedRight| self.other(&Claimed::Right(right.clone())).is_some();
-        findings.steps.retain(|step| !matches!(&step.change, Change::RevokeRight(right) if is_others_right(right)));
-        let others_rights: BTreeSet<String> = self
-            .claimed
+    fn respect_other_owners(&self, findings: &mut Findings) {
+        let is_foreign_acl = |acl: &ObservedRight| self.other_owner(&Claimed::Right(acl.clone())).is_some();
+        findings.steps.retain(|step| !matches!(&step.change, Change::RevokeRight(acl) if is_foreign_acl(acl)));
+        let foreign_acls: BTreeSet<String> = self
+            .records
             .iter()
             .filter(|(_, claim)| claim.manifest != self.claimant.manifest || !claim.needed_by.is_empty())
             .filter(|(claimed, _)| matches!(claimed, Claimed::Right(_)))
@@ -127,25 +134,25 @@ impl View<'_> {
             .collect();
         for notice in &mut findings.notices {
             if let Notice::SurplusRights { rights } = notice {
-                rights.retain(|right| !others_rights.contains(right));
+                rights.retain(|acl| !foreign_acls.contains(acl));
             }
         }
         findings.notices.retain(|notice| !matches!(notice, Notice::SurplusRights { rights } if rights.is_empty()));
         let changed: BTreeSet<Claimed> =
-            findings.steps.iter().filter(|step| !step.change.adds()).map(|step| step.change.subject_matter()).collect();
+            findings.steps.iter().filter(|step| !step.change.adds()).map(|step| step.change.resource()).collect();
         for claimed in &changed {
-            if let Some(manifest) = self.other(claimed) {
-                let problem = not_ours(claimed, manifest);
+            if let Some(manifest) = self.other_owner(claimed) {
+                let problem = owned_by_other(claimed, manifest);
                 let help = self.help_for_shared(claimed).unwrap_or(problem.help);
                 findings.problems.push(Problem { help, ..problem });
             }
-            findings.problems.extend(self.namesake_conflict(claimed).filter(|_| claimed.is_declared(self.desired)));
+            findings.problems.extend(self.name_conflict(claimed).filter(|_| claimed.is_declared(self.desired)));
             findings.problems.extend(self.claims.damaged.get(claimed).map(damaged));
         }
         let topics = self.desired.topics.keys().map(|name| Claimed::Topic(name.to_string()));
         let mut shared: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for topic in topics.filter(|topic| !changed.contains(topic)) {
-            if let Some(manifest) = self.other(&topic) {
+            if let Some(manifest) = self.other_owner(&topic) {
                 shared.entry(manifest).or_default().push(topic.to_string());
             }
         }
@@ -156,9 +163,9 @@ impl View<'_> {
     }
 
     /// Adds notices for changed topics that have no owner, and for damaged ownership records.
-    fn tell_unclaimed(&self, findings: &mut Findings) {
+    fn report_unowned(&self, findings: &mut Findings) {
         let changed = findings.steps.iter().filter(|step| step.change.alters_topic());
-        let unclaimed = changed.map(|step| step.change.subject_matter()).filter(|topic| self.manifest(topic).is_none());
+        let unclaimed = changed.map(|step| step.change.resource()).filter(|topic| self.owner(topic).is_none());
         let topics: BTreeSet<String> = unclaimed.filter_map(|topic| topic.name().cloned()).collect();
         findings.notices.extend((!topics.is_empty()).then(|| Notice::NotMadeHere { topics: Vec::from_iter(topics) }));
         let things: Vec<String> = self.claims.damaged.iter().map(ToString::to_string).collect();
@@ -166,20 +173,20 @@ impl View<'_> {
     }
 
     /// The ownership record of a resource, if this manifest owns it.
-    pub(super) fn ours(&self, claimed: &Claimed) -> Option<&Claim> {
-        self.claimed.get(claimed).filter(|_| self.manifest(claimed) == Some(&self.claimant.manifest))
+    pub(super) fn own_record(&self, claimed: &Claimed) -> Option<&Claim> {
+        self.records.get(claimed).filter(|_| self.owner(claimed) == Some(&self.claimant.manifest))
     }
 
     /// The undeclared resources that another manifest owns under this manifest's name.
-    pub(super) fn of_namesake(&self) -> impl Iterator<Item = &Claimed> {
-        let left = self.claims.log.left(self.desired).map(|(claimed, _)| claimed);
-        left.filter(|claimed| self.ours(claimed).is_some_and(|claim| self.lineage.is_foreign(claim)))
+    pub(super) fn owned_under_same_name(&self) -> impl Iterator<Item = &Claimed> {
+        let removed = self.claims.log.removed(self.desired).map(|(claimed, _)| claimed);
+        removed.filter(|claimed| self.own_record(claimed).is_some_and(|claim| self.lineage.is_foreign(claim)))
     }
 
     fn protect(&self, findings: &mut Findings) {
         let present = self.desired.topics.keys().filter(|name| self.observed.topics.contains_key(name.as_str()));
         for name in present {
-            let Some(claim) = self.ours(&Claimed::Topic(name.to_string())) else { continue };
+            let Some(claim) = self.own_record(&Claimed::Topic(name.to_string())) else { continue };
             let protected = self.claimant.protected.contains(name.as_str()) || self.is_protected_by_peer(claim);
             if claim.protected != protected {
                 findings.steps.push(protect_topic(name, protected));
@@ -188,9 +195,9 @@ impl View<'_> {
     }
 
     /// Lists the owned resources that were removed from the manifest, or plans their deletion if that is requested.
-    fn take_leave(&self, findings: &mut Findings) {
+    fn handle_removed(&self, findings: &mut Findings) {
         let topics: Vec<(&str, &Claim)> =
-            self.claims.left_topics(self.desired, self.observed).map(|(name, claim, _)| (name, claim)).collect();
+            self.claims.removed_topics(self.desired, self.observed).map(|(name, claim, _)| (name, claim)).collect();
         let names: BTreeSet<&str> = topics.iter().map(|(name, _)| *name).collect();
         for notice in &mut findings.notices {
             if let Notice::TopicsNotInManifest { topics: others } = notice {
@@ -198,24 +205,24 @@ impl View<'_> {
             }
         }
         let everything = self.claimant.deletion.as_ref().is_some_and(|deletion| deletion.everything);
-        let is_left_out = |topics: &[String]| everything || topics.is_empty();
+        let is_omitted = |topics: &[String]| everything || topics.is_empty();
         findings
             .notices
-            .retain(|notice| !matches!(notice, Notice::TopicsNotInManifest { topics } if is_left_out(topics)));
+            .retain(|notice| !matches!(notice, Notice::TopicsNotInManifest { topics } if is_omitted(topics)));
         findings.notices.extend(self.withheld_subjects());
-        let (manifest, foreign) = (&self.claimant.manifest, self.of_namesake().map(ToString::to_string));
+        let (manifest, foreign) = (&self.claimant.manifest, self.owned_under_same_name().map(ToString::to_string));
         let foreign: Vec<String> = foreign.collect();
         let Some(deletion) = &self.claimant.deletion else {
             let topics = topics.iter().map(|(name, _)| format!("topic {name}"));
-            let subjects = self.left_subjects().map(|name| format!("subject {name}"));
-            let rights = self.left_rights().filter(|right| self.heir(&Claimed::Right((*right).clone())).is_none());
+            let subjects = self.removed_subjects().map(|name| format!("subject {name}"));
+            let rights = self.removed_acls().filter(|acl| self.successor(&Claimed::Right((*acl).clone())).is_none());
             let things: Vec<String> = topics.chain(subjects).chain(rights.map(ToString::to_string)).collect();
-            let clients = self.left_clients().map(|step| step.change.subject_matter().to_string());
-            let left = self.claims.log.left(self.desired).map(|(claimed, _)| claimed);
-            let shared = left.filter(|claimed| self.heir(claimed).is_some()).map(ToString::to_string);
+            let clients = self.other_removals().map(|step| step.change.resource().to_string());
+            let removed = self.claims.log.removed(self.desired).map(|(claimed, _)| claimed);
+            let shared = removed.filter(|claimed| self.successor(claimed).is_some()).map(ToString::to_string);
             let staying: BTreeSet<String> = shared.chain(foreign.iter().cloned()).collect();
             let things: Vec<String> =
-                things.into_iter().chain(clients).filter(|thing| !staying.contains(thing)).collect();
+                things.into_iter().chain(clients).filter(|resource| !staying.contains(resource)).collect();
             if !foreign.is_empty() {
                 findings.notices.push(Notice::NameShared { manifest: manifest.clone(), things: foreign });
             }
@@ -231,29 +238,29 @@ impl View<'_> {
             copied.iter().map(|(name, _)| format!("topic {name}, once it has been copied")).collect();
         findings.notices.extend((!things.is_empty()).then_some(Notice::LeftManifest { things }));
         self.delete_topics(&topics, deletion, findings);
-        findings.steps.extend(self.left_clients());
+        findings.steps.extend(self.other_removals());
         findings
             .steps
-            .extend(self.left_subjects().filter_map(|name| Some(delete_subject(name.to_owned().try_into().ok()?))));
+            .extend(self.removed_subjects().filter_map(|name| Some(delete_subject(name.to_owned().try_into().ok()?))));
         findings.steps.extend(
-            self.left_rights()
-                .map(|right| Step { id: format!("access/revoke/{right}"), ..step(Change::RevokeRight(right.clone())) }),
+            self.removed_acls()
+                .map(|acl| Step { id: format!("access/revoke/{acl}"), ..step(Change::RevokeRight(acl.clone())) }),
         );
     }
 
     /// Whether a topic is the old topic of a rename whose records still have to be copied.
     fn is_to_be_copied(&self, topic: &str) -> bool {
-        let heirs = self.desired.renamed.iter().filter(|(_, from)| from.as_str() == topic);
-        heirs.filter_map(|(heir, _)| self.observed.renames.get(heir.as_str())).any(ObservedRename::is_due)
+        let renames = self.desired.renamed.iter().filter(|(_, from)| from.as_str() == topic);
+        renames.filter_map(|(successor, _)| self.observed.renames.get(successor.as_str())).any(ObservedRename::is_due)
     }
 
     /// The owned subjects that were removed from the manifest, whether or not they still exist.
     fn undeclared_subjects(&self) -> impl Iterator<Item = &String> {
-        let left = self.claims.log.left(self.desired);
-        left.filter_map(|(claimed, _)| if let Claimed::Subject(name) = claimed { Some(name) } else { None })
+        let removed = self.claims.log.removed(self.desired);
+        removed.filter_map(|(claimed, _)| if let Claimed::Subject(name) = claimed { Some(name) } else { None })
     }
 
-    fn left_subjects(&self) -> impl Iterator<Item = &str> {
+    fn removed_subjects(&self) -> impl Iterator<Item = &str> {
         self.undeclared_subjects().filter(|name| self.claims.subjects.contains(*name)).map(String::as_str)
     }
 
@@ -264,19 +271,18 @@ impl View<'_> {
 
     /// The removed DENY ACLs, and the ACLs of principals that the manifest no longer names. The ACL diff covers all
     /// others.
-    fn left_rights(&self) -> impl Iterator<Item = &ObservedRight> {
-        let seen = self.granted();
+    fn removed_acls(&self) -> impl Iterator<Item = &ObservedRight> {
+        let seen = self.existing_acls();
         let named = self.desired.access.as_ref().map(DesiredAccess::principals).unwrap_or_default();
-        let left = self.claims.log.left(self.desired);
+        let removed = self.claims.log.removed(self.desired);
         let rights =
-            left.filter_map(|(claimed, _)| if let Claimed::Right(right) = claimed { Some(right) } else { None });
-        rights
-            .filter(move |right| seen.contains(right) && (right.is_denial || !named.contains(right.principal.as_str())))
+            removed.filter_map(|(claimed, _)| if let Claimed::Right(acl) = claimed { Some(acl) } else { None });
+        rights.filter(move |acl| seen.contains(acl) && (acl.is_denial || !named.contains(acl.principal.as_str())))
     }
 
     /// The steps that delete removed resources other than topics, subjects and ACLs.
-    fn left_clients(&self) -> impl Iterator<Item = Step> {
-        self.claims.log.left(self.desired).filter_map(|(claimed, _)| match claimed {
+    fn other_removals(&self) -> impl Iterator<Item = Step> {
+        self.claims.log.removed(self.desired).filter_map(|(claimed, _)| match claimed {
             Claimed::User(name) => users::removal(name, self.observed),
             Claimed::Quota(clients) => quotas::removal(clients, self.observed),
             _ => None,
@@ -284,7 +290,7 @@ impl View<'_> {
     }
 
     pub(super) fn delete_topics(&self, topics: &[(&str, &Claim)], deletion: &Deletion, findings: &mut Findings) {
-        let mut lossy: BTreeMap<&str, String> = BTreeMap::new();
+        let mut losses: BTreeMap<&str, String> = BTreeMap::new();
         let (mut unknown, mut groups) = (Vec::new(), Vec::new());
         for (name, claim) in topics {
             let seen = self.claims.uses.get(*name).cloned().unwrap_or_default();
@@ -299,19 +305,19 @@ impl View<'_> {
             } else if let Some(problem) = self.still_declared(name) {
                 findings.problems.push(problem);
             } else if seen.reading().next().is_some() {
-                findings.problems.push(still_read(name, "deleted", &seen));
+                findings.problems.push(has_active_consumers(name, "deleted", &seen));
             } else if !seen.hidden_groups.is_empty() {
                 unknown.push((*name).to_owned());
                 groups = seen.hidden_groups;
             } else if let Some(problem) = renames::only_copy(name, self.observed) {
                 findings.problems.push(problem);
             } else if let Some(loss) = loss.as_ref().filter(|_| !deletion.accepted.contains(*name)) {
-                lossy.insert(name, loss.clone());
+                losses.insert(name, loss.clone());
             } else {
                 findings.steps.push(delete_topic(name, seen.records, loss.as_ref()));
             }
         }
-        findings.problems.extend((!lossy.is_empty()).then(|| not_accepted(&lossy)));
+        findings.problems.extend((!losses.is_empty()).then(|| not_accepted(&losses)));
         findings.notices.extend((!unknown.is_empty()).then_some(Notice::ReadersNotKnown { topics: unknown, groups }));
     }
 
@@ -326,9 +332,9 @@ impl View<'_> {
     }
 
     fn planned_of(&self, step: &Step) -> Option<PlannedClaim> {
-        let claimed = step.change.subject_matter();
-        let before = self.claimed.get(&claimed);
-        let ours = self.ours(&claimed);
+        let claimed = step.change.resource();
+        let before = self.records.get(&claimed);
+        let ours = self.own_record(&claimed);
         let new = || Claim {
             manifest: self.claimant.manifest.clone(),
             needed_by: ours.map(|claim| claim.needed_by.clone()).unwrap_or_default(),
@@ -344,7 +350,7 @@ impl View<'_> {
                 let claim =
                     Claim { manifest: manifest.clone(), needed_by: others.cloned().collect(), protected_by, ..new() };
                 let Some(ours) = ours else {
-                    return self.with_previous_protection(&claimed, self.as_it_is(&claimed, claim));
+                    return self.with_previous_protection(&claimed, self.with_current_settings(&claimed, claim));
                 };
                 // This manifest no longer declares the resource, so only the ownership record has its settings.
                 let origin = claim.origin.filter(|_| *manifest == self.claimant.manifest);
@@ -364,7 +370,7 @@ impl View<'_> {
             Change::CreateTopic(change) => {
                 Some(Claim { protected: self.claimant.protected.contains(change.topic.as_str()), ..new() })
             }
-            Change::GrantRight(_) => Some(before.map_or_else(new, |claim| self.needed_here(claim))),
+            Change::GrantRight(_) => Some(before.map_or_else(new, |claim| self.with_needed_by(claim))),
             Change::RegisterSchema(RegisterSchema { before: None, .. }) => Some(new()),
             Change::ProtectTopic(change) => {
                 Some(Claim { protected: change.protected, ..self.with_id(&claimed, ours?) })
@@ -395,7 +401,7 @@ impl View<'_> {
     }
 
     /// Records the current settings of an adopted resource. A user gets the declared password revision.
-    fn as_it_is(&self, claimed: &Claimed, claim: Claim) -> Claim {
+    fn with_current_settings(&self, claimed: &Claimed, claim: Claim) -> Claim {
         let Claimed::Topic(name) = claimed else {
             let applied = match (Applied::seen(claimed, self.observed), Applied::declared(claimed, self.desired)) {
                 (Some(Applied::User { credentials, .. }), Some(Applied::User { revision, .. })) => {
@@ -434,7 +440,7 @@ impl View<'_> {
 pub(super) fn step(change: Change) -> Step {
     Step {
         id: String::new(),
-        reason: LEFT.to_owned(),
+        reason: REMOVED.to_owned(),
         irreversible: false,
         risks: Vec::new(),
         differences: Vec::new(),
@@ -462,7 +468,7 @@ fn delete_subject(subject: Subject) -> Step {
     Step { id: format!("subject/{subject}/delete"), ..step(Change::DeleteSubject(DeleteSubject { subject })) }
 }
 
-fn not_ours(claimed: &Claimed, manifest: &str) -> Problem {
+fn owned_by_other(claimed: &Claimed, manifest: &str) -> Problem {
     let external =
         if claimed.name().is_some() { "declare the topic with `external: true` to only use it, " } else { "" };
     Problem {
@@ -490,7 +496,7 @@ pub(super) fn about(claimed: &Claimed) -> String {
     match claimed {
         Claimed::Topic(name) => format!("topic/{name}"),
         Claimed::Subject(name) => format!("subject/{name}"),
-        Claimed::Right(right) => format!("access/{right}"),
+        Claimed::Right(acl) => format!("access/{acl}"),
         Claimed::User(name) => format!("user/{name}"),
         Claimed::Quota(clients) => format!("quota/{clients}"),
     }
@@ -500,35 +506,35 @@ fn quoted(claimed: &Claimed) -> String {
     match claimed {
         Claimed::Topic(name) => format!("topic `{name}`"),
         Claimed::Subject(name) => format!("subject `{name}`"),
-        Claimed::Right(right) => format!("`{right}`"),
+        Claimed::Right(acl) => format!("`{acl}`"),
         Claimed::User(name) => format!("user `{name}`"),
         Claimed::Quota(clients) => format!("the quota of {clients}"),
     }
 }
 
 /// The problem that a topic has active consumers. `action` is a participle, such as `deleted`.
-pub(super) fn still_read(name: &str, is_to: &str, seen: &TopicUse) -> Problem {
+pub(super) fn has_active_consumers(name: &str, action: &str, seen: &TopicUse) -> Problem {
     let readers = seen.reading();
     Problem {
         about: format!("topic/{name}"),
-        what: format!("topic `{name}` cannot be {is_to}: it still has active consumers"),
+        what: format!("topic `{name}` cannot be {action}: it still has active consumers"),
         why: "Its consumers would fail or wait indefinitely.".into(),
         help: "stop these consumers or move them to another topic, and plan again".into(),
         details: readers.map(|reader| format!("group `{}`, consumers: {}", reader.group, reader.members)).collect(),
     }
 }
 
-fn not_accepted(lossy: &BTreeMap<&str, String>) -> Problem {
-    let names: Vec<&str> = lossy.keys().copied().collect();
+fn not_accepted(losses: &BTreeMap<&str, String>) -> Problem {
+    let names: Vec<&str> = losses.keys().copied().collect();
     Problem {
         about: "topics".into(),
-        what: format!("deleting these topics would lose data ({})", lossy.len()),
+        what: format!("deleting these topics would lose data ({})", losses.len()),
         why: "The records of a deleted topic cannot be recovered.".into(),
         help: format!(
             "accept the loss with `--accept-loss {}`, or keep the topics with `topology release {}`",
             names.join(","),
             names.join(" ")
         ),
-        details: lossy.iter().map(|(name, loss)| format!("topic `{name}`: {loss}")).collect(),
+        details: losses.iter().map(|(name, loss)| format!("topic `{name}`: {loss}")).collect(),
     }
 }

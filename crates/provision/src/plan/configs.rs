@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use topology::name::TopicName;
 
 use super::findings::{Findings, Step};
-use super::replicas::{Held, MIN_IN_SYNC};
+use super::replicas::{MIN_ISR, MinIsrStep};
 use super::{AlterConfig, Change, Override};
 use crate::desired::DesiredTopic;
 use crate::observed::ObservedTopic;
@@ -18,11 +18,11 @@ pub const KEPT_CONFIG: [&str; 2] = ["leader.replication.throttled.replicas", "fo
 pub(super) fn compare(
     name: &TopicName,
     desired: &DesiredTopic,
-    (observed, in_sync): (&ObservedTopic, Held),
+    (observed, in_sync): (&ObservedTopic, MinIsrStep),
     findings: &mut Findings,
 ) {
     let mut config = overrides(desired, observed);
-    config.retain(|key, _| in_sync == Held::No || key != MIN_IN_SYNC);
+    config.retain(|key, _| in_sync == MinIsrStep::Config || key != MIN_ISR);
     if config.is_empty() {
         return;
     }

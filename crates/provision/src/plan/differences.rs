@@ -94,6 +94,6 @@ impl std::fmt::Display for Part {
 }
 
 /// Appends a name to a path, which is empty at the root.
-fn below(path: &str, name: &str) -> String {
+fn child_path(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }

@@ -6,19 +6,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::change::Change;
-use super::claims::{LEFT, View};
+use super::claims::{Ownership, REMOVED};
 use super::findings::{Findings, Notice};
 use super::repairs::ClaimRepair;
 use crate::claims::{Claim, Claimed};
 
-impl View<'_> {
+impl Ownership<'_> {
     /// Adds a risk to each step that changes what another environment has applied, or replaces a topic with another prefix.
     pub(super) fn warn_of_environments(&self, findings: &mut Findings) {
         let Some(own) = &self.desired.environment else { return };
         let earlier = self.under_other_prefixes();
         for step in &mut findings.steps {
-            let claimed = step.change.subject_matter();
-            let others = self.ours(&claimed).into_iter().flat_map(|claim| &claim.environments);
+            let claimed = step.change.resource();
+            let others = self.own_record(&claimed).into_iter().flat_map(|claim| &claim.environments);
             let others: Vec<String> =
                 others.filter(|name| **name != own.name).map(|name| format!("`{name}`")).collect();
             if !others.is_empty() {
@@ -30,7 +30,7 @@ impl View<'_> {
                 ));
             }
             // A resource such as a user, or a topic with `prefixed: false`, has the same name under all prefixes.
-            let claim = self.ours(&claimed).filter(|_| !matches!(step.change, Change::HandOver(_)));
+            let claim = self.own_record(&claimed).filter(|_| !matches!(step.change, Change::HandOver(_)));
             let sharing = own.others.iter().filter(|(owner, _)| claim.is_some_and(|it| it.needed_by.contains(owner)));
             let sharing: Vec<String> = sharing.map(|(_, name)| format!("`{name}`")).collect();
             if !sharing.is_empty() {
@@ -56,7 +56,7 @@ impl View<'_> {
     /// Rewords deletions where the manifest may still declare the resource, for other environments.
     pub(super) fn explain_absence(&self, findings: &mut Findings) {
         let Some(own) = self.desired.environment.as_ref().filter(|own| own.is_partial) else { return };
-        for step in findings.steps.iter_mut().filter(|step| step.reason == LEFT) {
+        for step in findings.steps.iter_mut().filter(|step| step.reason == REMOVED) {
             step.reason = format!("the manifest does not declare it for environment `{}`", own.name);
         }
         for notice in &mut findings.notices {
@@ -69,7 +69,7 @@ impl View<'_> {
 
     /// The help text for a change to a resource that another environment of this manifest owns.
     pub(super) fn help_for_shared(&self, claimed: &Claimed) -> Option<String> {
-        let (own, claim) = (self.desired.environment.as_ref()?, self.claimed.get(claimed)?);
+        let (own, claim) = (self.desired.environment.as_ref()?, self.records.get(claimed)?);
         let (_, name) = own.others.iter().find(|(owner, name)| {
             *owner == claim.manifest && (claim.environments.is_empty() || claim.environments.contains(name))
         })?;
@@ -81,12 +81,12 @@ impl View<'_> {
 
     /// The topics that this environment may have applied with another prefix, by their declared names.
     fn under_other_prefixes(&self) -> BTreeMap<&str, (&str, &Claim)> {
-        let topics = self.claimed.iter().filter_map(|(claimed, claim)| {
+        let topics = self.records.iter().filter_map(|(claimed, claim)| {
             let (Claimed::Topic(name), own) = (claimed, self.desired.environment.as_ref()?) else { return None };
             let prefix = claim.manifest.strip_suffix(&own.topology).filter(|prefix| *prefix != own.prefix)?;
             // Earlier releases have recorded no environment, and had no prefixes.
             let is_own = claim.environments.contains(&own.name) || (claim.environments.is_empty() && prefix.is_empty());
-            self.other(claimed).filter(|_| is_own)?;
+            self.other_owner(claimed).filter(|_| is_own)?;
             Some((name.strip_prefix(prefix)?, (name.as_str(), claim)))
         });
         topics.collect()
@@ -98,23 +98,24 @@ impl View<'_> {
         let Some(own) = &self.desired.environment else { return claim };
         if claim.manifest != self.claimant.manifest {
             // The new owner of a resource that is handed over has environments of its own.
-            let is_handed_over = self.ours(claimed).is_some();
+            let is_handed_over = self.own_record(claimed).is_some();
             return if is_handed_over { Claim { environments: BTreeSet::new(), ..claim } } else { claim };
         }
-        let recorded = self.ours(claimed).into_iter().flat_map(|claim| claim.environments.intersection(&own.peers));
+        let recorded =
+            self.own_record(claimed).into_iter().flat_map(|claim| claim.environments.intersection(&own.peers));
         Claim { environments: recorded.chain([&own.name]).cloned().collect(), ..claim }
     }
 
     /// Adds this environment and its protection to the ownership records of declared resources that need no step.
     pub(super) fn record_environment(&self, findings: &mut Findings) {
         let Some(own) = self.desired.environment.as_ref().filter(|_| findings.problems.is_empty()) else { return };
-        let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.subject_matter()).collect();
-        let repairs = std::mem::take(&mut findings.mended).into_iter();
+        let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.resource()).collect();
+        let repairs = std::mem::take(&mut findings.repairs).into_iter();
         let mut repairs: BTreeMap<Claimed, Option<Claim>> = repairs.map(|it| (it.claimed, it.after)).collect();
-        for (claimed, stored) in self.claimed {
+        for (claimed, stored) in self.records {
             let is_tracked = own.may_share || !stored.environments.is_empty();
             if (is_tracked || !stored.protected_by.is_empty())
-                && self.ours(claimed).is_some()
+                && self.own_record(claimed).is_some()
                 && claimed.is_declared(self.desired)
                 && !changed.contains(claimed)
             {
@@ -126,6 +127,6 @@ impl View<'_> {
                 }
             }
         }
-        findings.mended = repairs.into_iter().map(|(claimed, after)| ClaimRepair { claimed, after }).collect();
+        findings.repairs = repairs.into_iter().map(|(claimed, after)| ClaimRepair { claimed, after }).collect();
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Plan;
 use super::change::{Change, HandOver};
-use super::claims::{View, about, step};
+use super::claims::{Ownership, about, step};
 use super::findings::{Findings, Notice, Problem, Step};
 use crate::claims::{Applied, ClaimLog, Claimed, Claims, ExternalUse};
 use crate::desired::Desired;
@@ -31,14 +31,14 @@ pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: 
         }
         let manifest = Some(view.claimant.manifest.clone());
         if adoption.from == manifest {
-            let foreign = view.of_namesake().filter(|claimed| is_named(claimed));
+            let foreign = view.owned_under_same_name().filter(|claimed| is_named(claimed));
             findings.steps.extend(foreign.map(|claimed| Step {
                 reason: "it was applied from another directory".into(),
                 ..hand_over(claimed.clone(), manifest.clone(), manifest.clone())
             }));
         }
         for claimed in present {
-            let before = view.manifest(&claimed).map(str::to_owned);
+            let before = view.owner(&claimed).map(str::to_owned);
             if before.as_ref() == Some(&view.claimant.manifest) {
                 findings.unchanged += 1;
             } else if before.is_none() || before == adoption.from {
@@ -62,7 +62,7 @@ pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: 
 pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &BTreeSet<String>) -> Plan {
     plan(desired, observed, claims, |view, findings| {
         let manifest = &view.claimant.manifest;
-        let ours = view.claimed.iter().filter(|(_, claim)| claim.manifest == *manifest).map(|(claimed, _)| claimed);
+        let ours = view.records.iter().filter(|(_, claim)| claim.manifest == *manifest).map(|(claimed, _)| claimed);
         let ours: Vec<&Claimed> = ours.filter(|claimed| names.is_empty() || is_named(claimed, names)).collect();
         for name in names {
             if ours.iter().all(|claimed| claimed.name() != Some(name)) {
@@ -71,12 +71,12 @@ pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &
         }
         findings
             .problems
-            .extend(ours.iter().find_map(|claimed| view.namesake_conflict(claimed)).filter(|_| names.is_empty()));
+            .extend(ours.iter().find_map(|claimed| view.name_conflict(claimed)).filter(|_| names.is_empty()));
         // Deleting the ownership record also deletes its list of other manifests that declare the topic, so each gets
         // its own record.
         for claimed in &ours {
             let Claimed::Topic(topic) = claimed else { continue };
-            let others = view.claimed[*claimed].needed_by.iter();
+            let others = view.records[*claimed].needed_by.iter();
             findings.external_uses.added.extend(others.map(|other| ExternalUse::of_unowned(topic, other)));
         }
         let released = ours.into_iter().map(|claimed| hand_over(claimed.clone(), Some(manifest.clone()), None));
@@ -102,13 +102,18 @@ pub fn release_external(
     })
 }
 
-fn plan(desired: &Desired, observed: &Observed, claims: &Claims, find: impl FnOnce(&View<'_>, &mut Findings)) -> Plan {
+fn plan(
+    desired: &Desired,
+    observed: &Observed,
+    claims: &Claims,
+    find: impl FnOnce(&Ownership<'_>, &mut Findings),
+) -> Plan {
     let mut findings = Findings::default();
-    let planned = if let Some(view) = View::of(desired, observed, claims) {
+    let planned = if let Some(view) = Ownership::of(desired, observed, claims) {
         find(&view, &mut findings);
         view.planned(&findings.steps)
     } else {
-        findings.problems.push(not_known(&claims.log));
+        findings.problems.push(records_unavailable(&claims.log));
         Vec::new()
     };
     findings.into_plan(desired, observed, claims, planned)
@@ -119,23 +124,23 @@ fn is_named(claimed: &Claimed, names: &BTreeSet<String>) -> bool {
 }
 
 /// The declared resources that exist.
-fn present(view: &View<'_>) -> Vec<Claimed> {
-    let View { desired, observed, .. } = view;
+fn present(view: &Ownership<'_>) -> Vec<Claimed> {
+    let Ownership { desired, observed, .. } = view;
     let topics = desired.topics.keys().map(ToString::to_string).filter(|name| observed.topics.contains_key(name));
     let registered = |name: &&crate::desired::Subject| {
         let seen = observed.registry.as_ref().and_then(|registry| registry.subjects.get(*name));
         seen.is_some_and(|seen| seen.latest.is_some())
     };
     let subjects = desired.subjects.keys().filter(registered).map(ToString::to_string);
-    let granted = view.granted();
-    let rights = desired.access.iter().flat_map(|access| access.all().map(|(acl, _)| acl));
-    let rights = rights.filter(|right| granted.contains(right));
+    let existing_acls = view.existing_acls();
+    let acls = desired.access.iter().flat_map(|access| access.all().map(|(acl, _)| acl));
+    let acls = acls.filter(|right| existing_acls.contains(right));
     let access = || desired.access.iter();
     let users = access().flat_map(|access| access.users.keys()).map(|name| Claimed::User(name.to_string()));
     let quotas = access().flat_map(|access| &access.quotas).map(|quota| Claimed::Quota(quota.clients.clone()));
     let clients = users.chain(quotas).filter(|claimed| Applied::seen(claimed, observed).is_some());
     let named = topics.map(Claimed::Topic).chain(subjects.map(Claimed::Subject));
-    named.chain(rights.map(Claimed::Right)).chain(clients).collect()
+    named.chain(acls.map(Claimed::Right)).chain(clients).collect()
 }
 
 pub(super) fn hand_over(claimed: Claimed, before: Option<String>, after: Option<String>) -> Step {
@@ -158,7 +163,7 @@ fn unknown(name: &str, why: &str) -> Problem {
     }
 }
 
-pub(super) fn not_known(log: &ClaimLog) -> Problem {
+pub(super) fn records_unavailable(log: &ClaimLog) -> Problem {
     let why = log.why_unknown().unwrap_or("they were not requested");
     Problem {
         about: "claims".into(),

@@ -37,7 +37,7 @@ pub struct ElectedLeader {
 /// Plans preferred leader elections for these topics, or for all topics if `topics` is empty.
 pub fn elect(observed: &Observed, topics: &BTreeSet<String>) -> Plan {
     let mut findings = Findings::default();
-    let mut lacking = Vec::new();
+    let mut out_of_sync = Vec::new();
     for (topic, partitions) in chosen(observed, topics, &mut findings) {
         let mut elected = Vec::new();
         for (partition, seen) in (0..).zip(partitions) {
@@ -47,7 +47,7 @@ pub fn elect(observed: &Observed, topics: &BTreeSet<String>) -> Plan {
                 Some(after) if in_sync.contains(after) => {
                     elected.push(ElectedLeader { partition, before: *before, after: *after });
                 }
-                _ => lacking.push(format!("{topic}:{partition}")),
+                _ => out_of_sync.push(format!("{topic}:{partition}")),
             }
         }
         if !elected.is_empty() {
@@ -59,6 +59,6 @@ pub fn elect(observed: &Observed, topics: &BTreeSet<String>) -> Plan {
             });
         }
     }
-    findings.notices.extend((!lacking.is_empty()).then_some(Notice::LeadersLacking { partitions: lacking }));
+    findings.notices.extend((!out_of_sync.is_empty()).then_some(Notice::LeadersLacking { partitions: out_of_sync }));
     findings.into_plan(&Desired::default(), observed, &Claims::default(), Vec::new())
 }

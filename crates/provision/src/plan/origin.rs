@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sha2::{Digest as _, Sha256};
 
-use super::claims::View;
+use super::claims::Ownership;
 use super::findings::Problem;
 use crate::claims::{Claim, Claimant, Claimed};
 use crate::desired::Desired;
@@ -30,7 +30,7 @@ pub(super) struct Lineage {
     /// The origin to store in new ownership records.
     pub(super) current: Option<String>,
     foreign: BTreeSet<String>,
-    doubtful: BTreeSet<String>,
+    ambiguous: BTreeSet<String>,
 }
 
 /// How much the resources of one origin overlap with the declarations of a manifest.
@@ -88,9 +88,9 @@ impl Lineage {
             |overlap: &Overlap| if overlap.topics > 0 { overlap.shared_topics > 0 } else { overlap.shares_any };
         let (own, others): (Vec<_>, Vec<_>) = origins.into_iter().partition(|(_, overlap)| is_own(overlap));
         let elsewhere = |(id, _): &(Option<&String>, Overlap)| id.filter(|id| !origin.is(id)).cloned();
-        let is_doubtful = |overlap: &Overlap| overlap.topics > 0 && overlap.shared_topics * 2 <= overlap.topics;
+        let is_ambiguous = |overlap: &Overlap| overlap.topics > 0 && overlap.shared_topics * 2 <= overlap.topics;
         Self {
-            doubtful: own.iter().filter(|(_, overlap)| is_doubtful(overlap)).filter_map(elsewhere).collect(),
+            ambiguous: own.iter().filter(|(_, overlap)| is_ambiguous(overlap)).filter_map(elsewhere).collect(),
             current: own.last().map_or_else(|| Some(origin.id.clone()), |(inherited, _)| inherited.cloned()),
             foreign: others.iter().filter_map(elsewhere).collect(),
         }
@@ -102,16 +102,16 @@ impl Lineage {
     }
 
     /// Whether a record that counts as this manifest's could also belong to another manifest of the same name.
-    pub(super) fn is_doubtful(&self, claim: &Claim) -> bool {
-        claim.origin.as_ref().is_some_and(|origin| self.doubtful.contains(origin))
+    pub(super) fn is_ambiguous(&self, claim: &Claim) -> bool {
+        claim.origin.as_ref().is_some_and(|origin| self.ambiguous.contains(origin))
     }
 }
 
-impl View<'_> {
+impl Ownership<'_> {
     /// The problem with changing a resource, if another manifest of the same name owns it.
-    pub(super) fn namesake_conflict(&self, claimed: &Claimed) -> Option<Problem> {
+    pub(super) fn name_conflict(&self, claimed: &Claimed) -> Option<Problem> {
         let manifest = &self.claimant.manifest;
-        self.lineage.is_foreign(self.ours(claimed)?).then(|| Problem {
+        self.lineage.is_foreign(self.own_record(claimed)?).then(|| Problem {
             what: format!(
                 "another manifest appears to be named `{manifest}` too, and this plan would change what it owns"
             ),

@@ -51,12 +51,12 @@ impl<'a> Placer<'a> {
         let mut replicas = partition.replicas.clone();
         let first = replicas.first().copied().filter(|first| partition.in_sync.contains(first)).or(partition.leader);
         while replicas.len() > wanted {
-            let gone = self.least_needed(partition, first, &replicas, counts);
-            self.took(replicas.remove(gone), counts);
+            let index = self.least_needed(partition, first, &replicas, counts);
+            self.remove_replica(replicas.remove(index), counts);
         }
         while replicas.len() < wanted {
-            let next = self.best_for(&replicas, counts)?;
-            self.gave(next, counts);
+            let next = self.best_broker(&replicas, counts)?;
+            self.add_replica(next, counts);
             replicas.push(next);
         }
         if let Some(at) = replicas.iter().position(|broker| Some(*broker) == first)
@@ -69,7 +69,7 @@ impl<'a> Placer<'a> {
 
     /// The broker for a new replica: the one with the fewest replicas of this partition in its rack, then of this
     /// topic, then overall.
-    fn best_for(&self, replicas: &[i32], counts: &Counts) -> Option<i32> {
+    fn best_broker(&self, replicas: &[i32], counts: &Counts) -> Option<i32> {
         let others = self.brokers.iter().filter(|(id, _)| !replicas.contains(id));
         let rank = |(id, broker): &(&i32, &Broker<'_>)| {
             (self.in_rack(**id, replicas), counts.get(id).copied().unwrap_or_default(), broker.replicas, **id)
@@ -87,9 +87,9 @@ impl<'a> Placer<'a> {
     ) -> usize {
         let rank = |at: &usize| {
             let id = replicas[*at];
-            let has_all = partition.in_sync.contains(&id);
+            let is_in_sync = partition.in_sync.contains(&id);
             let load = (counts.get(&id).copied(), self.brokers.get(&id).map(|broker| broker.replicas));
-            (Some(id) != first, !has_all, self.in_rack(id, replicas), partition.leader != Some(id), load, *at)
+            (Some(id) != first, !is_in_sync, self.in_rack(id, replicas), partition.leader != Some(id), load, *at)
         };
         (0..replicas.len()).max_by_key(rank).expect("a partition has more replicas than wanted")
     }
@@ -100,12 +100,12 @@ impl<'a> Placer<'a> {
         replicas.iter().filter(|replica| rack(replica).is_some() && rack(replica) == rack(&id)).count()
     }
 
-    fn gave(&mut self, id: i32, counts: &mut Counts) {
+    fn add_replica(&mut self, id: i32, counts: &mut Counts) {
         *counts.entry(id).or_default() += 1;
         self.brokers.entry(id).and_modify(|broker| broker.replicas += 1);
     }
 
-    fn took(&mut self, id: i32, counts: &mut Counts) {
+    fn remove_replica(&mut self, id: i32, counts: &mut Counts) {
         counts.entry(id).and_modify(|count| *count -= 1);
         self.brokers.entry(id).and_modify(|broker| broker.replicas = broker.replicas.saturating_sub(1));
     }

@@ -8,16 +8,16 @@ use crate::observed::{Observed, ObservedGroup};
 
 pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
     let is_new = |reader: &&DesiredReader| observed.groups.iter().all(|group| group.name != reader.group);
-    findings
-        .notices
-        .extend(desired.readers.iter().filter(is_new).filter_map(|reader| left_behind(reader, desired, observed)));
+    findings.notices.extend(
+        desired.readers.iter().filter(is_new).filter_map(|reader| abandoned_offsets(reader, desired, observed)),
+    );
 }
 
-fn left_behind(reader: &DesiredReader, desired: &Desired, observed: &Observed) -> Option<Notice> {
-    let is_left = |group: &&ObservedGroup| desired.readers.iter().all(|reader| reader.group != group.name);
+fn abandoned_offsets(reader: &DesiredReader, desired: &Desired, observed: &Observed) -> Option<Notice> {
+    let is_abandoned = |group: &&ObservedGroup| desired.readers.iter().all(|reader| reader.group != group.name);
     let common =
         |group: &ObservedGroup| reader.topics.iter().find(|topic| group.topics.contains(topic.as_str())).cloned();
-    let (group, topic) = observed.groups.iter().filter(is_left).find_map(|group| Some((group, common(group)?)))?;
+    let (group, topic) = observed.groups.iter().filter(is_abandoned).find_map(|group| Some((group, common(group)?)))?;
     Some(Notice::ProgressLeftBehind {
         service: reader.service.clone(),
         group: reader.group.clone(),

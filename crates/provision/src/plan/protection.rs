@@ -3,11 +3,11 @@
 //! Each environment that applies a topic as `protected` adds `MANIFEST/ENVIRONMENT` to the claim's `protected_by`, also if another manifest
 //! owns the topic. Earlier releases keep these entries when they rewrite a claim. Removing the topic from a manifest lifts nothing.
 
-use super::claims::View;
+use super::claims::Ownership;
 use super::findings::Problem;
 use crate::claims::{Claim, Claimed};
 
-impl View<'_> {
+impl Ownership<'_> {
     /// Whether this environment protects a topic; `None` if it does not declare the topic.
     pub(super) fn declared_protection(&self, claimed: &Claimed) -> Option<bool> {
         let Claimed::Topic(name) = claimed else { return None };
@@ -39,10 +39,10 @@ impl View<'_> {
     /// The ownership record after an adoption. The previous owner's protection stays, unless the new owner declares it
     /// too, as a renamed manifest does.
     pub(super) fn with_previous_protection(&self, claimed: &Claimed, mut claim: Claim) -> Claim {
-        let Some(previous) = self.other(claimed) else { return claim };
+        let Some(previous) = self.other_owner(claimed) else { return claim };
         if claim.protected {
             claim.protected_by.retain(|entry| entry.split('/').next() != Some(previous));
-        } else if self.claimed.get(claimed).is_some_and(|before| before.protected) {
+        } else if self.records.get(claimed).is_some_and(|before| before.protected) {
             claim.protected_by.insert(previous.to_owned());
         }
         claim

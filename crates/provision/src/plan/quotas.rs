@@ -16,7 +16,7 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
     {
         findings.notices.push(Notice::QuotasNotCompared { why: why.clone() });
     }
-    if observed.clients.quotas.told().is_none() {
+    if observed.clients.quotas.available().is_none() {
         return;
     }
     for quota in wanted {
@@ -32,7 +32,7 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
 
 /// The current limits of a quota entity; empty if quotas were not read.
 pub(super) fn limits_of(clients: &Clients, observed: &Observed) -> Limits {
-    let seen = observed.clients.quotas.told().into_iter().flatten().find(|seen| seen.clients == *clients);
+    let seen = observed.clients.quotas.available().into_iter().flatten().find(|seen| seen.clients == *clients);
     seen.map(|seen| seen.limits.clone()).unwrap_or_default()
 }
 

@@ -26,12 +26,12 @@ pub fn reassign(observed: &Observed, topics: &BTreeSet<String>, brokers: &BTreeS
     let mut placer = Placer::of(&observed.placement, if brokers.is_empty() { &live } else { brokers });
     for (topic, partitions) in chosen(observed, topics, &mut findings) {
         // An offline broker keeps its replicas, unless the user has listed the target brokers.
-        let gathered = if brokers.is_empty() {
+        let drained = if brokers.is_empty() {
             Some(partitions.iter().map(|partition| partition.replicas.clone()).collect())
         } else {
-            placer.gather(partitions)
+            placer.drain(partitions)
         };
-        let Some(mut placed) = gathered else {
+        let Some(mut placed) = drained else {
             // If a selected broker is offline, that is the problem to report: with it, there may be enough brokers.
             findings.problems.extend(is_clear.then(|| too_few(topic, partitions, brokers)));
             continue;
@@ -84,15 +84,15 @@ fn no_broker(id: i32, live: &BTreeSet<i32>) -> Problem {
 }
 
 fn too_few(topic: &str, partitions: &[PlacedPartition], brokers: &BTreeSet<i32>) -> Problem {
-    let most = partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or_default();
+    let max_replicas = partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or_default();
     Problem {
         about: format!("topic/{topic}"),
         what: format!(
-            "topic `{topic}` has {most} replicas, more than the number of selected brokers: {}",
+            "topic `{topic}` has {max_replicas} replicas, more than the number of selected brokers: {}",
             brokers.len()
         ),
         why: "Each replica of a partition must be on a different broker.".into(),
-        help: format!("select at least {most} brokers"),
+        help: format!("select at least {max_replicas} brokers"),
         details: Vec::new(),
     }
 }

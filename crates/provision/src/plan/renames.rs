@@ -6,7 +6,7 @@
 use topology::name::TopicName;
 
 use super::change::{Change, CopyRecords};
-use super::claims::{step, still_read};
+use super::claims::{has_active_consumers, step};
 use super::findings::{Findings, Notice, Problem, Step};
 use super::risks::shorter_retention;
 use crate::desired::{Desired, DesiredTopic};
@@ -71,7 +71,7 @@ fn obstacle(topic: &TopicName, from: &TopicName, wanted: &DesiredTopic, seen: &O
         );
     }
     if seen.seen.reading().next().is_some() {
-        return Some(still_read(from.as_str(), &format!("renamed to `{topic}`"), &seen.seen));
+        return Some(has_active_consumers(from.as_str(), &format!("renamed to `{topic}`"), &seen.seen));
     }
     if !seen.seen.hidden_groups.is_empty() {
         let what =

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::claims::View;
+use super::claims::Ownership;
 use super::findings::Findings;
 use crate::claims::{Applied, Claim, Claimed};
 use crate::observed::{ObservedAccess, ObservedRight};
@@ -23,20 +23,20 @@ pub struct ClaimRepair {
     pub after: Option<Claim>,
 }
 
-impl View<'_> {
+impl Ownership<'_> {
     pub(super) fn repairs(&self, findings: &Findings) -> Vec<ClaimRepair> {
         if !findings.problems.is_empty() {
             return Vec::new();
         }
-        let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.subject_matter()).collect();
-        let granted = self.granted();
-        let untouched = self.claimed.iter().filter(|(claimed, _)| !changed.contains(claimed));
+        let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.resource()).collect();
+        let existing_acls = self.existing_acls();
+        let untouched = self.records.iter().filter(|(claimed, _)| !changed.contains(claimed));
         let repairs = untouched.filter_map(|(claimed, claim)| {
             let after = if claim.manifest != self.claimant.manifest {
                 Some(self.shared(claimed, claim)?)
             } else if claimed.is_declared(self.desired) {
                 Some(self.as_declared(claimed, claim)?)
-            } else if self.is_forgotten(claimed, claim, &granted) {
+            } else if self.is_obsolete(claimed, claim, &existing_acls) {
                 None
             } else {
                 return None;
@@ -48,7 +48,7 @@ impl View<'_> {
 
     /// The corrected ownership record of a resource that matches the manifest; `None` if the record is up to date.
     fn as_declared(&self, claimed: &Claimed, claim: &Claim) -> Option<Claim> {
-        let is_right = match claimed {
+        let is_current = match claimed {
             Claimed::Topic(name) => {
                 let seen = self.observed.topics.get(name).filter(|seen| claim.is_about(seen) && !seen.withheld)?;
                 let (applied, declared) = (claim.topic.as_ref()?, self.desired.topic(name)?);
@@ -61,12 +61,12 @@ impl View<'_> {
             // It cannot be observed whether a password was set, so that step is planned again instead.
             Claimed::Subject(_) | Claimed::Right(_) | Claimed::User(_) => true,
         };
-        (!is_right).then(|| self.with_settings(claimed, self.with_id(claimed, claim)))
+        (!is_current).then(|| self.with_settings(claimed, self.with_id(claimed, claim)))
     }
 
     /// Whether the record of an undeclared resource can be deleted: the resource is known to be absent, and either
     /// deletion is requested or it was never created.
-    fn is_forgotten(&self, claimed: &Claimed, claim: &Claim, granted: &BTreeSet<&ObservedRight>) -> bool {
+    fn is_obsolete(&self, claimed: &Claimed, claim: &Claim, existing_acls: &BTreeSet<&ObservedRight>) -> bool {
         let (deletes, clients) = (self.claimant.deletion.is_some(), &self.observed.clients);
         let is_gone = || Applied::seen(claimed, self.observed).is_none();
         match claimed {
@@ -75,11 +75,11 @@ impl View<'_> {
             _ if !deletes => false,
             Claimed::Topic(name) => !self.observed.topics.contains_key(name),
             Claimed::Subject(name) => self.claims.registry.is_some() && !self.claims.subjects.contains(name),
-            Claimed::Right(right) => {
-                matches!(self.observed.access, Some(ObservedAccess::Told(_))) && !granted.contains(right)
+            Claimed::Right(acl) => {
+                matches!(self.observed.access, Some(ObservedAccess::Told(_))) && !existing_acls.contains(acl)
             }
-            Claimed::User(_) => clients.users.told().is_some() && is_gone(),
-            Claimed::Quota(_) => clients.quotas.told().is_some() && is_gone(),
+            Claimed::User(_) => clients.users.available().is_some() && is_gone(),
+            Claimed::Quota(_) => clients.quotas.available().is_some() && is_gone(),
         }
     }
 }

@@ -20,7 +20,7 @@ use crate::observed::{Observed, ObservedTopic, PlacedPartition};
 use crate::setting::words;
 
 /// The number of replicas that must have a record before a write with `acks=all` is acknowledged.
-pub(crate) const MIN_IN_SYNC: &str = "min.insync.replicas";
+pub(crate) const MIN_ISR: &str = "min.insync.replicas";
 
 const THROTTLED: &str = "New replicas never catch up if the topic's write rate exceeds the throttle.";
 
@@ -133,47 +133,47 @@ pub(super) fn compare(
     observed: &Observed,
     placer: &mut Placer<'_>,
     findings: &mut Findings,
-) -> Held {
-    let Some(seen) = observed.topics.get(name.as_str()) else { return Held::No };
+) -> MinIsrStep {
+    let Some(seen) = observed.topics.get(name.as_str()) else { return MinIsrStep::Config };
     let Some(partitions) = observed.placement.topics.get(name.as_str()) else {
         if seen.replication_factor != wanted.replication_factor {
             findings.problems.push(not_placed(name, seen.replication_factor, wanted.replication_factor));
         } else if !observed.placement.is_reassigning {
-            left_over((name, wanted), seen, observed, findings);
+            leftover_throttle((name, wanted), seen, observed, findings);
         }
-        return Held::No;
+        return MinIsrStep::Config;
     };
     let Some(placed) = placer.place(partitions, wanted.replication_factor as usize) else {
         findings.problems.push(too_few_brokers(name, wanted.replication_factor, observed.brokers));
-        return Held::No;
+        return MinIsrStep::Config;
     };
     let all = (0..).zip(partitions.iter().zip(placed));
     let partitions: Vec<_> = all.filter_map(|(number, (seen, after))| reassigned(number, seen, after)).collect();
     if partitions.iter().all(|partition| partition.before.len() == partition.after.len()) {
-        return Held::No;
+        return MinIsrStep::Config;
     }
     let change = reassign(name, wanted, seen, partitions);
-    let held = if change.min_in_sync.is_some() { Held::Yes } else { Held::No };
+    let min_isr_step = if change.min_in_sync.is_some() { MinIsrStep::Reassignment } else { MinIsrStep::Config };
     findings.steps.push(Step {
         id: format!("topic/{name}/replicas"),
         reason: format!("{} replicas are declared and the topic has {}", change.after, change.before),
         ..step(Change::Replicas(ReplicaChange::Reassign(change)))
     });
-    held
+    min_isr_step
 }
 
 /// Which step changes the `min.insync.replicas` of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Held {
-    Yes,
-    No,
+pub(super) enum MinIsrStep {
+    Reassignment,
+    Config,
 }
 
 /// The reassignment of a partition; `None` if it is unchanged, or another tool is moving it between brokers.
 fn reassigned(partition: i32, seen: &PlacedPartition, after: Vec<i32>) -> Option<ReassignedPartition> {
     let before = seen.before();
-    let is_theirs = seen.is_reassigning() && before.len() == after.len();
-    let changes = before != after && !is_theirs;
+    let is_foreign_move = seen.is_reassigning() && before.len() == after.len();
+    let changes = before != after && !is_foreign_move;
     changes.then_some(ReassignedPartition { partition, before, after, bytes: seen.bytes })
 }
 
@@ -188,18 +188,18 @@ pub(super) fn reassign(
     let after = wanted.replication_factor;
     // Brokers count replicas that are still copying, so the declared minimum would immediately exceed the in-sync
     // replicas.
-    let is_held = in_sync(wanted, seen).min(after) > before;
-    let min_in_sync = is_held.then(|| Override {
-        before: seen.config.get(MIN_IN_SYNC).cloned(),
-        after: wanted.config.get(MIN_IN_SYNC).cloned(),
-        default: seen.defaults.get(MIN_IN_SYNC).cloned(),
+    let is_deferred = in_sync(wanted, seen).min(after) > before;
+    let min_in_sync = is_deferred.then(|| Override {
+        before: seen.config.get(MIN_ISR).cloned(),
+        after: wanted.config.get(MIN_ISR).cloned(),
+        default: seen.defaults.get(MIN_ISR).cloned(),
     });
     Reassign { topic: name.to_string(), before, after, partitions, min_in_sync, throttle: None }
 }
 
 /// The effective `min.insync.replicas` once the topic matches the manifest.
 fn in_sync(wanted: &DesiredTopic, seen: &ObservedTopic) -> u32 {
-    let value = wanted.config.get(MIN_IN_SYNC).or_else(|| seen.defaults.get(MIN_IN_SYNC));
+    let value = wanted.config.get(MIN_ISR).or_else(|| seen.defaults.get(MIN_ISR));
     value.and_then(|value| value.trim().parse().ok()).unwrap_or(1)
 }
 
@@ -250,19 +250,19 @@ impl Plan {
 
 /// The brokers in a topic's lists of throttled replicas. `*` is ignored: reassignments list single replicas, so an
 /// operator has set it on purpose.
-pub(crate) fn held_back(config: &BTreeMap<String, String>) -> BTreeSet<i32> {
+pub(crate) fn listed_brokers(config: &BTreeMap<String, String>) -> BTreeSet<i32> {
     let replicas = KEPT_CONFIG.iter().filter_map(|key| config.get(*key)).flat_map(|value| words(value));
     replicas.filter_map(|replica| replica.split_once(':')?.1.parse().ok()).collect()
 }
 
 /// Removes a throttle that an interrupted run has left, and lists one that was set elsewhere.
-fn left_over(
+fn leftover_throttle(
     (name, wanted): (&TopicName, &DesiredTopic),
     seen: &ObservedTopic,
     observed: &Observed,
     findings: &mut Findings,
 ) {
-    let brokers = held_back(&seen.config);
+    let brokers = listed_brokers(&seen.config);
     if brokers.is_empty() || KEPT_CONFIG.iter().any(|key| wanted.config.contains_key(*key)) {
         return;
     }

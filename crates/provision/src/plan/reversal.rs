@@ -98,7 +98,7 @@ impl Change {
                 Reversal::by(Self::HandOver(HandOver { claimed, before, after }))
             }
             Self::DeleteTopic(DeleteTopic { topic, .. }) => Reversal {
-                by: made_again(topic, claim).map(Self::CreateTopic),
+                by: recreation(topic, claim).map(Self::CreateTopic),
                 lost: Some("The topic's records and committed offsets cannot be restored."),
             },
             Self::DeleteSubject(_) | Self::DeleteVersion(_) => Reversal::never(
@@ -109,7 +109,7 @@ impl Change {
 }
 
 /// Recreates a topic with its last applied settings, if they are known.
-fn made_again(name: &str, claim: Option<&Claim>) -> Option<CreateTopic> {
+fn recreation(name: &str, claim: Option<&Claim>) -> Option<CreateTopic> {
     let was = claim?.topic.as_ref()?;
     Some(CreateTopic {
         topic: name.parse().ok()?,

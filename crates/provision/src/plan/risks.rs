@@ -22,15 +22,15 @@ mod replicas;
 mod topics;
 
 pub(super) use replicas::UNTHROTTLED;
-pub(super) use settings::lossy_resets;
+pub(super) use settings::destructive_resets;
 pub(super) use topics::{TOPIC_DELETED, shorter_retention};
 
-use settings::Values;
+use settings::ConfigTransition;
 
 /// Something that can go wrong because of a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Risk {
-    pub(super) harm: Harm,
+    pub(super) kind: RiskKind,
     /// The sentences that the plan shows; empty if another risk of the step covers this one.
     pub(super) text: String,
 }
@@ -39,7 +39,7 @@ pub(super) struct Risk {
 ///
 /// Saved plans store causes and `apply` compares them as strings, so a released cause must never be reworded.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Harm {
+pub(super) enum RiskKind {
     /// Records or committed offsets can be deleted.
     DataLoss { cause: String, scope: Scope },
     /// The cluster can refuse a client that it serves now.
@@ -74,15 +74,15 @@ pub(super) fn assess(steps: &mut [Step], observed: &Observed, uses: &BTreeMap<St
 
 impl Risk {
     fn data_loss(cause: String, scope: Scope, text: impl Into<String>) -> Self {
-        Self { harm: Harm::DataLoss { cause, scope }, text: text.into() }
+        Self { kind: RiskKind::DataLoss { cause, scope }, text: text.into() }
     }
 
     fn lockout(cause: String, text: impl Into<String>) -> Self {
-        Self { harm: Harm::Lockout { cause }, text: text.into() }
+        Self { kind: RiskKind::Lockout { cause }, text: text.into() }
     }
 
     fn disruption(text: impl Into<String>) -> Self {
-        Self { harm: Harm::Disruption, text: text.into() }
+        Self { kind: RiskKind::Disruption, text: text.into() }
     }
 }
 
@@ -118,7 +118,7 @@ impl<'a> Assessor<'a> {
             ],
             Change::AlterConfig(change) => {
                 let topic = self.observed.topics.get(change.topic.as_str());
-                topic.map(|topic| Values { topic, changed: &change.config }.risks()).unwrap_or_default()
+                topic.map(|topic| ConfigTransition { topic, changed: &change.config }.risks()).unwrap_or_default()
             }
             Change::Replicas(ReplicaChange::Reassign(change)) => self.reassignment(change),
             Change::Replicas(ReplicaChange::Cancel(change)) => self.cancellation(change),
@@ -146,7 +146,7 @@ impl<'a> Assessor<'a> {
 
     fn user(&self, change: &SetUser) -> Option<Risk> {
         let name = &change.user;
-        self.observed.clients.users.told()?.get(name)?;
+        self.observed.clients.users.available()?.get(name)?;
         if change.destroys() {
             let text = format!("Clients can no longer authenticate as `{name}`.");
             return Some(Risk::lockout(format!("user `{name}` is deleted"), text));

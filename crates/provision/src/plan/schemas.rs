@@ -16,8 +16,8 @@ pub(super) fn compare(name: &Subject, desired: &Desired, registry: &ObservedRegi
     let latest = seen.and_then(|seen| seen.latest.as_ref());
     let declared = seen.and_then(|seen| seen.declared_version);
     let other = seen.and_then(|seen| seen.other_format.as_deref());
-    let is_held = wanted.compatibility.unwrap_or(registry.compatibility) != Level::None;
-    if let Some(other) = other.filter(|_| is_held && declared.is_none()) {
+    let is_checked = wanted.compatibility.unwrap_or(registry.compatibility) != Level::None;
+    if let Some(other) = other.filter(|_| is_checked && declared.is_none()) {
         findings.problems.push(other_format(name, other, wanted));
         return;
     }
@@ -26,13 +26,13 @@ pub(super) fn compare(name: &Subject, desired: &Desired, registry: &ObservedRegi
             findings.notices.push(Notice::NewerVersion { subject: name.clone(), declared, latest: latest.version });
         }
         (Some(declared), Some(latest)) if declared == latest.version => {
-            findings.notices.extend(not_kept(name, wanted, latest));
+            findings.notices.extend(dropped_by_registry(name, wanted, latest));
         }
         (Some(_), _) => {}
         (None, latest) => {
             let differences = differences(wanted, desired, registry, seen);
             findings.steps.push(Step { differences, ..register(name, wanted, latest, registry) });
-            findings.problems.extend(closed(name, wanted, seen));
+            findings.problems.extend(forbidden_by_mode(name, wanted, seen));
         }
     }
 }
@@ -70,7 +70,7 @@ fn reference(to: &DesiredReference, latest: &Earlier, registry: &ObservedRegistr
 }
 
 /// The problem that the mode of a subject will forbid registering its schema.
-fn closed(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubject>) -> Option<Problem> {
+fn forbidden_by_mode(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubject>) -> Option<Problem> {
     let mode = match desired.mode {
         Some(mode @ (Mode::ReadWrite | Mode::Import)) => mode.as_str(),
         // A declared READONLY mode is set after the schema is registered, so the current mode applies.
@@ -96,7 +96,7 @@ fn closed(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubjec
 }
 
 /// The notices for declared metadata or rules that the registered version lacks.
-fn not_kept(name: &Subject, desired: &DesiredSubject, latest: &Registered) -> Vec<Notice> {
+fn dropped_by_registry(name: &Subject, desired: &DesiredSubject, latest: &Registered) -> Vec<Notice> {
     let lacks = [
         ("metadata", desired.metadata.as_ref().is_some_and(|wanted| !wanted.is_empty()) && latest.metadata.is_none()),
         ("rules", desired.rules.as_ref().is_some_and(|wanted| !wanted.is_empty()) && latest.rules.is_none()),
@@ -166,9 +166,10 @@ pub(super) fn contract(
     let verdict = seen.and_then(|seen| seen.verdict.as_ref());
     let refusal = verdict.filter(|verdict| !verdict.is_compatible);
     // Omits the messages that only repeat the old schema or the settings, which the plan already shows.
-    let is_reason = |said: &&String| !["{oldSchema", "{validateFields"].iter().any(|start| said.starts_with(start));
+    let is_reason =
+        |message: &&String| !["{oldSchema", "{validateFields"].iter().any(|start| message.starts_with(start));
     let messages = refusal.into_iter().flat_map(|verdict| &verdict.messages).filter(is_reason);
-    let said = || messages.clone().map(|said| format!("the registry: {said}"));
+    let quoted = || messages.clone().map(|message| format!("the registry: {message}"));
     match (report.filter(|report| !report.is_compatible()), refusal) {
         (None, None) => {}
         (Some(report), _) => {
@@ -176,9 +177,9 @@ pub(super) fn contract(
             findings.problems.push(Problem {
                 about: format!("subject/{name}"),
                 what: format!("the schema of subject `{name}` is incompatible with {}", versions(report)),
-                why: format!("The subject's compatibility level is {}: {}.", report.level, promise(report)),
+                why: format!("The subject's compatibility level is {}: {}.", report.level, guarantee(report)),
                 help: "change the schema so that it is compatible, or declare a looser `compatibility` for it".into(),
-                details: details.chain(said()).collect(),
+                details: details.chain(quoted()).collect(),
             });
             if verdict.is_some_and(|verdict| verdict.is_compatible) {
                 findings.notices.push(Notice::RegistryDisagrees { subject: name.clone() });
@@ -192,21 +193,21 @@ pub(super) fn contract(
                 .into(),
             help: "change the schema so that the registry accepts it, or declare a looser `compatibility` for it"
                 .into(),
-            details: said().collect(),
+            details: quoted().collect(),
         }),
     }
 }
 
 fn failure(failure: &Failure) -> Vec<String> {
-    let who = match failure.direction {
+    let direction = match failure.direction {
         Direction::Backward => format!("new readers, data of version {}", failure.version),
         Direction::Forward => format!("readers of version {}, new data", failure.version),
     };
     if failure.differences.is_empty() {
-        return vec![format!("{who}: the formats differ")];
+        return vec![format!("{direction}: the formats differ")];
     }
     let line = |difference: &compatibility::Difference| {
-        format!("{who}: {} ({} at {})", difference.what, difference.rule.name, difference.path)
+        format!("{direction}: {} ({} at {})", difference.what, difference.rule.name, difference.path)
     };
     failure.differences.iter().map(line).collect()
 }
@@ -219,7 +220,7 @@ fn versions(report: &Report) -> String {
     if let [one] = texts.as_slice() { format!("version {one}") } else { format!("versions {}", texts.join(", ")) }
 }
 
-fn promise(report: &Report) -> &'static str {
+fn guarantee(report: &Report) -> &'static str {
     match report.level.directions() {
         [Direction::Backward] => "new readers must be able to read existing data",
         [Direction::Forward] => "existing readers must be able to read new data",

@@ -3,29 +3,29 @@
 //! A resource has one claim, that of the manifest that created it. Other manifests that declare it add their names to
 //! that claim, and one of them becomes the owner when the first releases it.
 
-use super::claims::View;
+use super::claims::Ownership;
 use super::findings::{Findings, Step};
 use super::handover::hand_over;
 use crate::claims::{Claim, Claimed};
 
-impl View<'_> {
+impl Ownership<'_> {
     /// The manifest that becomes the owner of a resource when this manifest removes it.
-    pub(super) fn heir(&self, claimed: &Claimed) -> Option<&String> {
-        self.ours(claimed)?.needed_by.first()
+    pub(super) fn successor(&self, claimed: &Claimed) -> Option<&String> {
+        self.own_record(claimed)?.needed_by.first()
     }
 
     /// Replaces the deletion of a resource by a handover if another manifest declares the resource.
-    pub(super) fn hand_on(&self, findings: &mut Findings) {
+    pub(super) fn transfer_shared(&self, findings: &mut Findings) {
         for step in findings.steps.iter_mut().filter(|step| step.change.destroys()) {
-            let claimed = step.change.subject_matter();
-            let Some(heir) = self.heir(&claimed).cloned() else { continue };
-            let reason = format!("manifest `{heir}` still needs it");
-            *step = Step { reason, ..hand_over(claimed, Some(self.claimant.manifest.clone()), Some(heir)) };
+            let claimed = step.change.resource();
+            let Some(successor) = self.successor(&claimed).cloned() else { continue };
+            let reason = format!("manifest `{successor}` still needs it");
+            *step = Step { reason, ..hand_over(claimed, Some(self.claimant.manifest.clone()), Some(successor)) };
         }
     }
 
     /// Adds this manifest to `needed_by`, unless it is the owner.
-    pub(super) fn needed_here(&self, claim: &Claim) -> Claim {
+    pub(super) fn with_needed_by(&self, claim: &Claim) -> Claim {
         let mut claim = claim.clone();
         if claim.manifest != self.claimant.manifest {
             claim.needed_by.insert(self.claimant.manifest.clone());

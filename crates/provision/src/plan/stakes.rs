@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::risks::{Harm, Risk, TOPIC_DELETED};
+use super::risks::{Risk, RiskKind, TOPIC_DELETED};
 use super::{Change, Plan, Step};
 
 /// The number of records that retention or compaction affects grows with ordinary traffic and with time. A step is
@@ -75,13 +75,13 @@ impl Stake {
     pub(super) fn of(step: &str, risks: Vec<Risk>) -> Option<Self> {
         let (mut data_loss, mut lockout, mut widest) = (BTreeSet::new(), BTreeSet::new(), Scope::Unmeasured);
         for risk in risks {
-            match risk.harm {
-                Harm::DataLoss { cause, scope } => {
+            match risk.kind {
+                RiskKind::DataLoss { cause, scope } => {
                     data_loss.insert(cause);
                     widest = widest.max(scope);
                 }
-                Harm::Lockout { cause } => drop(lockout.insert(cause)),
-                Harm::Disruption => {}
+                RiskKind::Lockout { cause } => drop(lockout.insert(cause)),
+                RiskKind::Disruption => {}
             }
         }
         let is_at_stake = !data_loss.is_empty() || !lockout.is_empty();

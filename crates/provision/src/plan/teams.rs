@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::change::{AlterConfig, Change, CopyRecords, CreateTopic};
-use super::claims::View;
+use super::claims::Ownership;
 use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::hand_over;
-use super::risks::lossy_resets;
+use super::risks::destructive_resets;
 use crate::claims::{Claimed, ExternalUse};
 
 /// The reason of a step that releases a resource that is now external. Unlike other changes of owner, it needs no
@@ -35,7 +35,7 @@ impl ExternalUses {
     }
 }
 
-impl View<'_> {
+impl Ownership<'_> {
     /// The records that differ from the manifest's external and unowned topics.
     pub(super) fn external_uses(&self) -> ExternalUses {
         let recorded = self.claims.external.iter().filter(|used| used.manifest == self.claimant.manifest);
@@ -84,7 +84,7 @@ impl View<'_> {
 
     /// All other manifests that declare a topic, apart from its owner.
     fn dependents<'v>(&'v self, topic: &'v str) -> impl Iterator<Item = &'v String> {
-        let sharing = self.ours(&Claimed::Topic(topic.to_owned())).into_iter().flat_map(|claim| &claim.needed_by);
+        let sharing = self.own_record(&Claimed::Topic(topic.to_owned())).into_iter().flat_map(|claim| &claim.needed_by);
         self.external_users(topic).chain(sharing)
     }
 
@@ -97,9 +97,9 @@ impl View<'_> {
     /// Releases the owned resources that are now declared as external.
     pub(super) fn release_external(&self, findings: &mut Findings) {
         let manifest = &self.claimant.manifest;
-        for (claimed, claim) in self.claimed {
+        for (claimed, claim) in self.records {
             if claim.manifest == *manifest && self.desired.is_external(claimed) && !self.lineage.is_foreign(claim) {
-                let step = hand_over(claimed.clone(), Some(manifest.clone()), self.heir(claimed).cloned());
+                let step = hand_over(claimed.clone(), Some(manifest.clone()), self.successor(claimed).cloned());
                 findings.steps.push(Step { reason: EXTERNAL.into(), ..step });
             }
         }
@@ -146,7 +146,7 @@ impl View<'_> {
     pub(super) fn name_dependents(&self, findings: &mut Findings) {
         let mut affected: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for step in &mut findings.steps {
-            let (claimed, replaced) = (step.change.subject_matter(), self.replaced_topic(&step.change));
+            let (claimed, replaced) = (step.change.resource(), self.replaced_topic(&step.change));
             let mut topics = match &claimed {
                 Claimed::Topic(name) if modifies(&step.change) => BTreeSet::from([name.as_str()]),
                 Claimed::Subject(name) if modifies(&step.change) || step.change.adds() => self.topics_of(name),
@@ -181,9 +181,9 @@ impl View<'_> {
     /// Adds a risk to each step that registers the first schema for a topic of another manifest.
     pub(super) fn warn_of_foreign_schemas(&self, findings: &mut Findings) {
         for step in findings.steps.iter_mut().filter(|step| step.change.adds()) {
-            let Claimed::Subject(subject) = step.change.subject_matter() else { continue };
+            let Claimed::Subject(subject) = step.change.resource() else { continue };
             for topic in self.topics_of(&subject).into_iter().filter(|topic| self.desired.topic(topic).is_some()) {
-                step.risks.extend(self.other(&Claimed::Topic(topic.to_owned())).map(|owner| {
+                step.risks.extend(self.other_owner(&Claimed::Topic(topic.to_owned())).map(|owner| {
                     format!(
                         "Manifest `{owner}` owns topic `{topic}` and has not registered this schema, so its consumers may \
                          be unable to read these records. Declare the topic with `external: true` to verify its format."
@@ -194,10 +194,10 @@ impl View<'_> {
     }
 
     /// Adds a risk to each step that changes a resource which a manifest of the same name may own.
-    pub(super) fn warn_of_namesake(&self, findings: &mut Findings) {
+    pub(super) fn warn_of_name_conflict(&self, findings: &mut Findings) {
         for step in findings.steps.iter_mut().filter(|step| modifies(&step.change) || step.change.destroys()) {
-            let claimed = step.change.subject_matter();
-            if self.ours(&claimed).is_some_and(|claim| self.lineage.is_doubtful(claim)) {
+            let claimed = step.change.resource();
+            if self.own_record(&claimed).is_some_and(|claim| self.lineage.is_ambiguous(claim)) {
                 step.risks.push(format!(
                     "Another manifest that is also named `{}` may own this: it was applied from elsewhere, with \
                      different topics. If so, rename this manifest, and declare the other team's topics with \
@@ -211,7 +211,7 @@ impl View<'_> {
     /// Adds a risk to each step that changes a resource without an owner.
     pub(super) fn warn_of_unowned(&self, findings: &mut Findings) {
         for step in findings.steps.iter_mut().filter(|step| modifies(&step.change) || step.change.destroys()) {
-            let claimed = step.change.subject_matter();
+            let claimed = step.change.resource();
             if self.is_unowned(&claimed) {
                 step.risks.push(format!(
                     "This manifest does not own {claimed}. If another team manages it, declare the topic with \
@@ -226,7 +226,7 @@ impl View<'_> {
     /// config.
     fn implicit_loss(&self, change: &Change) -> Option<Problem> {
         let Change::AlterConfig(AlterConfig { topic, config }) = change else { return None };
-        let details = lossy_resets(self.observed.topics.get(topic.as_str())?, config);
+        let details = destructive_resets(self.observed.topics.get(topic.as_str())?, config);
         (!details.is_empty()).then(|| Problem {
             about: format!("topic/{topic}"),
             what: format!(
@@ -242,7 +242,7 @@ impl View<'_> {
     }
 
     fn is_unowned(&self, claimed: &Claimed) -> bool {
-        self.manifest(claimed).is_none() && self.exists(claimed)
+        self.owner(claimed).is_none() && self.exists(claimed)
     }
 
     /// Whether a resource is an existing topic or subject.
@@ -260,5 +260,5 @@ impl View<'_> {
 
 /// Whether a change modifies a resource without creating or deleting it.
 fn modifies(change: &Change) -> bool {
-    !change.adds() && !change.destroys() && !change.is_note()
+    !change.adds() && !change.destroys() && !change.is_ownership_only()
 }

@@ -103,10 +103,11 @@ fn creates_a_topic_that_does_not_exist() {
 }
 
 #[test]
-fn has_nothing_to_do_for_a_topic_as_declared_even_if_kafka_spells_values_its_own_way() {
+fn normalized_config_values_are_not_a_change() {
     let config = [("cleanup.policy", "compact, delete"), ("preallocate", "TRUE"), ("min.cleanable.dirty.ratio", ".5")];
-    let answer = [("cleanup.policy", "compact,delete"), ("preallocate", "true"), ("min.cleanable.dirty.ratio", "0.5")];
-    let plan = plan(&desired(&[("orders", topic(1, 1, &config))]), &observed(&[("orders", existing(1, 1, &answer))]));
+    let reported =
+        [("cleanup.policy", "compact,delete"), ("preallocate", "true"), ("min.cleanable.dirty.ratio", "0.5")];
+    let plan = plan(&desired(&[("orders", topic(1, 1, &config))]), &observed(&[("orders", existing(1, 1, &reported))]));
     assert!(plan.is_empty());
     assert_eq!(plan.unchanged, 1);
 }
@@ -129,9 +130,9 @@ fn an_aggregate_keeps_the_partitions_of_its_topics() {
 }
 
 #[test]
-fn a_topic_by_which_counts_are_kept_goes_on_with_its_partitions() {
-    let kept = DesiredTopic { keeps_partitions: true, ..topic(6, 3, &[]) };
-    let plan = plan(&desired(&[("by-word", kept)]), &observed(&[("by-word", existing(4, 3, &[]))]));
+fn a_topic_with_keeps_partitions_is_not_resized() {
+    let fixed = DesiredTopic { keeps_partitions: true, ..topic(6, 3, &[]) };
+    let plan = plan(&desired(&[("by-word", fixed)]), &observed(&[("by-word", existing(4, 3, &[]))]));
     assert!(plan.is_empty());
 }
 
@@ -237,7 +238,7 @@ fn refuses_a_subject_of_another_format_and_subjects_without_a_registry() {
 }
 
 #[test]
-fn a_mode_that_lets_no_schema_in_is_known_before_anything_is_written() {
+fn a_mode_that_forbids_registration_blocks_the_plan() {
     for mode in ["READONLY", "IMPORT"] {
         let seen = ObservedSubject { effective_mode: Some(mode.into()), ..Default::default() };
         assert!(subject_plan(None, Some(seen.clone())).is_blocked(), "{mode}");
@@ -256,7 +257,7 @@ fn a_plan_survives_being_saved() {
 }
 
 #[test]
-fn refuses_a_saved_plan_of_another_format_or_with_a_name_that_cannot_be() {
+fn refuses_a_saved_plan_of_another_format_or_with_an_invalid_name() {
     let newer = Plan::from_json(r#"{"format_version": 2, "anything": true}"#).unwrap_err();
     assert_eq!(newer.to_string(), "the saved plan cannot be read: it has format 2 and this version reads format 1");
     let plan = plan(&desired(&[("orders", topic(1, 1, &[]))]), &observed(&[]));
@@ -273,7 +274,7 @@ fn the_json_form_is_stable() {
 }
 
 #[test]
-fn levels_are_ordered_by_what_they_let_in() {
+fn compatibility_levels_are_ordered_by_strictness() {
     assert!(allows_all_of(Level::None, Level::Full));
     assert!(allows_all_of(Level::Backward, Level::BackwardTransitive));
     assert!(allows_all_of(Level::Backward, Level::Full));
@@ -315,7 +316,7 @@ fn breaking_plan(level: Level, verdict: Option<Verdict>) -> Plan {
 }
 
 #[test]
-fn a_schema_that_breaks_its_contract_blocks_the_plan() {
+fn an_incompatible_schema_blocks_the_plan() {
     let plan = breaking_plan(Level::Backward, None);
     assert!(plan.is_blocked());
     assert!(plan.problems[0].what.contains("version 4"), "{:?}", plan.problems);
@@ -324,14 +325,14 @@ fn a_schema_that_breaks_its_contract_blocks_the_plan() {
 }
 
 #[test]
-fn a_registry_that_refuses_blocks_the_plan_in_its_own_words() {
+fn a_registry_rejection_blocks_the_plan_with_its_message() {
     let verdict = Verdict { is_compatible: false, messages: vec!["{errorType:'HOUSE_RULE'}".to_owned()] };
     let plan = breaking_plan(Level::Forward, Some(verdict));
     assert_eq!(plan.problems[0].details, ["the registry: {errorType:'HOUSE_RULE'}"]);
 }
 
 #[test]
-fn other_settings_change_before_the_schema_and_a_subject_closes_last() {
+fn settings_change_before_the_schema_and_readonly_mode_comes_last() {
     let name = subject("orders-value");
     let wanted = DesiredSubject {
         normalize: Some(true),
@@ -358,7 +359,7 @@ fn other_settings_change_before_the_schema_and_a_subject_closes_last() {
 }
 
 #[test]
-fn state_that_begins_with_nothing_behind_what_was_read_is_a_risk() {
+fn empty_state_for_already_consumed_input_is_a_risk() {
     let changelog: topology::name::TopicName = "shop-report-minutes-changelog".parse().unwrap();
     let reader = DesiredReader {
         service: "report".into(),
@@ -384,7 +385,7 @@ fn state_that_begins_with_nothing_behind_what_was_read_is_a_risk() {
 }
 
 #[test]
-fn progress_that_is_left_behind_is_told_unless_the_group_is_named() {
+fn abandoned_offsets_are_reported_unless_the_group_is_still_declared() {
     let reader = |service: &str| DesiredReader {
         service: service.into(),
         group: format!("shop-{service}"),
@@ -400,8 +401,8 @@ fn progress_that_is_left_behind_is_told_unless_the_group_is_named() {
         plan(&desired, &Observed { groups: groups.to_vec(), ..observed(&[]) }).notices
     };
     let billing = group("shop-billing", "orders");
-    let told = notices(&["sms"], std::slice::from_ref(&billing));
-    let [Notice::ProgressLeftBehind { service, left, .. }] = told.as_slice() else { panic!("{told:?}") };
+    let found = notices(&["sms"], std::slice::from_ref(&billing));
+    let [Notice::ProgressLeftBehind { service, left, .. }] = found.as_slice() else { panic!("{found:?}") };
     assert_eq!((service.as_str(), left.as_str()), ("sms", "shop-billing"));
     assert_eq!(notices(&["sms"], &[billing.clone(), group("shop-sms", "orders")]), []);
     assert_eq!(notices(&["sms", "billing"], &[billing]), []);

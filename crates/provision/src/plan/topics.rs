@@ -16,8 +16,8 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
             Some(seen) => {
                 let aggregate = desired.aggregates.get(name).map(String::as_str);
                 partitions::compare((name, aggregate), wanted, seen, findings);
-                let held = replicas::compare((name, wanted), observed, &mut placer, findings);
-                configs::compare(name, wanted, (seen, held), findings);
+                let min_isr_step = replicas::compare((name, wanted), observed, &mut placer, findings);
+                configs::compare(name, wanted, (seen, min_isr_step), findings);
             }
         });
     }
@@ -56,7 +56,7 @@ fn create(
         id: format!("topic/{name}/create"),
         reason: "the topic does not exist".into(),
         irreversible: false,
-        risks: begins_with_nothing(name, desired, observed).into_iter().collect(),
+        risks: empty_state_risk(name, desired, observed).into_iter().collect(),
         differences: Vec::new(),
         change: Change::CreateTopic(CreateTopic {
             topic: name.clone(),
@@ -69,7 +69,7 @@ fn create(
 
 /// The risk that a stage starts with empty state although its input was already consumed, because the stage is new or
 /// its changelog was deleted.
-fn begins_with_nothing(changelog: &TopicName, desired: &Desired, observed: &Observed) -> Option<String> {
+fn empty_state_risk(changelog: &TopicName, desired: &Desired, observed: &Observed) -> Option<String> {
     let reader = desired.readers.iter().find(|reader| reader.changelogs.contains(changelog))?;
     observed.groups.iter().find(|group| group.name == reader.group && !group.topics.is_empty())?;
     let service = &reader.service;
@@ -80,7 +80,7 @@ fn begins_with_nothing(changelog: &TopicName, desired: &Desired, observed: &Obse
     };
     let is_aggregate = desired.aggregates.values().any(|aggregate| aggregate == service);
     let command = if is_aggregate { "aggregates rebuild" } else { "processors reset" };
-    let renamed = left_behind(reader, desired, observed)
+    let renamed = removed_stage(reader, desired, observed)
         .map(|stage| format!(" If the stage was renamed from `{stage}`, add `was: {stage}`."));
     Some(format!(
         "This stage starts with empty state, without the records that processor `{service}` has already consumed. \
@@ -90,7 +90,7 @@ fn begins_with_nothing(changelog: &TopicName, desired: &Desired, observed: &Obse
 }
 
 /// A stage that a processor has not any more, and of which the cluster still has what it kept.
-fn left_behind<'o>(reader: &DesiredReader, desired: &Desired, observed: &'o Observed) -> Option<&'o str> {
+fn removed_stage<'o>(reader: &DesiredReader, desired: &Desired, observed: &'o Observed) -> Option<&'o str> {
     let mut undeclared = observed.topics.keys().filter(|name| desired.topic(name).is_none());
     undeclared.find_map(|name| name.strip_prefix(&reader.group)?.strip_prefix('-')?.strip_suffix("-changelog"))
 }

@@ -12,9 +12,9 @@ use super::change::{
     AlterConfig, Change, ConfigureSubject, DeleteSubject, DeleteVersion, HandOver, LimitChange, Override,
     RegisterSchema, SetCompatibility, SetMode,
 };
-use super::claims::{View, step};
+use super::claims::{Ownership, step};
 use super::findings::{Findings, Notice, Step};
-use super::handover::not_known;
+use super::handover::records_unavailable;
 use super::origin::Lineage;
 use super::quotas::limits_of;
 use super::{Plan, PlannedClaim, Reassign, ReplicaChange};
@@ -27,31 +27,31 @@ use crate::setting::same_value;
 mod replicas;
 
 /// The current state of a resource, relative to a change that is to be reverted.
-#[expect(clippy::large_enum_variant, reason = "there is one at a time")]
-enum Since {
+#[expect(clippy::large_enum_variant, reason = "only one value exists at a time")]
+enum RevertState {
     /// The resource is as the run left it. This change reverts it.
-    Same(Change),
+    Pending(Change),
     /// The resource is already as it was before the run.
-    Back,
+    Reverted,
     /// The resource cannot be reverted, for this reason.
-    Other(String),
+    Blocked(String),
 }
 
 /// Plans the steps that revert a run. Topics that the run created are deleted under the usual rules.
 pub fn undo(run: &Run, desired: &Desired, observed: &Observed, claims: &Claims) -> Plan {
     let mut findings = Findings::default();
     let mut planned = Vec::new();
-    match View::of(desired, observed, claims) {
+    match Ownership::of(desired, observed, claims) {
         Some(view) => {
             // Any run can be named, so accepting the loss of its topics does not prove that they belong to this
             // manifest.
             let claimant = Claimant { deletion: None, ..view.claimant.clone() };
-            let view = View { lineage: Lineage::of(desired, &claimant, view.claimed), ..view };
-            Undo { run, view, findings: &mut findings, planned: &mut planned, left: Vec::new() }.plan();
+            let view = Ownership { lineage: Lineage::of(desired, &claimant, view.records), ..view };
+            Undo { run, view, findings: &mut findings, planned: &mut planned, not_reverted: Vec::new() }.plan();
         }
-        None => findings.problems.push(not_known(&claims.log)),
+        None => findings.problems.push(records_unavailable(&claims.log)),
     }
-    if let Some(view) = View::of(desired, observed, claims) {
+    if let Some(view) = Ownership::of(desired, observed, claims) {
         view.warn_of_environments(&mut findings);
     }
     Plan { undoes: Some(run.id.clone()), ..findings.into_plan(desired, observed, claims, planned) }
@@ -59,69 +59,68 @@ pub fn undo(run: &Run, desired: &Desired, observed: &Observed, claims: &Claims) 
 
 struct Undo<'a> {
     run: &'a Run,
-    view: View<'a>,
+    view: Ownership<'a>,
     findings: &'a mut Findings,
     planned: &'a mut Vec<PlannedClaim>,
-    left: Vec<String>,
+    not_reverted: Vec<String>,
 }
 
 impl Undo<'_> {
     fn plan(mut self) {
-        let conflict =
-            self.run.steps.iter().find_map(|step| self.view.namesake_conflict(&step.change.subject_matter()));
+        let conflict = self.run.steps.iter().find_map(|step| self.view.name_conflict(&step.change.resource()));
         if let Some(conflict) = conflict {
             return self.findings.problems.push(conflict);
         }
         // The last change is reverted first.
-        let steps = replicas::with_settings_apart(&self.run.steps);
+        let steps = replicas::split_min_isr(&self.run.steps);
         for done in steps.iter().rev().filter(|step| step.may_have_changed()) {
             self.undo(done);
         }
         replicas::settle(&mut self.findings.steps, self.view.observed);
-        self.view.warn_of_namesake(self.findings);
+        self.view.warn_of_name_conflict(self.findings);
         self.view.keep_declared_subjects(self.findings);
-        if !self.left.is_empty() {
-            self.findings.notices.push(Notice::NotUndone { things: self.left });
+        if !self.not_reverted.is_empty() {
+            self.findings.notices.push(Notice::NotUndone { things: self.not_reverted });
         }
     }
 
     fn undo(&mut self, done: &RunStep) {
-        let claimed = done.change.subject_matter();
+        let claimed = done.change.resource();
         let owner = match &done.owner {
             Some(Owner::Manifest(claim)) => Some(claim),
             _ => None,
         };
         let reversal = done.change.reversal(owner);
         let Some(change) = reversal.by else {
-            self.left.extend(reversal.lost.map(|lost| format!("{claimed}: {lost}")));
+            self.not_reverted.extend(reversal.lost.map(|lost| format!("{claimed}: {lost}")));
             return;
         };
         if self.view.desired.is_external(&claimed) {
-            self.left.push(format!("{claimed}: it is declared as external"));
+            self.not_reverted.push(format!("{claimed}: it is declared as external"));
             return;
         }
         let is_handed_over = matches!(change, Change::HandOver(_));
-        if let Some(manifest) = self.view.other(&claimed).filter(|_| !is_handed_over) {
-            self.left.push(format!("{claimed}: manifest {manifest} owns it now"));
+        if let Some(manifest) = self.view.other_owner(&claimed).filter(|_| !is_handed_over) {
+            self.not_reverted.push(format!("{claimed}: manifest {manifest} owns it now"));
             return;
         }
-        if let Some(manifest) = self.view.heir(&claimed).filter(|_| change.destroys()) {
-            self.left.push(format!("{claimed}: manifest {manifest} needs it too"));
+        if let Some(manifest) = self.view.successor(&claimed).filter(|_| change.destroys()) {
+            self.not_reverted.push(format!("{claimed}: manifest {manifest} needs it too"));
             return;
         }
         let is_unowned = matches!(done.owner, Some(Owner::Nobody))
             && done.change.adds()
-            && !self.view.claimed.contains_key(&claimed);
+            && !self.view.records.contains_key(&claimed);
         match self.view.since(&done.change, change) {
-            Since::Back => {}
-            _ if is_unowned => self.left.push(format!("{claimed}: this manifest does not own it")),
-            Since::Other(why) => self.left.push(format!("{claimed}: {why}")),
-            Since::Same(change) => {
+            RevertState::Reverted => {}
+            _ if is_unowned => self.not_reverted.push(format!("{claimed}: this manifest does not own it")),
+            RevertState::Blocked(why) => self.not_reverted.push(format!("{claimed}: {why}")),
+            RevertState::Pending(change) => {
                 let id = format!("{}/undo", done.id);
                 let planned = self.planned.iter().rfind(|planned| planned.claimed == claimed);
-                let now = planned.map_or_else(|| self.view.claimed.get(&claimed), |planned| planned.after.as_ref());
+                let now = planned.map_or_else(|| self.view.records.get(&claimed), |planned| planned.after.as_ref());
                 let after = now.cloned();
-                self.planned.extend(self.view.claimed_again(&id, done, &change, after));
+                self.planned.extend(self.view.reverted_claim(&id, done, &change, after));
                 if let Change::DeleteTopic(change) = &change {
                     self.delete(&change.topic, &claimed, &id);
                     return;
@@ -138,7 +137,7 @@ impl Undo<'_> {
 
     /// Deletes a topic under the same rules as a topic that was removed from the manifest.
     fn delete(&mut self, topic: &str, claimed: &Claimed, id: &str) {
-        let Some(claim) = self.view.claimed.get(claimed) else { return };
+        let Some(claim) = self.view.records.get(claimed) else { return };
         let deletion = self.view.claimant.deletion.clone().unwrap_or_default();
         let before = self.findings.steps.len();
         self.view.delete_topics(&[(topic, claim)], &deletion, self.findings);
@@ -154,24 +153,24 @@ impl RunStep {
     fn may_have_changed(&self) -> bool {
         // Ownership changes are never marked as sent. They are always compared with the current records.
         !matches!(&self.fate, Fate::Answered { outcome: Outcome::NotAttempted { .. } })
-            && (self.fate != Fate::Planned || self.change.is_note())
+            && (self.fate != Fate::Planned || self.change.is_ownership_only())
     }
 }
 
-impl View<'_> {
+impl Ownership<'_> {
     /// What has become of what `done` has changed, and what of `change` is left to undo it.
-    fn since(&self, done: &Change, change: Change) -> Since {
+    fn since(&self, done: &Change, change: Change) -> RevertState {
         match change {
             Change::CreateTopic(ref wanted) => {
-                let is_there = self.observed.topics.contains_key(wanted.topic.as_str());
-                if is_there { Since::Other("it has been recreated".into()) } else { Since::Same(change) }
+                let exists = self.observed.topics.contains_key(wanted.topic.as_str());
+                if exists { RevertState::Blocked("it has been recreated".into()) } else { RevertState::Pending(change) }
             }
             Change::DeleteTopic(ref wanted) => {
                 let claimed = Claimed::Topic(wanted.topic.clone());
-                match (self.observed.topics.contains_key(&wanted.topic), self.manifest(&claimed)) {
-                    (false, _) => Since::Back,
-                    (true, None) => Since::Other("it has been deleted and recreated".into()),
-                    (true, Some(_)) => Since::Same(change),
+                match (self.observed.topics.contains_key(&wanted.topic), self.owner(&claimed)) {
+                    (false, _) => RevertState::Reverted,
+                    (true, None) => RevertState::Blocked("it has been deleted and recreated".into()),
+                    (true, Some(_)) => RevertState::Pending(change),
                 }
             }
             Change::AlterConfig(AlterConfig { topic, config }) => {
@@ -199,28 +198,28 @@ impl View<'_> {
             Change::DeleteVersion(DeleteVersion { subject, .. }) => self.registered(done, &subject, |version| {
                 Change::DeleteVersion(DeleteVersion { subject: subject.clone(), version })
             }),
-            Change::GrantRight(ref right) if self.has(right) => Since::Back,
-            Change::RevokeRight(ref right) if !self.has(right) => Since::Back,
+            Change::GrantRight(ref acl) if self.has(acl) => RevertState::Reverted,
+            Change::RevokeRight(ref acl) if !self.has(acl) => RevertState::Reverted,
             Change::ProtectTopic(ref wanted) => {
-                let claim = self.claimed.get(&Claimed::Topic(wanted.topic.to_string()));
+                let claim = self.records.get(&Claimed::Topic(wanted.topic.to_string()));
                 match claim {
-                    Some(claim) if claim.protected != wanted.protected => Since::Same(change),
-                    _ => Since::Back,
+                    Some(claim) if claim.protected != wanted.protected => RevertState::Pending(change),
+                    _ => RevertState::Reverted,
                 }
             }
             Change::HandOver(HandOver { ref claimed, ref before, ref after }) => {
-                let now = self.manifest(claimed).map(str::to_owned);
+                let now = self.owner(claimed).map(str::to_owned);
                 compared(&now, &before.clone(), &after.clone(), change)
             }
-            Change::SetUser(ref wanted) => match self.observed.clients.users.told() {
-                None => untold(),
+            Change::SetUser(ref wanted) => match self.observed.clients.users.available() {
+                None => unreadable(),
                 Some(users) => {
                     let now = users.get(&wanted.user).cloned().unwrap_or_default();
                     let (before, after) = (wanted.earlier.clone(), wanted.credentials.clone());
                     compared(&now, &before, &after, change)
                 }
             },
-            Change::SetQuota(ref wanted) if self.observed.clients.quotas.told().is_some() => {
+            Change::SetQuota(ref wanted) if self.observed.clients.quotas.available().is_some() => {
                 let now = limits_of(&wanted.clients, self.observed);
                 let side = |side: fn(&LimitChange) -> Option<Limit>| {
                     let limits = wanted.limits.iter();
@@ -229,7 +228,7 @@ impl View<'_> {
                 let now = wanted.limits.keys().map(|usage| (*usage, now.get(usage).copied())).collect();
                 compared(&now, &side(|limit| limit.before), &side(|limit| limit.after), change)
             }
-            Change::SetQuota(_) => untold(),
+            Change::SetQuota(_) => unreadable(),
             Change::Replicas(ReplicaChange::Reassign(back)) => replicas::since(back, self.observed),
             // A right that is as the run has left it; nothing is undone by the others.
             Change::Replicas(_)
@@ -237,7 +236,7 @@ impl View<'_> {
             | Change::RevokeRight(_)
             | Change::AddPartitions(_)
             | Change::CopyRecords(_)
-            | Change::RegisterSchema(_) => Since::Same(change),
+            | Change::RegisterSchema(_) => RevertState::Pending(change),
         }
     }
 
@@ -245,26 +244,26 @@ impl View<'_> {
         self.observed.registry.as_ref()?.subjects.get(name)
     }
 
-    fn has(&self, right: &ObservedRight) -> bool {
-        matches!(&self.observed.access, Some(ObservedAccess::Told(rights)) if rights.contains(right))
+    fn has(&self, acl: &ObservedRight) -> bool {
+        matches!(&self.observed.access, Some(ObservedAccess::Told(acls)) if acls.contains(acl))
     }
 
     /// Checks whether the latest version of a subject is the version that the run registered.
-    fn registered(&self, done: &Change, subject: &Subject, change: impl FnOnce(u32) -> Change) -> Since {
-        let Change::RegisterSchema(done) = done else { return Since::Back };
+    fn registered(&self, done: &Change, subject: &Subject, change: impl FnOnce(u32) -> Change) -> RevertState {
+        let Change::RegisterSchema(done) = done else { return RevertState::Reverted };
         let before = done.before.as_ref().map_or(0, |before| before.version);
         let latest = self.subject(subject).and_then(|seen| seen.latest.as_ref());
         match latest.filter(|latest| latest.version > before) {
-            None => Since::Back,
-            Some(latest) if is_same(&latest.schema, done) => Since::Same(change(latest.version)),
-            Some(latest) => Since::Other(format!("version {} was registered after it", latest.version)),
+            None => RevertState::Reverted,
+            Some(latest) if is_same(&latest.schema, done) => RevertState::Pending(change(latest.version)),
+            Some(latest) => RevertState::Blocked(format!("version {} was registered after it", latest.version)),
         }
     }
 
     /// The ownership change that accompanies `change`, which reverts the step `done`. `now` is the record before it.
-    fn claimed_again(&self, id: &str, done: &RunStep, change: &Change, now: Option<Claim>) -> Option<PlannedClaim> {
-        let claimed = done.change.subject_matter();
-        let before = self.claimed.get(&claimed).cloned();
+    fn reverted_claim(&self, id: &str, done: &RunStep, change: &Change, now: Option<Claim>) -> Option<PlannedClaim> {
+        let claimed = done.change.resource();
+        let before = self.records.get(&claimed).cloned();
         let after = match (change, done.owner.as_ref()?) {
             // Other settings of the topic may have changed since the run.
             (Change::AlterConfig(change), _) => now.map(|claim| with_settings(claim, &change.config)),
@@ -292,21 +291,21 @@ impl ObservedSubject {
     }
 }
 
-fn gone() -> Since {
-    Since::Other("it no longer exists".into())
+fn gone() -> RevertState {
+    RevertState::Blocked("it no longer exists".into())
 }
 
-fn untold() -> Since {
-    Since::Other("its current state cannot be read".into())
+fn unreadable() -> RevertState {
+    RevertState::Blocked("its current state cannot be read".into())
 }
 
-fn compared<T: PartialEq>(now: &T, before: &T, after: &T, change: Change) -> Since {
+fn compared<T: PartialEq>(now: &T, before: &T, after: &T, change: Change) -> RevertState {
     if now == after {
-        Since::Back
+        RevertState::Reverted
     } else if now == before {
-        Since::Same(change)
+        RevertState::Pending(change)
     } else {
-        Since::Other("it has been changed since".into())
+        RevertState::Blocked("it has been changed since".into())
     }
 }
 
@@ -315,7 +314,7 @@ fn settings(
     config: BTreeMap<String, Override>,
     now: impl Fn(&str) -> Option<String>,
     change: impl FnOnce(BTreeMap<String, Override>) -> Change,
-) -> Since {
+) -> RevertState {
     let is = |key: &str, wanted: Option<&String>| match (now(key), wanted) {
         (Some(now), Some(wanted)) => same_value(key, &now, wanted),
         (now, wanted) => now.is_none() && wanted.is_none(),
@@ -325,16 +324,16 @@ fn settings(
     let changed: Vec<&str> =
         open.iter().filter(|(key, value)| !is(key, value.before.as_ref())).map(|(key, _)| key.as_str()).collect();
     if !changed.is_empty() {
-        Since::Other(format!("{} has been changed since", changed.join(", ")))
+        RevertState::Blocked(format!("{} has been changed since", changed.join(", ")))
     } else if open.is_empty() {
-        Since::Back
+        RevertState::Reverted
     } else {
         // Uses the cluster's spelling of the current value.
-        let as_it_is = |(key, value): (String, Override)| {
+        let with_current_settings = |(key, value): (String, Override)| {
             let before = now(&key);
             (key, Override { before, ..value })
         };
-        Since::Same(change(open.into_iter().map(as_it_is).collect()))
+        RevertState::Pending(change(open.into_iter().map(with_current_settings).collect()))
     }
 }
 

@@ -44,12 +44,12 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, f
 
 fn step(change: &SetUser, wanted: &DesiredUser, log: &ClaimLog) -> Option<Step> {
     let name = &change.user;
-    let known = log.told().map(|claims| claims.get(&Claimed::User(name.clone())).and_then(Applied::revision_of));
+    let known = log.available().map(|claims| claims.get(&Claimed::User(name.clone())).and_then(Applied::revision_of));
     let is_renewed = wanted.revision.is_some() && known.is_some_and(|known| known != wanted.revision);
     let lost: Vec<&str> = change.lost().map(ScramMechanism::as_str).collect();
     let lost =
         (!lost.is_empty()).then(|| format!("Clients can no longer authenticate as `{name}` with {}.", lost.join(", ")));
-    let bare = |id: &str, reason: &str, change| Step {
+    let new_step = |id: &str, reason: &str, change| Step {
         id: format!("user/{name}/{id}"),
         reason: reason.to_owned(),
         irreversible: false,
@@ -58,13 +58,13 @@ fn step(change: &SetUser, wanted: &DesiredUser, log: &ClaimLog) -> Option<Step> 
         change: Change::SetUser(change),
     };
     if change.adds() {
-        return Some(bare("create", "the manifest declares it", change.clone()));
+        return Some(new_step("create", "the manifest declares it", change.clone()));
     }
     let has = |(mechanism, iterations): (&ScramMechanism, &u32)| change.earlier.get(mechanism) == Some(iterations);
     let is_set = change.credentials.iter().all(has);
     if is_set && !is_renewed {
         let change = SetUser { password: None, ..change.clone() };
-        return lost.is_some().then(|| bare("mechanisms", "a SCRAM mechanism was removed", change));
+        return lost.is_some().then(|| new_step("mechanisms", "a SCRAM mechanism was removed", change));
     }
     let reason = match (is_renewed, known.flatten(), wanted.revision) {
         (true, Some(known), Some(wanted)) => format!("its password revision is now {wanted}, and was {known}"),
@@ -73,7 +73,7 @@ fn step(change: &SetUser, wanted: &DesiredUser, log: &ClaimLog) -> Option<Step> 
         }
         _ => "its SCRAM mechanisms or iterations have changed, which requires setting the password".to_owned(),
     };
-    let mut step = bare("password", &reason, change.clone());
+    let mut step = new_step("password", &reason, change.clone());
     step.irreversible = true;
     let old = if is_renewed {
         "the old password".to_owned()
@@ -86,7 +86,7 @@ fn step(change: &SetUser, wanted: &DesiredUser, log: &ClaimLog) -> Option<Step> 
 
 /// The step that deletes a user, if the user exists.
 pub(super) fn removal(name: &str, observed: &Observed) -> Option<Step> {
-    let earlier = observed.clients.users.told()?.get(name)?.clone();
+    let earlier = observed.clients.users.available()?.get(name)?.clone();
     let change = SetUser { user: name.to_owned(), earlier, credentials: [].into(), password: None, revision: None };
     Some(Step {
         id: format!("user/{name}/delete"),

@@ -39,7 +39,7 @@ pub(super) fn report(desired: &Desired, observed: &Observed, claims: &Claims, fi
     if let Some(ObservedAccess::Withheld(why)) = &observed.access {
         notices.push(Notice::AccessNotCompared { why: why.clone() });
     }
-    let left = || claims.log.left(desired).map(|(claimed, _)| claimed);
+    let left = || claims.log.removed(desired).map(|(claimed, _)| claimed);
     if let Reply::Withheld(why) = &observed.clients.users
         && left().any(|claimed| matches!(claimed, Claimed::User(_)))
     {

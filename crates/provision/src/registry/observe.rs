@@ -20,43 +20,43 @@ mod declared;
 mod external;
 
 /// The number of concurrent read requests.
-const READERS: usize = 8;
+const CONCURRENCY: usize = 8;
 
 /// The number of subjects that are queued at a time, each with a copy of its schema.
-const BATCH: usize = 500;
+const BATCH_SUBJECTS: usize = 500;
 
 /// How often a registry that is still starting is polled.
-const PAUSE: Duration = Duration::from_millis(200);
+const READY_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The maximum number of direct and transitive references of one version.
-const REFERENCED: usize = 1000;
+const MAX_REFERENCES: usize = 1000;
 
 /// Subjects are requested one by one if the registry has more than this many subjects per declared subject.
-const BULK_SHARE: usize = 8;
+const MAX_BULK_RATIO: usize = 8;
 
 /// The global settings of a registry.
 #[derive(Clone, Copy, Debug)]
-struct Defaults {
+struct GlobalSettings {
     level: Level,
     policy: Policy,
 }
 
 /// The data that is read for all subjects at once.
 struct Overview {
-    defaults: Defaults,
+    defaults: GlobalSettings,
     existing: BTreeSet<String>,
     latest: BTreeMap<String, SchemaVersion>,
 }
 
 /// A subject to read.
-struct Task {
+struct SubjectQuery {
     subject: Subject,
     wanted: DesiredSubject,
     exists: bool,
     latest: Option<SchemaVersion>,
     /// The registered versions of the declared schema's references; `None` if one of them is not registered.
     references: Option<Vec<SchemaReference>>,
-    defaults: Defaults,
+    defaults: GlobalSettings,
 }
 
 impl Client {
@@ -107,7 +107,7 @@ impl Client {
         let (defaults, subjects) = match overview {
             Ok(overview) => (overview.defaults, self.each_subject(desired, overview, found).await?),
             Err(Refusal { reason: Reason::Authorization(why), .. }) => {
-                let unknown = Defaults { level: Level::Backward, policy: Policy::default() };
+                let unknown = GlobalSettings { level: Level::Backward, policy: Policy::default() };
                 found.extend(desired.keys().map(|subject| (subject.clone(), withheld(why.clone()))));
                 (unknown, found)
             }
@@ -130,10 +130,10 @@ impl Client {
         mut found: BTreeMap<Subject, ObservedSubject>,
     ) -> Result<BTreeMap<Subject, ObservedSubject>, Error> {
         let waves = waves(desired);
-        let batches: Vec<&[_]> = waves.iter().flat_map(|wave| wave.chunks(BATCH)).collect();
+        let batches: Vec<&[_]> = waves.iter().flat_map(|wave| wave.chunks(BATCH_SUBJECTS)).collect();
         for batch in batches {
-            let asked = batch.iter().map(|&(subject, wanted)| {
-                let task = Task {
+            let pending = batch.iter().map(|&(subject, wanted)| {
+                let query = SubjectQuery {
                     subject: subject.clone(),
                     wanted: wanted.clone(),
                     exists: existing.contains(subject.as_str()),
@@ -143,12 +143,12 @@ impl Client {
                 };
                 let hidden = wanted.references.iter().find_map(|to| found.get(&to.subject)?.withheld.clone());
                 move |client: &Self| {
-                    let observed = hidden.map_or_else(|| client.subject(&task), |why| Ok(withheld(why)));
-                    (task.subject, observed)
+                    let observed = hidden.map_or_else(|| client.subject(&query), |why| Ok(withheld(why)));
+                    (query.subject, observed)
                 }
             });
-            let answers = self.side_by_side(READERS, asked.collect::<Vec<_>>()).await;
-            for (subject, observed) in answers {
+            let responses = self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await;
+            for (subject, observed) in responses {
                 let observed = match observed {
                     Ok(observed) => observed,
                     Err(Refusal { reason: Reason::Authorization(why), .. }) => withheld(why),
@@ -165,14 +165,14 @@ impl Client {
     pub(crate) async fn present(&self, subjects: BTreeSet<Subject>) -> Result<ObservedRegistry, Error> {
         let defaults = self.blocking(Self::defaults).await;
         let defaults = defaults.map_err(|refusal| self.error("return its settings", refusal))?;
-        let asked = subjects.into_iter().map(|subject| {
+        let pending = subjects.into_iter().map(|subject| {
             move |client: &Self| {
                 let seen = client.present_subject(subject.as_str());
                 (subject, seen)
             }
         });
         let mut found = BTreeMap::new();
-        for (subject, seen) in self.side_by_side(READERS, asked).await {
+        for (subject, seen) in self.concurrently(CONCURRENCY, pending).await {
             let seen = seen.map_err(|refusal| self.error(&format!("describe subject `{subject}`"), refusal))?;
             found.insert(subject, seen);
         }
@@ -200,28 +200,30 @@ impl Client {
     }
 
     fn subject_names(&self) -> Result<BTreeSet<String>, Refusal> {
-        Ok(self.subjects(Listing::default())?.into_iter().map(|subject| self.named_here(subject)).collect())
+        Ok(self.subjects(Listing::default())?.into_iter().map(|subject| self.unqualified(subject)).collect())
     }
 
     /// Strips the context of the base URL from a subject. Under `/contexts/.staging`, registries still list qualified
     /// names such as `:.staging:orders-value`.
-    fn named_here(&self, subject: String) -> String {
+    fn unqualified(&self, subject: String) -> String {
         let context = self.url().rsplit_once("/contexts/").map(|(_, context)| context.trim_matches([':', '/']));
         let bare = context.and_then(|context| subject.strip_prefix(&format!(":{context}:")).map(str::to_owned));
         bare.unwrap_or(subject)
     }
 
     /// Reads the global settings. This is the first request, so it waits for a starting registry to load its log.
-    fn defaults(&self) -> Result<Defaults, Refusal> {
-        let deadline = Instant::now() + self.transport.patience;
+    fn defaults(&self) -> Result<GlobalSettings, Refusal> {
+        let deadline = Instant::now() + self.transport.timeout;
         loop {
             // If the base URL names a context, that context inherits the global settings unless it has its own.
             match self.get::<Config>("/config?defaultToGlobal=true") {
-                Err(Refusal { reason: Reason::NotReady(_), .. }) if Instant::now() < deadline => thread::sleep(PAUSE),
-                answer => {
-                    let config = answer?;
+                Err(Refusal { reason: Reason::NotReady(_), .. }) if Instant::now() < deadline => {
+                    thread::sleep(READY_POLL_INTERVAL)
+                }
+                response => {
+                    let config = response?;
                     let level = config.compatibility.unwrap_or(Level::Backward);
-                    return Ok(Defaults { level, policy: config.policy.unwrap_or_default() });
+                    return Ok(GlobalSettings { level, policy: config.policy.unwrap_or_default() });
                 }
             }
         }
@@ -230,14 +232,14 @@ impl Client {
     /// The latest version of each subject, if a bulk listing pays off and the registry supports it.
     fn bulk(&self, existing: usize, wanted: usize) -> BTreeMap<String, SchemaVersion> {
         const FEW: usize = 16;
-        if wanted < FEW || existing > wanted.saturating_mul(BULK_SHARE) {
+        if wanted < FEW || existing > wanted.saturating_mul(MAX_BULK_RATIO) {
             return BTreeMap::new();
         }
         // Missing subjects are requested one by one later, so an error can be ignored.
         let listed = self.schemas(Listing { latest_only: true, ..Listing::default() }).unwrap_or_default();
         let mut latest: BTreeMap<String, SchemaVersion> = BTreeMap::new();
         for version in listed.into_iter().filter(|version| version.version > 0 && !version.schema.is_empty()) {
-            let subject = self.named_here(version.subject.clone());
+            let subject = self.unqualified(version.subject.clone());
             match latest.get(&subject) {
                 Some(known) if known.version > version.version => {}
                 _ => drop(latest.insert(subject, version)),
@@ -246,8 +248,8 @@ impl Client {
         latest
     }
 
-    fn subject(&self, task: &Task) -> Result<ObservedSubject, Refusal> {
-        let (name, wanted) = (task.subject.as_str(), &task.wanted);
+    fn subject(&self, query: &SubjectQuery) -> Result<ObservedSubject, Refusal> {
+        let (name, wanted) = (query.subject.as_str(), &query.wanted);
         let config = self.config(Scope::Subject(name))?.unwrap_or_default();
         let mut observed = ObservedSubject {
             compatibility: config.compatibility,
@@ -260,8 +262,8 @@ impl Client {
         if wanted.mode.is_some() {
             observed.mode = self.mode(Scope::Subject(name))?;
         }
-        if task.exists || observed.alias.is_some() {
-            self.versions_of(task, &mut observed)?;
+        if query.exists || observed.alias.is_some() {
+            self.versions_of(query, &mut observed)?;
         }
         if observed.declared_version.is_none() {
             observed.effective_mode = self.effective_mode(name)?;
@@ -271,44 +273,45 @@ impl Client {
 
     /// Reads the latest version, the version of the declared schema, and the versions that a changed schema must be
     /// compatible with.
-    fn versions_of(&self, task: &Task, observed: &mut ObservedSubject) -> Result<(), Refusal> {
-        let (name, wanted) = (task.subject.as_str(), &task.wanted);
-        let latest = match &task.latest {
+    fn versions_of(&self, query: &SubjectQuery, observed: &mut ObservedSubject) -> Result<(), Refusal> {
+        let (name, wanted) = (query.subject.as_str(), &query.wanted);
+        let latest = match &query.latest {
             Some(latest) => Some(latest.clone()),
             None => self.latest(name)?,
         };
         let Some(latest) = latest else { return Ok(()) };
         let format = latest.format();
-        observed.declared_version = self.declared_version(task, &latest)?;
+        observed.declared_version = self.declared_version(query, &latest)?;
         if format != Some(wanted.format) {
             let foreign = || latest.schema_type.clone().unwrap_or_default();
             observed.other_format = Some(format.map_or_else(foreign, |format| format.to_string()));
         } else if observed.declared_version.is_none() {
-            self.what_it_must_fit(task, &latest, observed)?;
+            self.read_compatibility(query, &latest, observed)?;
         }
         observed.latest = Some(registered(latest));
         Ok(())
     }
 
     /// The version that matches the declared schema, by the registry's definition of equality.
-    fn declared_version(&self, task: &Task, latest: &SchemaVersion) -> Result<Option<u32>, Refusal> {
-        let wanted = &task.wanted;
-        let Some(references) = &task.references else { return Ok(None) };
-        let keeps = |declared: bool, stored: bool| !declared || stored;
-        let is_kept = keeps(wanted.metadata.is_some(), typed::<Metadata>(latest.metadata.as_ref()) == wanted.metadata)
-            && keeps(wanted.rules.is_some(), typed::<RuleSet>(latest.rule_set.as_ref()) == wanted.rules);
-        if is_kept && latest.schema == wanted.schema && latest.references == *references {
+    fn declared_version(&self, query: &SubjectQuery, latest: &SchemaVersion) -> Result<Option<u32>, Refusal> {
+        let wanted = &query.wanted;
+        let Some(references) = &query.references else { return Ok(None) };
+        let matches = |declared: bool, stored: bool| !declared || stored;
+        let has_same_contract =
+            matches(wanted.metadata.is_some(), typed::<Metadata>(latest.metadata.as_ref()) == wanted.metadata)
+                && matches(wanted.rules.is_some(), typed::<RuleSet>(latest.rule_set.as_ref()) == wanted.rules);
+        if has_same_contract && latest.schema == wanted.schema && latest.references == *references {
             return Ok(Some(latest.version));
         }
         let request = request(wanted, references.clone());
-        let found = self.look_up(task.subject.as_str(), &request, wanted.normalize.unwrap_or(false))?;
+        let found = self.look_up(query.subject.as_str(), &request, wanted.normalize.unwrap_or(false))?;
         if let Some(found) = found {
             return Ok(Some(found.version));
         }
         // A lookup by schema alone does not find a version with metadata, although a registration would return that
         // version.
         let has_more = latest.metadata.is_some() || latest.rule_set.is_some();
-        if is_kept && has_more && latest.references == *references {
+        if has_same_contract && has_more && latest.references == *references {
             let texts = self.referenced(&latest.references)?;
             let canonical = |text: &str| {
                 let source = Source { format: wanted.format, text: text.into(), references: texts.clone() };
@@ -321,14 +324,14 @@ impl Client {
     }
 
     /// Reads the versions that a changed schema is compared with, and runs the registry's own compatibility check.
-    fn what_it_must_fit(
+    fn read_compatibility(
         &self,
-        task: &Task,
+        query: &SubjectQuery,
         latest: &SchemaVersion,
         observed: &mut ObservedSubject,
     ) -> Result<(), Refusal> {
-        let (name, wanted) = (task.subject.as_str(), &task.wanted);
-        let level = wanted.compatibility.unwrap_or(task.defaults.level);
+        let (name, wanted) = (query.subject.as_str(), &query.wanted);
+        let level = wanted.compatibility.unwrap_or(query.defaults.level);
         let versions = if level.is_transitive() || wanted.group.is_some() {
             self.versions(name, false)?
         } else {
@@ -340,12 +343,12 @@ impl Client {
             let Some(found) = found else { continue };
             observed.earlier.extend(self.earlier(found)?);
         }
-        let policy = |policy: Option<Policy>| policy.unwrap_or(task.defaults.policy);
+        let policy = |policy: Option<Policy>| policy.unwrap_or(query.defaults.policy);
         // The registry's check is meaningful only if the subject already has the declared compatibility settings.
-        let is_same_question = observed.compatibility.unwrap_or(task.defaults.level) == level
+        let has_declared_settings = observed.compatibility.unwrap_or(query.defaults.level) == level
             && policy(observed.policy) == policy(wanted.policy)
             && observed.group == wanted.group;
-        if let (true, Some(references)) = (is_same_question && level != Level::None, &task.references) {
+        if let (true, Some(references)) = (has_declared_settings && level != Level::None, &query.references) {
             let request = request(wanted, references.clone());
             observed.verdict = self.verdict(name, level, &request, wanted.normalize.unwrap_or(false))?;
         }
@@ -360,16 +363,16 @@ impl Client {
         normalize: bool,
     ) -> Result<Option<Verdict>, Refusal> {
         let against = if level.is_transitive() { Against::Level } else { Against::Latest };
-        let answer = match self.test(name, against, request, normalize) {
+        let response = match self.test(name, against, request, normalize) {
             Ok(None) if against == Against::Level => self.test(name, Against::Latest, request, normalize),
-            answer => answer,
+            response => response,
         };
-        match answer {
+        match response {
             // The registry rejects the schema as invalid, which also counts as a verdict.
             Err(refusal) if refusal.status == 422 => {
                 Ok(Some(Verdict { is_compatible: false, messages: vec![refusal.message] }))
             }
-            answer => answer,
+            response => response,
         }
     }
 
@@ -391,12 +394,12 @@ impl Client {
     pub fn referenced(&self, references: &[SchemaReference]) -> Result<Vec<Referenced>, Refusal> {
         let mut found: Vec<Referenced> = Vec::new();
         let mut seen: BTreeSet<SchemaReference> = BTreeSet::new();
-        let mut work: Vec<Step> = references.iter().rev().cloned().map(Step::Read).collect();
+        let mut work: Vec<Visit> = references.iter().rev().cloned().map(Visit::Read).collect();
         while let Some(step) = work.pop() {
             match step {
-                Step::Add(text) => found.push(text),
-                Step::Read(reference) => {
-                    if seen.len() == REFERENCED || !seen.insert(reference.clone()) {
+                Visit::Add(text) => found.push(text),
+                Visit::Read(reference) => {
+                    if seen.len() == MAX_REFERENCES || !seen.insert(reference.clone()) {
                         continue;
                     }
                     let version = u32::try_from(reference.version).ok();
@@ -405,13 +408,13 @@ impl Client {
                         None => self.latest(&reference.subject)?,
                     };
                     let Some(version) = version else { continue };
-                    work.push(Step::Add(Referenced {
+                    work.push(Visit::Add(Referenced {
                         name: reference.name.into(),
                         subject: reference.subject.into(),
                         version: version.version,
                         text: version.schema.into(),
                     }));
-                    work.extend(version.references.into_iter().rev().map(Step::Read));
+                    work.extend(version.references.into_iter().rev().map(Visit::Read));
                 }
             }
         }
@@ -423,7 +426,7 @@ fn withheld(why: String) -> ObservedSubject {
     ObservedSubject { withheld: Some(why), ..ObservedSubject::default() }
 }
 
-enum Step {
+enum Visit {
     Read(SchemaReference),
     Add(Referenced),
 }
@@ -488,5 +491,5 @@ pub(crate) fn request(wanted: &DesiredSubject, references: Vec<SchemaReference>)
 }
 
 pub(crate) fn json(value: &impl serde::Serialize) -> serde_json::Value {
-    serde_json::to_value(value).expect("maps with text keys have a JSON form")
+    serde_json::to_value(value).expect("maps with string keys serialize")
 }

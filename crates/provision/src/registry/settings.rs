@@ -3,11 +3,11 @@
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::transport::Repeat;
+use super::transport::Retry;
 use super::{Client, Config, Refusal, Scope, absent, encode};
 
 #[derive(Deserialize)]
-struct ModeAnswer {
+struct ModeResponse {
     mode: String,
 }
 
@@ -21,18 +21,18 @@ impl Client {
     /// unchanged.
     pub fn set_config(&self, scope: Scope<'_>, settings: Map<String, Value>) -> Result<(), Refusal> {
         let body = Value::Object(settings);
-        self.transport.text("PUT", &scope.path("/config"), Some(&body), Repeat::Harmless).map(drop)
+        self.transport.text("PUT", &scope.path("/config"), Some(&body), Retry::Idempotent).map(drop)
     }
 
     /// Deletes all settings of a scope.
     pub fn delete_config(&self, scope: Scope<'_>) -> Result<(), Refusal> {
         // Deleting settings that do not exist counts as success.
-        absent(self.transport.text("DELETE", &scope.path("/config"), None, Repeat::Harmless)).map(drop)
+        absent(self.transport.text("DELETE", &scope.path("/config"), None, Retry::Idempotent)).map(drop)
     }
 
     /// The mode of a scope itself, as the registry writes it; `None` if it has none.
     pub fn mode(&self, scope: Scope<'_>) -> Result<Option<String>, Refusal> {
-        let mode: Option<ModeAnswer> = absent(self.get(&scope.path("/mode")))?;
+        let mode: Option<ModeResponse> = absent(self.get(&scope.path("/mode")))?;
         Ok(mode.map(|mode| mode.mode))
     }
 
@@ -45,7 +45,7 @@ impl Client {
                 let own = self.config(Scope::Subject(subject))?;
                 own.map_or_else(|| self.config(Scope::Global).map(Option::unwrap_or_default), Ok)
             }
-            answer => answer,
+            response => response,
         }
     }
 
@@ -53,21 +53,21 @@ impl Client {
     /// not report it.
     pub fn effective_mode(&self, subject: &str) -> Result<Option<String>, Refusal> {
         let path = Scope::Subject(subject).path("/mode") + "?defaultToGlobal=true";
-        match self.get::<ModeAnswer>(&path) {
+        match self.get::<ModeResponse>(&path) {
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Ok(None),
-            answer => answer.map(|answer| Some(answer.mode)),
+            response => response.map(|response| Some(response.mode)),
         }
     }
 
     /// Sets the mode of a scope, such as `READONLY`. `force` allows IMPORT mode for a subject that has versions.
     pub fn set_mode(&self, scope: Scope<'_>, mode: &str, force: bool) -> Result<(), Refusal> {
         let path = scope.path("/mode") + if force { "?force=true" } else { "" };
-        self.transport.text("PUT", &path, Some(&json!({ "mode": mode })), Repeat::Harmless).map(drop)
+        self.transport.text("PUT", &path, Some(&json!({ "mode": mode })), Retry::Idempotent).map(drop)
     }
 
     /// Deletes the mode of a scope.
     pub fn delete_mode(&self, scope: Scope<'_>) -> Result<(), Refusal> {
-        absent(self.transport.text("DELETE", &scope.path("/mode"), None, Repeat::Harmless)).map(drop)
+        absent(self.transport.text("DELETE", &scope.path("/mode"), None, Retry::Idempotent)).map(drop)
     }
 }
 

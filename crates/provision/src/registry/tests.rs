@@ -15,14 +15,14 @@ use super::{Against, Client, ImportPlan, Imported, Listing, NewSchema, SchemaVer
 use crate::connection::{RegistryEndpoint, Timeouts};
 
 /// A mock registry that sends these responses in order, and a channel with the requests that it received.
-fn registry(answers: &[(u16, &str)]) -> (Client, Receiver<String>) {
+fn registry(responses: &[(u16, &str)]) -> (Client, Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let mut answers: VecDeque<(u16, String)> =
-        answers.iter().map(|(status, text)| (*status, (*text).to_owned())).collect();
-    let (asked, requests) = channel();
+    let mut responses: VecDeque<(u16, String)> =
+        responses.iter().map(|(status, text)| (*status, (*text).to_owned())).collect();
+    let (pending, requests) = channel();
     thread::spawn(move || {
-        while let Some((status, text)) = answers.pop_front() {
+        while let Some((status, text)) = responses.pop_front() {
             let Ok((mut stream, _)) = listener.accept() else { return };
             let mut reader = BufReader::new(stream.try_clone().unwrap());
             let mut head = Vec::new();
@@ -42,7 +42,7 @@ fn registry(answers: &[(u16, &str)]) -> (Client, Receiver<String>) {
             let authorization = authorization.map(|line| format!(" [{}]", &line[15..])).unwrap_or_default();
             let request = head[0].trim_end_matches(" HTTP/1.1");
             drop(
-                asked.send(
+                pending.send(
                     format!("{request}{authorization} {}", String::from_utf8(body).unwrap()).trim_end().to_owned(),
                 ),
             );
@@ -57,24 +57,25 @@ fn registry(answers: &[(u16, &str)]) -> (Client, Receiver<String>) {
 }
 
 #[test]
-fn nothing_empty_is_sent_and_normalize_always_is() {
+fn empty_fields_are_omitted_and_normalize_is_always_sent() {
     let (client, requests) = registry(&[(200, r#"{"id":7}"#)]);
-    let answer = client.register("a b/c", &NewSchema::new(Format::Avro, "\"int\""), false).unwrap();
-    assert_eq!((answer.id, answer.version), (7, None));
+    let response = client.register("a b/c", &NewSchema::new(Format::Avro, "\"int\""), false).unwrap();
+    assert_eq!((response.id, response.version), (7, None));
     assert_eq!(requests.recv().unwrap(), r#"POST /subjects/a%20b%2Fc/versions?normalize=false {"schema":"\"int\""}"#);
 }
 
 #[test]
-fn answers_with_less_and_with_more_are_read() {
-    let answer = r#"{"subject":"s","version":2,"id":9,"schema":"x","references":null,"metadata":null,"ts":1,"new":{}}"#;
-    let (client, _requests) = registry(&[(200, answer)]);
+fn responses_with_missing_or_unknown_fields_are_parsed() {
+    let response =
+        r#"{"subject":"s","version":2,"id":9,"schema":"x","references":null,"metadata":null,"ts":1,"new":{}}"#;
+    let (client, _requests) = registry(&[(200, response)]);
     let latest = client.latest("s").unwrap().unwrap();
     assert_eq!((latest.id, latest.version, latest.format()), (9, 2, Some(Format::Avro)));
     assert!(latest.references.is_empty() && latest.metadata.is_none());
 }
 
 #[test]
-fn what_may_pass_is_asked_again() {
+fn transient_failures_are_retried() {
     let (client, requests) =
         registry(&[(503, "{}"), (500, r#"{"error_code":50001,"message":"store"}"#), (200, "[\"a\"]")]);
     assert_eq!(client.subjects(Listing::default()).unwrap(), ["a"]);
@@ -82,20 +83,20 @@ fn what_may_pass_is_asked_again() {
 }
 
 #[test]
-fn a_registry_that_allows_few_requests_a_second_is_asked_until_it_answers() {
-    let answers = [[(429, "{}"); 9].as_slice(), &[(200, "[\"a\"]")]].concat();
-    let (client, _requests) = registry(&answers);
+fn rate_limited_requests_are_retried_until_they_succeed() {
+    let responses = [[(429, "{}"); 9].as_slice(), &[(200, "[\"a\"]")]].concat();
+    let (client, _requests) = registry(&responses);
     assert_eq!(client.subjects(Listing::default()).unwrap(), ["a"]);
 }
 
 #[test]
-fn a_deletion_that_failed_halfway_is_not_repeated() {
+fn a_deletion_with_an_unknown_outcome_is_not_retried() {
     let (client, _requests) = registry(&[(500, "{}"), (200, "1")]);
     assert_eq!(client.delete_version("s", 1, false).unwrap_err().status, 500);
 }
 
 #[test]
-fn lists_come_in_pages_and_from_servers_that_know_none() {
+fn lists_are_read_with_and_without_pagination() {
     let page = |numbers: std::ops::Range<u32>| {
         serde_json::to_string(&numbers.map(|n| format!("s{n:05}")).collect::<Vec<_>>()).unwrap()
     };
@@ -107,7 +108,7 @@ fn lists_come_in_pages_and_from_servers_that_know_none() {
 }
 
 #[test]
-fn incompatible_is_409_whatever_the_finer_code() {
+fn each_error_code_of_an_incompatible_schema_is_recognized() {
     for body in [r#"{"error_code":409,"message":"m"}"#, r#"{"error_code":40901,"message":"m"}"#, ""] {
         let (client, _requests) = registry(&[(409, body)]);
         let refusal = client.register("s", &NewSchema::new(Format::Avro, "\"int\""), false).unwrap_err();
@@ -116,19 +117,22 @@ fn incompatible_is_409_whatever_the_finer_code() {
 }
 
 #[test]
-fn the_messages_of_a_verdict_are_kept_word_by_word() {
+fn compatibility_messages_are_returned_verbatim() {
     let (client, requests) = registry(&[(200, r#"{"is_compatible":false,"messages":["{errorType:'X', \"a\": 1}"]}"#)]);
     let schema = NewSchema::new(Format::Json, "{}");
     let verdict = client.test("s", Against::Latest, &schema, true).unwrap().unwrap();
     assert_eq!(verdict.messages, ["{errorType:'X', \"a\": 1}"]);
-    let asked = requests.recv().unwrap();
-    assert!(asked.starts_with("POST /compatibility/subjects/s/versions/latest?normalize=true&verbose=true"), "{asked}");
+    let pending = requests.recv().unwrap();
+    assert!(
+        pending.starts_with("POST /compatibility/subjects/s/versions/latest?normalize=true&verbose=true"),
+        "{pending}"
+    );
     let (client, _requests) = registry(&[(404, "<html>not here</html>")]);
     assert_eq!(client.test("s", Against::Level, &schema, true).unwrap(), None);
 }
 
 #[test]
-fn settings_that_are_not_known_here_are_kept_apart() {
+fn unknown_settings_are_preserved() {
     let (client, _requests) = registry(&[(200, r#"{"compatibilityLevel":"SOMETHING_NEW","defaultMetadata":"other"}"#)]);
     let config = client.config(Scope::Subject("s")).unwrap().unwrap();
     assert_eq!(config.compatibility, None);
@@ -136,7 +140,7 @@ fn settings_that_are_not_known_here_are_kept_apart() {
 }
 
 #[test]
-fn what_is_no_registry_is_called_what_it_is() {
+fn responses_of_other_servers_are_described() {
     let reason = |status: u16, text: &str| {
         let (client, _requests) = registry(&[(status, text)]);
         client.latest("s").unwrap_err().reason.to_string()
@@ -148,7 +152,7 @@ fn what_is_no_registry_is_called_what_it_is() {
 }
 
 #[test]
-fn a_token_goes_before_a_password() {
+fn a_token_takes_precedence_over_a_password() {
     let (client, requests) = registry(&[(200, "[]")]);
     let endpoint = RegistryEndpoint::new(client.url(), Some(("u".into(), "p".into()))).with_token("secret");
     let client = Client::new(&endpoint, Timeouts::default(), None).unwrap();
@@ -178,7 +182,7 @@ fn a_failed_import_says_which_subjects_stay_in_mode_import() {
 }
 
 #[test]
-fn modes_are_written_in_the_words_of_whoever_had_them_and_last() {
+fn modes_are_restored_verbatim_and_written_last() {
     let (client, requests) = registry(&[
         (200, r#"{"mode":"READONLY_OVERRIDE"}"#),
         (200, "{}"),
@@ -194,9 +198,9 @@ fn modes_are_written_in_the_words_of_whoever_had_them_and_last() {
     ];
     let plan = ImportPlan { settings: settings.into(), ..one_version() };
     assert_eq!(client.import(&plan, &|_| ControlFlow::Continue(())).unwrap(), Imported::Whole);
-    let asked: Vec<String> = requests.iter().take(6).collect();
+    let pending: Vec<String> = requests.iter().take(6).collect();
     assert_eq!(
-        asked,
+        pending,
         [
             "GET /mode/a",
             r#"PUT /mode/a?force=true {"mode":"IMPORT"}"#,
@@ -227,5 +231,5 @@ fn an_archive_has_the_aliases_of_its_subjects() {
     assert!(requests.iter().nth(2).unwrap().contains("aliases=true"));
     assert_eq!(archive.subjects.keys().collect::<Vec<_>>(), ["a", "old"]);
     assert!(archive.subjects["old"].versions.is_empty());
-    assert!(archive.subjects["a"].versions[&1].aliases.is_empty(), "they are no part of a version");
+    assert!(archive.subjects["a"].versions[&1].aliases.is_empty(), "aliases are not part of a version");
 }

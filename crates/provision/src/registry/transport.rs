@@ -18,19 +18,19 @@ use crate::connection::{RegistryEndpoint, Timeouts};
 use crate::error::{Error, Reason};
 
 /// The maximum size of a response, which must fit a page of a thousand large schemas.
-const ANSWER_LIMIT_BYTES: u64 = 256 * 1024 * 1024;
+const MAX_RESPONSE_BYTES: u64 = 256 * 1024 * 1024;
 
 /// The maximum number of attempts for a request that fails transiently.
-const ATTEMPTS: u32 = 4;
+const MAX_ATTEMPTS: u32 = 4;
 
 /// The delay before the first retry. It doubles with each further retry.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The delay after HTTP 429 without a `Retry-After` header.
-const UNSAID_PAUSE: Duration = Duration::from_secs(1);
+const DEFAULT_RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// The size of the connection pool, which equals the maximum number of concurrent requests.
-const CONNECTIONS: usize = 64;
+const MAX_IDLE_CONNECTIONS: usize = 64;
 
 /// The connections to a registry.
 #[derive(Clone)]
@@ -38,7 +38,7 @@ pub(super) struct Transport {
     http: Arc<HttpClient>,
     pub(super) url: Arc<str>,
     authorization: Option<Arc<str>>,
-    pub(super) patience: Duration,
+    pub(super) timeout: Duration,
 }
 
 impl std::fmt::Debug for Transport {
@@ -49,15 +49,15 @@ impl std::fmt::Debug for Transport {
 
 /// Whether a request may be retried when its outcome is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Repeat {
+pub(super) enum Retry {
     /// Sending the request twice has the same effect as sending it once.
-    Harmless,
+    Idempotent,
     /// A repeated request would get a different response.
     Never,
 }
 
 #[derive(Deserialize)]
-struct Failure {
+struct ErrorBody {
     #[serde(default)]
     error_code: u32,
     #[serde(default)]
@@ -81,8 +81,8 @@ impl Transport {
                 // startup.
                 .timeout_recv_response(Some(call))
                 .timeout_global(Some(call))
-                .max_idle_connections(CONNECTIONS)
-                .max_idle_connections_per_host(CONNECTIONS)
+                .max_idle_connections(MAX_IDLE_CONNECTIONS)
+                .max_idle_connections_per_host(MAX_IDLE_CONNECTIONS)
                 .user_agent("topology-provision")
         };
         let http = Arc::new(HttpClient::new(&endpoint.url, credentials, config));
@@ -92,7 +92,7 @@ impl Transport {
             (None, Some((username, password))) => Some(basic(username, password).into()),
             (None, None) => None,
         };
-        Ok(Self { http, url: endpoint.url.as_str().into(), authorization, patience: call })
+        Ok(Self { http, url: endpoint.url.as_str().into(), authorization, timeout: call })
     }
 
     pub(super) fn send<T: DeserializeOwned>(
@@ -100,14 +100,14 @@ impl Transport {
         method: &str,
         path: &str,
         body: Option<&Value>,
-        repeat: Repeat,
+        retry: Retry,
     ) -> Result<T, Refusal> {
-        let text = self.text(method, path, body, repeat)?;
+        let text = self.text(method, path, body, retry)?;
         serde_json::from_str(&text).map_err(|error| Refusal {
             status: 200,
             code: 0,
             message: String::new(),
-            reason: if is_page(&text) {
+            reason: if is_html(&text) {
                 Reason::OtherProtocol("the Schema Registry API: it returned a web page")
             } else {
                 Reason::Other(format!("the response is not a Schema Registry response ({error})"))
@@ -117,26 +117,20 @@ impl Transport {
 
     /// Returns the response body. Transient failures are retried with exponential backoff. Retries that the registry
     /// requests with a delay continue until the timeout.
-    pub(super) fn text(
-        &self,
-        method: &str,
-        path: &str,
-        body: Option<&Value>,
-        repeat: Repeat,
-    ) -> Result<String, Refusal> {
-        let deadline = Instant::now() + self.patience;
+    pub(super) fn text(&self, method: &str, path: &str, body: Option<&Value>, retry: Retry) -> Result<String, Refusal> {
+        let deadline = Instant::now() + self.timeout;
         let body = body.map(Value::to_string);
         let mut attempt = 1;
         loop {
-            let (answer, named) = self.once(method, path, body.as_deref());
-            let Err(refusal) = &answer else { return answer };
-            let is_last = attempt == ATTEMPTS && named.is_none();
-            let pause = named.unwrap_or(PAUSE * 2_u32.pow(attempt - 1));
-            if is_last || !may_pass(refusal, repeat) || Instant::now() + pause > deadline {
-                return answer;
+            let (response, requested_delay) = self.once(method, path, body.as_deref());
+            let Err(refusal) = &response else { return response };
+            let is_last = attempt == MAX_ATTEMPTS && requested_delay.is_none();
+            let delay = requested_delay.unwrap_or(RETRY_BACKOFF * 2_u32.pow(attempt - 1));
+            if is_last || !is_retriable(refusal, retry) || Instant::now() + delay > deadline {
+                return response;
             }
-            thread::sleep(pause);
-            attempt += u32::from(named.is_none());
+            thread::sleep(delay);
+            attempt += u32::from(requested_delay.is_none());
         }
     }
 
@@ -163,12 +157,12 @@ impl Transport {
             Err(error) => return (Err(unsendable(&error.to_string())), None),
         };
         match agent.run(request) {
-            Ok(answer) => {
-                let pause = named_pause(&answer);
-                (read(answer, &self.http), pause)
+            Ok(response) => {
+                let delay = retry_after(&response);
+                (read(response, &self.http), delay)
             }
             Err(error) => {
-                let (mut refusal, route) = (unanswered(&error), self.http.route());
+                let (mut refusal, route) = (transport_error(&error), self.http.route());
                 let (plain, explained) = (refusal.reason.to_string(), route.explain(&refusal.reason));
                 if explained != plain {
                     let (cause, is_direct) = (Box::new(refusal.reason), route.is_direct());
@@ -181,20 +175,20 @@ impl Transport {
 }
 
 /// The retry delay that a rate-limiting or unavailable registry requests.
-fn named_pause(answer: &Response<ureq::Body>) -> Option<Duration> {
-    let said = answer.headers().get("retry-after").and_then(|value| value.to_str().ok()?.trim().parse().ok());
-    let is_busy = matches!(answer.status().as_u16(), 429 | 503);
-    let unsaid = (answer.status().as_u16() == 429).then_some(UNSAID_PAUSE);
-    said.map(Duration::from_secs).filter(|_| is_busy).or(unsaid)
+fn retry_after(response: &Response<ureq::Body>) -> Option<Duration> {
+    let seconds = response.headers().get("retry-after").and_then(|value| value.to_str().ok()?.trim().parse().ok());
+    let is_busy = matches!(response.status().as_u16(), 429 | 503);
+    let default = (response.status().as_u16() == 429).then_some(DEFAULT_RETRY_AFTER);
+    seconds.map(Duration::from_secs).filter(|_| is_busy).or(default)
 }
 
-fn may_pass(refusal: &Refusal, repeat: Repeat) -> bool {
+fn is_retriable(refusal: &Refusal, retry: Retry) -> bool {
     let reason = if let Reason::Proxy { cause, .. } = &refusal.reason { &**cause } else { &refusal.reason };
     match (refusal.status, reason) {
         // The whole timeout has already been used.
         (0, Reason::Timeout) => false,
         // The outcome is unknown.
-        (0, Reason::Closed) | (500 | 502 | 504, _) => repeat == Repeat::Harmless,
+        (0, Reason::Closed) | (500 | 502 | 504, _) => retry == Retry::Idempotent,
         // Nothing was sent.
         (0, reason) => *reason == Reason::Refused,
         (429 | 503, _) => true,
@@ -202,48 +196,49 @@ fn may_pass(refusal: &Refusal, repeat: Repeat) -> bool {
     }
 }
 
-fn read(mut answer: Response<ureq::Body>, http: &HttpClient) -> Result<String, Refusal> {
-    let status = answer.status();
+fn read(mut response: Response<ureq::Body>, http: &HttpClient) -> Result<String, Refusal> {
+    let status = response.status();
     if status.is_redirection() {
-        let place = answer.headers().get("location").and_then(|place| place.to_str().ok()).unwrap_or("nowhere");
-        let reason = Reason::Elsewhere(http.redact(Url::from(place).address()));
+        let location =
+            response.headers().get("location").and_then(|location| location.to_str().ok()).unwrap_or("nowhere");
+        let reason = Reason::Elsewhere(http.redact(Url::from(location).address()));
         return Err(Refusal { status: status.as_u16(), code: 0, message: String::new(), reason });
     }
-    let text = answer
+    let text = response
         .body_mut()
         .with_config()
-        .limit(ANSWER_LIMIT_BYTES)
+        .limit(MAX_RESPONSE_BYTES)
         .read_to_string()
-        .map_err(|error| unanswered(&error))?;
+        .map_err(|error| transport_error(&error))?;
     if status.is_success() { Ok(text) } else { Err(refusal(status.as_u16(), &http.redact(&text))) }
 }
 
 fn refusal(status: u16, text: &str) -> Refusal {
-    let failure = serde_json::from_str(text).unwrap_or(Failure { error_code: 0, message: String::new() });
-    let said = if failure.message.is_empty() { start(text) } else { failure.message.clone() };
-    let said = if said.is_empty() { format!("HTTP {status}") } else { format!("{said} (HTTP {status})") };
+    let failure = serde_json::from_str(text).unwrap_or(ErrorBody { error_code: 0, message: String::new() });
+    let detail = if failure.message.is_empty() { excerpt(text) } else { failure.message.clone() };
+    let detail = if detail.is_empty() { format!("HTTP {status}") } else { format!("{detail} (HTTP {status})") };
     let reason = match status {
-        401 => Reason::Authentication(said),
-        403 => Reason::Authorization(said),
-        503 => Reason::NotReady(said),
-        _ => Reason::Other(said),
+        401 => Reason::Authentication(detail),
+        403 => Reason::Authorization(detail),
+        503 => Reason::NotReady(detail),
+        _ => Reason::Other(detail),
     };
     Refusal { status, code: failure.error_code, message: failure.message, reason }
 }
 
 /// Whether a response is an HTML page, as a proxy or a login portal sends it.
-fn is_page(text: &str) -> bool {
+fn is_html(text: &str) -> bool {
     text.trim_start().starts_with('<')
 }
 
 /// An excerpt of a response that is not a registry's, for an error message.
-fn start(text: &str) -> String {
-    const LONGEST: usize = 120;
-    if is_page(text) {
+fn excerpt(text: &str) -> String {
+    const MAX_CHARACTERS: usize = 120;
+    if is_html(text) {
         return "a web page".to_owned();
     }
     let line = text.trim().lines().next().unwrap_or_default();
-    line.chars().filter(|letter| !letter.is_control()).take(LONGEST).collect()
+    line.chars().filter(|letter| !letter.is_control()).take(MAX_CHARACTERS).collect()
 }
 
 fn unsendable(text: &str) -> Refusal {
@@ -255,7 +250,7 @@ fn unsendable(text: &str) -> Refusal {
     }
 }
 
-fn unanswered(error: &ureq::Error) -> Refusal {
+fn transport_error(error: &ureq::Error) -> Refusal {
     use std::io::ErrorKind;
     let reason = match error {
         ureq::Error::Timeout(_) => Reason::Timeout,
@@ -284,11 +279,11 @@ fn basic(username: &str, password: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Reason, unanswered};
+    use super::{Reason, transport_error};
 
     #[test]
     fn a_failed_lookup_is_an_unknown_host() {
         let error = std::io::Error::other("failed to lookup address information: Name or service not known");
-        assert_eq!(unanswered(&ureq::Error::Io(error)).reason, Reason::UnknownHost);
+        assert_eq!(transport_error(&ureq::Error::Io(error)).reason, Reason::UnknownHost);
     }
 }

@@ -15,9 +15,9 @@ pub(super) fn user(text: &mut String, step: &Step, change: &SetUser, paint: Pain
         return;
     }
     let mechanisms = if change.adds() || change.earlier == change.credentials {
-        ways(&change.credentials)
+        mechanisms_text(&change.credentials)
     } else {
-        arrow(&ways(&change.earlier), &ways(&change.credentials))
+        arrow(&mechanisms_text(&change.earlier), &mechanisms_text(&change.credentials))
     };
     let password = change.password.as_ref().map(|source| ("password", format!("from {source}")));
     attributes(text, password.into_iter().chain([("mechanism", mechanisms)]));
@@ -45,9 +45,9 @@ fn sign(adds: bool, destroys: bool, paint: Paint) -> String {
     }
 }
 
-fn ways(credentials: &Credentials) -> String {
-    let way = |(mechanism, iterations): (&topology::ir::ScramMechanism, &u32)| {
+fn mechanisms_text(credentials: &Credentials) -> String {
+    let describe = |(mechanism, iterations): (&topology::ir::ScramMechanism, &u32)| {
         format!("{} ({iterations} iterations)", mechanism.as_str())
     };
-    credentials.iter().map(way).collect::<Vec<_>>().join(", ")
+    credentials.iter().map(describe).collect::<Vec<_>>().join(", ")
 }

@@ -35,8 +35,8 @@ fn moved(partition: &ReassignedPartition) -> (i32, String) {
 }
 
 /// Writes a line for each of the first partitions, and counts the rest.
-fn each<T>(text: &mut String, partitions: &[T], told: impl Fn(&T) -> (i32, String)) {
-    for (partition, what) in partitions.iter().take(NAMES_SHOWN).map(told) {
+fn each<T>(text: &mut String, partitions: &[T], describe: impl Fn(&T) -> (i32, String)) {
+    for (partition, what) in partitions.iter().take(NAMES_SHOWN).map(describe) {
         line(text, 4, format!("partition {partition}  {what}"));
     }
     let more = partitions.len().saturating_sub(NAMES_SHOWN);
@@ -58,7 +58,7 @@ fn reassigned(change: &Reassign) -> Vec<(&'static str, String)> {
     }
     if let Some(rate) = change.throttle {
         let seconds = load.busiest().div_ceil(rate.max(1));
-        shown.push(("throttle", format!("{}/s per broker, so at least {}", size(rate), span(seconds))));
+        shown.push(("throttle", format!("{}/s per broker, so at least {}", size(rate), duration_text(seconds))));
     }
     if change.min_in_sync.is_some() {
         shown.push(("min.insync.replicas", format!("{} until the reassignment completes", change.before)));
@@ -110,7 +110,7 @@ pub fn size(bytes: u64) -> String {
     }
 }
 
-fn span(seconds: u64) -> String {
+fn duration_text(seconds: u64) -> String {
     match seconds {
         0..120 => format!("{seconds} s"),
         120..7200 => format!("{} min", seconds.div_ceil(60)),

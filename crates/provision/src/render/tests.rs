@@ -85,7 +85,7 @@ fn observed() -> Observed {
 }
 
 #[test]
-fn a_plan_reads_like_terraforms() {
+fn a_plan_is_formatted_like_terraform() {
     insta::assert_snapshot!(plan(&desired(), &observed()).to_text(false));
 }
 
@@ -126,7 +126,7 @@ fn foreign_topics_are_counted_and_only_json_lists_them() {
 }
 
 #[test]
-fn long_lists_of_names_are_cut() {
+fn long_lists_of_names_are_truncated() {
     let names: Vec<String> = (0..21).map(|index| format!("x{index:02}")).collect();
     assert!(super::in_line(&names).ends_with("x08, x09 and 11 more"));
 }

@@ -15,11 +15,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::stored::Book;
+use super::stored::RunLog;
 use super::{Invocation, RunId, process};
 
 /// The tolerated clock skew between machines, before a lease is judged expired by its timestamp.
-const SKEW: Duration = Duration::from_mins(5);
+const MAX_CLOCK_SKEW: Duration = Duration::from_mins(5);
 
 /// A request to change a cluster. It grants the lease once no earlier request is alive.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +28,7 @@ pub(crate) struct Lease {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     ticket: Option<i64>,
     #[serde(flatten)]
-    pub(crate) errand: Invocation,
+    pub(crate) invocation: Invocation,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     process: Option<String>,
     /// How long the lease lasts without renewal, in milliseconds.
@@ -37,25 +37,25 @@ pub(crate) struct Lease {
 
 /// The offset of a record, and its timestamp in epoch milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct RecordPosition {
     pub(crate) offset: i64,
     pub(crate) time: i64,
 }
 
 /// A run that requested the lease earlier.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Rival {
+pub(crate) struct Contender {
     pub(crate) run: RunId,
-    pub(crate) errand: Invocation,
+    pub(crate) invocation: Invocation,
     pub(crate) lasts: Duration,
     /// The offset of its last renewal.
     pub(crate) offset: i64,
 }
 
 impl Lease {
-    pub(crate) fn new(errand: Invocation, lasts: Duration) -> Self {
+    pub(crate) fn new(invocation: Invocation, lasts: Duration) -> Self {
         let lasts = u64::try_from(lasts.as_millis()).unwrap_or(u64::MAX);
-        Self { ticket: None, errand, process: process::own(), lasts }
+        Self { ticket: None, invocation, process: process::own(), lasts }
     }
 
     /// A renewal of this lease, whose original request is at offset `ticket`.
@@ -68,33 +68,36 @@ impl Lease {
     }
 
     /// Whether the lease is still valid at `now`, assuming synchronized clocks.
-    pub(super) fn is_alive(&self, place: Place, now: i64) -> bool {
-        !self.is_over(place, now, Duration::ZERO)
+    pub(super) fn is_alive(&self, position: RecordPosition, now: i64) -> bool {
+        !self.is_expired(position, now, Duration::ZERO)
     }
 
-    fn is_over(&self, place: Place, now: i64, tolerance: Duration) -> bool {
-        let silence = Duration::from_millis(u64::try_from(now - place.time).unwrap_or_default());
-        silence > self.lasts() + tolerance || self.process.as_deref().is_some_and(process::is_gone)
+    fn is_expired(&self, position: RecordPosition, now: i64, tolerance: Duration) -> bool {
+        let age = Duration::from_millis(u64::try_from(now - position.time).unwrap_or_default());
+        age > self.lasts() + tolerance || self.process.as_deref().is_some_and(process::has_exited)
     }
 }
 
 /// The earlier runs that may be alive; `None` if the log has not been read up to this run's own request.
-pub(crate) fn rivals(book: &Book, own: &RunId) -> Option<Vec<Rival>> {
-    let (_, Place { time: now, .. }) = book.leases().get(own)?;
-    let alive = earlier(book, own).filter(|(_, lease, place)| !lease.is_over(*place, *now, SKEW));
-    let rival = |(run, lease, place): (&RunId, &Lease, Place)| Rival {
+pub(crate) fn contenders(run_log: &RunLog, own: &RunId) -> Option<Vec<Contender>> {
+    let (_, RecordPosition { time: now, .. }) = run_log.leases().get(own)?;
+    let alive = earlier(run_log, own).filter(|(_, lease, position)| !lease.is_expired(*position, *now, MAX_CLOCK_SKEW));
+    let contender = |(run, lease, position): (&RunId, &Lease, RecordPosition)| Contender {
         run: run.clone(),
-        errand: lease.errand.clone(),
+        invocation: lease.invocation.clone(),
         lasts: lease.lasts(),
-        offset: place.offset,
+        offset: position.offset,
     };
-    Some(alive.map(rival).collect())
+    Some(alive.map(contender).collect())
 }
 
 /// The leases that were requested before the lease of this run.
-pub(crate) fn earlier<'b>(book: &'b Book, own: &RunId) -> impl Iterator<Item = (&'b RunId, &'b Lease, Place)> {
-    let ticket = |lease: &Lease, place: Place| lease.ticket.unwrap_or(place.offset);
-    let own = book.leases().get(own).map(|(lease, place)| ticket(lease, *place));
-    let leases = book.leases().iter().map(|(run, (lease, place))| (run, lease, *place));
-    leases.filter(move |(_, lease, place)| own.is_some_and(|own| ticket(lease, *place) < own))
+pub(crate) fn earlier<'b>(
+    run_log: &'b RunLog,
+    own: &RunId,
+) -> impl Iterator<Item = (&'b RunId, &'b Lease, RecordPosition)> {
+    let ticket = |lease: &Lease, position: RecordPosition| lease.ticket.unwrap_or(position.offset);
+    let own = run_log.leases().get(own).map(|(lease, position)| ticket(lease, *position));
+    let leases = run_log.leases().iter().map(|(run, (lease, position))| (run, lease, *position));
+    leases.filter(move |(_, lease, position)| own.is_some_and(|own| ticket(lease, *position) < own))
 }

@@ -4,19 +4,19 @@
 
 /// A unique identity of this process; `None` if the operating system does not provide its parts.
 pub(super) fn own() -> Option<String> {
-    Some(format!("{}:{}:{}", place()?, std::process::id(), start(std::process::id())?))
+    Some(format!("{}:{}:{}", namespace()?, std::process::id(), start(std::process::id())?))
 }
 
 /// Whether the identity belongs to a process of this machine that has exited. Always `false` for other machines.
-pub(super) fn is_gone(process: &str) -> bool {
-    let Some((there, start_then)) = process.rsplit_once(':') else { return false };
-    let Some((there, id)) = there.rsplit_once(':') else { return false };
+pub(super) fn has_exited(process: &str) -> bool {
+    let Some((recorded, start_then)) = process.rsplit_once(':') else { return false };
+    let Some((recorded, id)) = recorded.rsplit_once(':') else { return false };
     let Ok(id) = id.parse() else { return false };
-    place().is_some_and(|here| here == there) && start(id).is_none_or(|start| start != start_then)
+    namespace().is_some_and(|here| here == recorded) && start(id).is_none_or(|start| start != start_then)
 }
 
 /// The boot id, the PID namespace and the user. The user is included because processes of other users may be hidden.
-fn place() -> Option<String> {
+fn namespace() -> Option<String> {
     let host = host::current();
     Some(format!("{}:{}:{}", host.boot_id().ok()?, host.pid_namespace()?, host.user(std::process::id())?))
 }
@@ -31,13 +31,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_has_the_name_that_earlier_releases_stored() {
+    fn a_process_has_the_identity_that_earlier_releases_stored() {
         let script = "printf %s $(cat /proc/sys/kernel/random/boot_id):$(readlink /proc/self/ns/pid):$(id -u):$PPID:\
                       $(cut -d ' ' -f 22 /proc/$PPID/stat)";
         let stored = std::process::Command::new("sh").args(["-fc", script]).output().unwrap().stdout;
         let stored = String::from_utf8(stored).unwrap();
         assert_eq!(own().unwrap(), stored);
-        assert!(!is_gone(&stored));
-        assert!(is_gone(&format!("{stored}0")), "the id belongs to a process with another start time");
+        assert!(!has_exited(&stored));
+        assert!(has_exited(&format!("{stored}0")), "the id belongs to a process with another start time");
     }
 }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::lease::{Lease, Place};
+use super::lease::{Lease, RecordPosition};
 use super::{Fate, Invocation, Outcome, Owner, Run, RunId, RunState, RunStep, Runs, Unreadable};
 use crate::plan::Change;
 
@@ -20,8 +20,8 @@ use crate::plan::Change;
 const RUN_FORMAT: u32 = 1;
 
 /// The maximum number of retained runs across all manifests, and of their steps.
-const KEPT_RUNS: usize = 50;
-const KEPT_STEPS: usize = 20_000;
+const MAX_RUNS: usize = 50;
+const MAX_STEPS: usize = 20_000;
 
 /// The key of a run record. Its serialized form must never change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -41,7 +41,7 @@ pub(crate) enum Key {
 pub(crate) enum Entry {
     Began {
         #[serde(flatten)]
-        errand: Invocation,
+        invocation: Invocation,
         /// The start time, in epoch milliseconds.
         at: i64,
         #[serde(default, deserialize_with = "crate::connection::stored_url")]
@@ -85,36 +85,36 @@ struct Stored<T> {
 
 /// A record of the ownership topic, with its position.
 #[derive(Clone, Debug)]
-pub(crate) struct Kept {
+pub(crate) struct StoredRecord {
     pub(crate) key: Bytes,
     pub(crate) value: Bytes,
-    pub(crate) place: Place,
+    pub(crate) position: RecordPosition,
 }
 
 /// The run records and leases of a cluster. Runs are parsed on demand.
 #[derive(Debug, Default)]
-pub(crate) struct Book {
-    runs: BTreeMap<RunId, Pieces>,
-    leases: BTreeMap<RunId, (Lease, Place)>,
+pub(crate) struct RunLog {
+    runs: BTreeMap<RunId, RunRecords>,
+    leases: BTreeMap<RunId, (Lease, RecordPosition)>,
     now: i64,
 }
 
 #[derive(Debug, Default)]
-struct Pieces {
+struct RunRecords {
     /// The value and the offset of each entry, by entry number.
     entries: BTreeMap<u32, (Bytes, i64)>,
     end: Option<Bytes>,
 }
 
 /// Why a run record cannot be read.
-enum Damage {
-    Later,
-    Broken,
+enum ReadError {
+    NewerFormat,
+    Corrupt,
 }
 
 impl Key {
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        serde_json::to_vec(self).expect("texts and numbers have a JSON form")
+        serde_json::to_vec(self).expect("strings and numbers serialize")
     }
 }
 
@@ -122,67 +122,67 @@ pub(crate) fn to_bytes(content: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(&Stored { run_format: RUN_FORMAT, content }).expect("a run has a JSON form")
 }
 
-fn read<T: DeserializeOwned>(value: &[u8]) -> Result<T, Damage> {
+fn read<T: DeserializeOwned>(value: &[u8]) -> Result<T, ReadError> {
     #[derive(Deserialize)]
     struct Head {
         run_format: u32,
     }
-    let head: Head = serde_json::from_slice(value).map_err(|_| Damage::Broken)?;
+    let head: Head = serde_json::from_slice(value).map_err(|_| ReadError::Corrupt)?;
     if head.run_format > RUN_FORMAT {
-        return Err(Damage::Later);
+        return Err(ReadError::NewerFormat);
     }
-    serde_json::from_slice(value).map(|stored: Stored<T>| stored.content).map_err(|_| Damage::Broken)
+    serde_json::from_slice(value).map(|stored: Stored<T>| stored.content).map_err(|_| ReadError::Corrupt)
 }
 
-impl Book {
+impl RunLog {
     /// Collects the run records at the time `now`, in epoch milliseconds. All other records are skipped.
-    pub(crate) fn new(records: impl IntoIterator<Item = Kept>, now: i64) -> Self {
-        let mut book = Self { now, ..Self::default() };
-        for Kept { key, value, place } in records {
+    pub(crate) fn new(records: impl IntoIterator<Item = StoredRecord>, now: i64) -> Self {
+        let mut run_log = Self { now, ..Self::default() };
+        for StoredRecord { key, value, position } in records {
             match serde_json::from_slice(&key) {
                 Ok(Key::Run(run, number)) => {
-                    book.runs.entry(run).or_default().entries.insert(number, (value, place.offset));
+                    run_log.runs.entry(run).or_default().entries.insert(number, (value, position.offset));
                 }
-                Ok(Key::RunEnd(run)) => book.runs.entry(run).or_default().end = Some(value),
+                Ok(Key::RunEnd(run)) => run_log.runs.entry(run).or_default().end = Some(value),
                 // An unreadable lease is ignored, so its run does not block other runs.
-                Ok(Key::Lease(run)) => drop(read(&value).map(|lease| book.leases.insert(run, (lease, place)))),
+                Ok(Key::Lease(run)) => drop(read(&value).map(|lease| run_log.leases.insert(run, (lease, position)))),
                 Err(_) => {}
             }
         }
-        book
+        run_log
     }
 
     /// The lease requests, including that of the current holder.
-    pub(crate) fn leases(&self) -> &BTreeMap<RunId, (Lease, Place)> {
+    pub(crate) fn leases(&self) -> &BTreeMap<RunId, (Lease, RecordPosition)> {
         &self.leases
     }
 
     /// The run that began last.
     pub(crate) fn last(&self) -> Option<&RunId> {
-        let began = |pieces: &Pieces| pieces.entries.get(&0).map(|(_, offset)| *offset);
-        self.runs.iter().max_by_key(|(_, pieces)| began(pieces)).map(|(run, _)| run)
+        let began = |stored: &RunRecords| stored.entries.get(&0).map(|(_, offset)| *offset);
+        self.runs.iter().max_by_key(|(_, stored)| began(stored)).map(|(run, _)| run)
     }
 
     /// The runs that began after `run`; all of them if it is absent or no longer stored.
     pub(crate) fn after(&self, run: Option<&RunId>) -> impl Iterator<Item = &RunId> {
-        let began = |pieces: &Pieces| pieces.entries.get(&0).map(|(_, offset)| *offset);
+        let began = |stored: &RunRecords| stored.entries.get(&0).map(|(_, offset)| *offset);
         let since = run.and_then(|run| began(self.runs.get(run)?));
-        self.runs.iter().filter(move |(_, pieces)| began(pieces) > since).map(|(run, _)| run)
+        self.runs.iter().filter(move |(_, stored)| began(stored) > since).map(|(run, _)| run)
     }
 
     /// The manifest of a run, if its first record can be read.
     pub(crate) fn manifest(&self, run: &RunId) -> Option<String> {
         let (first, _) = self.runs.get(run)?.entries.get(&0)?;
-        if let Ok(Entry::Began { errand, .. }) = read(first) { Some(errand.manifest) } else { None }
+        if let Ok(Entry::Began { invocation, .. }) = read(first) { Some(invocation.manifest) } else { None }
     }
 
     /// Every run, the newest first.
     pub(crate) fn runs(&self) -> Runs {
         let mut runs = Runs::default();
-        for (id, pieces) in &self.runs {
-            match self.run(id, pieces) {
+        for (id, stored) in &self.runs {
+            match self.run(id, stored) {
                 Ok(run) => runs.runs.push(run),
-                Err(damage) => runs.unreadable.push(damage.of(id)),
+                Err(error) => runs.unreadable.push(error.of(id)),
             }
         }
         runs.runs.sort_by_key(|run| std::cmp::Reverse((run.began, run.id.clone())));
@@ -191,41 +191,41 @@ impl Book {
 
     /// The runs of a manifest that have no end record.
     pub(crate) fn unfinished(&self, manifest: &str) -> Vec<Run> {
-        let open = self.runs.iter().filter(|(_, pieces)| pieces.end.is_none());
+        let open = self.runs.iter().filter(|(_, stored)| stored.end.is_none());
         // Unreadable runs are skipped here; the full run history reports them.
-        let runs = open.filter_map(|(id, pieces)| self.run(id, pieces).ok());
+        let runs = open.filter_map(|(id, stored)| self.run(id, stored).ok());
         runs.filter(|run| run.errand.manifest == manifest).collect()
     }
 
     /// The keys of old runs, which are to be deleted.
     pub(crate) fn outdated(&self) -> Vec<Key> {
-        let mut ended: Vec<(&RunId, &Pieces)> =
-            self.runs.iter().filter(|(run, pieces)| pieces.end.is_some() && !self.leases.contains_key(run)).collect();
-        ended.sort_by_key(|(_, pieces)| std::cmp::Reverse(pieces.entries.get(&0).map(|(_, offset)| *offset)));
+        let mut ended: Vec<(&RunId, &RunRecords)> =
+            self.runs.iter().filter(|(run, stored)| stored.end.is_some() && !self.leases.contains_key(run)).collect();
+        ended.sort_by_key(|(_, stored)| std::cmp::Reverse(stored.entries.get(&0).map(|(_, offset)| *offset)));
         let mut steps = 0;
-        let is_kept = |(place, (_, pieces)): &(usize, (&RunId, &Pieces))| {
-            steps += pieces.steps();
-            *place < KEPT_RUNS && (*place == 0 || steps <= KEPT_STEPS)
+        let is_retained = |(position, (_, stored)): &(usize, (&RunId, &RunRecords))| {
+            steps += stored.steps();
+            *position < MAX_RUNS && (*position == 0 || steps <= MAX_STEPS)
         };
-        let old = ended.into_iter().enumerate().skip_while(is_kept);
-        old.flat_map(|(_, (run, pieces))| {
-            let entries = pieces.entries.keys().map(|number| Key::Run(run.clone(), *number));
+        let old = ended.into_iter().enumerate().skip_while(is_retained);
+        old.flat_map(|(_, (run, stored))| {
+            let entries = stored.entries.keys().map(|number| Key::Run(run.clone(), *number));
             // The first entry is deleted after the other entries, so that a partly deleted run can still be read.
             entries.rev().chain([Key::RunEnd(run.clone())])
         })
         .collect()
     }
 
-    fn run(&self, id: &RunId, pieces: &Pieces) -> Result<Run, Damage> {
-        let mut entries = pieces.entries.values().map(|(value, _)| read::<Entry>(value));
-        let Some(Entry::Began { errand, at: began, registry, steps: count }) = entries.next().transpose()? else {
-            return Err(Damage::Broken);
+    fn run(&self, id: &RunId, stored: &RunRecords) -> Result<Run, ReadError> {
+        let mut entries = stored.entries.values().map(|(value, _)| read::<Entry>(value));
+        let Some(Entry::Began { invocation, at: began, registry, steps: count }) = entries.next().transpose()? else {
+            return Err(ReadError::Corrupt);
         };
         let mut steps: Vec<RunStep> = Vec::with_capacity(count);
         let mut fates: BTreeMap<usize, Fate> = BTreeMap::new();
         for entry in entries {
             match entry? {
-                Entry::Began { .. } => return Err(Damage::Broken),
+                Entry::Began { .. } => return Err(ReadError::Corrupt),
                 Entry::Planned { steps: planned } => steps.extend(planned.into_iter().map(PlannedStep::into_step)),
                 Entry::Sent { steps } => fates.extend(steps.into_iter().map(|step| (step, Fate::Sent))),
                 Entry::Answered { outcomes } => {
@@ -234,10 +234,10 @@ impl Book {
             }
         }
         for (number, fate) in fates {
-            steps.get_mut(number).ok_or(Damage::Broken)?.fate = fate;
+            steps.get_mut(number).ok_or(ReadError::Corrupt)?.fate = fate;
         }
-        let end = pieces.end.as_deref().map(read::<End>).transpose()?;
-        let is_alive = self.leases.get(id).is_some_and(|(lease, place)| lease.is_alive(*place, self.now));
+        let end = stored.end.as_deref().map(read::<End>).transpose()?;
+        let is_alive = self.leases.get(id).is_some_and(|(lease, position)| lease.is_alive(*position, self.now));
         let state = match &end {
             Some(End { found_by: None, .. }) => RunState::Ended,
             None if is_alive => RunState::UnderWay,
@@ -245,11 +245,11 @@ impl Book {
         };
         let ended = end.as_ref().filter(|end| end.found_by.is_none()).map(|end| end.at);
         let followed_by = end.and_then(|end| end.found_by);
-        Ok(Run { id: id.clone(), errand, began, ended, state, followed_by, registry, steps })
+        Ok(Run { id: id.clone(), errand: invocation, began, ended, state, followed_by, registry, steps })
     }
 }
 
-impl Pieces {
+impl RunRecords {
     /// The number of steps of the run; 0 if its first entry cannot be read.
     fn steps(&self) -> usize {
         let first = self.entries.get(&0).and_then(|(value, _)| read::<Entry>(value).ok());
@@ -264,11 +264,11 @@ impl PlannedStep {
     }
 }
 
-impl Damage {
+impl ReadError {
     fn of(self, id: &RunId) -> Unreadable {
         let (why, help) = match self {
-            Self::Later => ("it was written by a newer version of topology", "upgrade topology to read it"),
-            Self::Broken => (
+            Self::NewerFormat => ("it was written by a newer version of topology", "upgrade topology to read it"),
+            Self::Corrupt => (
                 "its records are damaged",
                 "run `topology plan`, which reads the cluster directly and needs no run record",
             ),

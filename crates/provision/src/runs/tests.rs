@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use serde_json::json;
 
-use super::lease::{Lease, Place, rivals};
-use super::stored::{Book, End, Entry, Kept, Key, PlannedStep, to_bytes};
+use super::lease::{Lease, RecordPosition, contenders};
+use super::stored::{End, Entry, Key, PlannedStep, RunLog, StoredRecord, to_bytes};
 use super::*;
 use crate::plan::{AddPartitions, Change};
 
@@ -14,25 +14,29 @@ fn id(name: char) -> RunId {
     name.to_string().repeat(8).parse().unwrap()
 }
 
-fn errand() -> Invocation {
+fn invocation() -> Invocation {
     Invocation { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() }
 }
 
-fn kept(key: &Key, value: Vec<u8>, offset: i64, time: i64) -> Kept {
-    Kept { key: Bytes::from(key.to_bytes()), value: Bytes::from(value), place: Place { offset, time } }
+fn record(key: &Key, value: Vec<u8>, offset: i64, time: i64) -> StoredRecord {
+    StoredRecord {
+        key: Bytes::from(key.to_bytes()),
+        value: Bytes::from(value),
+        position: RecordPosition { offset, time },
+    }
 }
 
 /// The records of a run of one step, which was sent.
-fn run(name: char, offset: i64) -> Vec<Kept> {
+fn run(name: char, offset: i64) -> Vec<StoredRecord> {
     let change = Change::AddPartitions(AddPartitions { topic: "orders".parse().unwrap(), before: 1, after: 2 });
     let step = PlannedStep { id: "topic/orders/partitions".into(), reason: "more".into(), change, owner: None };
     let entries = [
-        Entry::Began { errand: errand(), at: offset, registry: None, steps: 1 },
+        Entry::Began { invocation: invocation(), at: offset, registry: None, steps: 1 },
         Entry::Planned { steps: vec![step] },
         Entry::Sent { steps: vec![0] },
     ];
     let entries = entries.iter().zip(0..);
-    entries.map(|(entry, number)| kept(&Key::Run(id(name), number), to_bytes(entry), offset, 0)).collect()
+    entries.map(|(entry, number)| record(&Key::Run(id(name), number), to_bytes(entry), offset, 0)).collect()
 }
 
 #[test]
@@ -40,11 +44,11 @@ fn runs_that_cannot_be_read_do_not_hide_the_others() {
     let later = json!({ "run_format": 2, "entry": "unheard of" }).to_string().into_bytes();
     let mut records = run('a', 1);
     records.extend(run('b', 2));
-    records.push(kept(&Key::Run(id('b'), 3), later, 3, 0));
-    records.push(kept(&Key::Run(id('c'), 0), b"{".to_vec(), 4, 0));
-    records.push(kept(&Key::RunEnd(id('a')), to_bytes(&End { at: 9, found_by: None }), 5, 0));
-    records.push(Kept { key: Bytes::from_static(b"{\"topic\":\"orders\"}"), ..records[0].clone() });
-    let runs = Book::new(records, 0).runs();
+    records.push(record(&Key::Run(id('b'), 3), later, 3, 0));
+    records.push(record(&Key::Run(id('c'), 0), b"{".to_vec(), 4, 0));
+    records.push(record(&Key::RunEnd(id('a')), to_bytes(&End { at: 9, found_by: None }), 5, 0));
+    records.push(StoredRecord { key: Bytes::from_static(b"{\"topic\":\"orders\"}"), ..records[0].clone() });
+    let runs = RunLog::new(records, 0).runs();
     let found = runs.find("aa").unwrap();
     assert_eq!((found.state, found.ended, found.done()), (RunState::Ended, Some(9), 0));
     assert_eq!(found.steps[0].fate, Fate::Sent);
@@ -56,12 +60,12 @@ fn runs_that_cannot_be_read_do_not_hide_the_others() {
 }
 
 #[test]
-fn whoever_wrote_first_and_is_not_silent_comes_first() {
-    let lease = Lease::new(errand(), std::time::Duration::from_secs(30));
-    let at = |name, lease: &Lease, offset, time| kept(&Key::Lease(id(name)), to_bytes(lease), offset, time);
-    let before = |records: Vec<Kept>, own| {
-        let rivals = rivals(&Book::new(records, 0), &id(own))?;
-        Some(rivals.into_iter().map(|rival| rival.run).collect::<Vec<_>>())
+fn the_earliest_live_lease_request_goes_first() {
+    let lease = Lease::new(invocation(), std::time::Duration::from_secs(30));
+    let at = |name, lease: &Lease, offset, time| record(&Key::Lease(id(name)), to_bytes(lease), offset, time);
+    let before = |records: Vec<StoredRecord>, own| {
+        let contenders = contenders(&RunLog::new(records, 0), &id(own))?;
+        Some(contenders.into_iter().map(|contender| contender.run).collect::<Vec<_>>())
     };
     let (first, second) = (at('a', &lease, 1, 0), at('b', &lease, 2, MINUTE));
     assert_eq!(before(vec![first.clone(), second.clone()], 'a'), Some(vec![]));
@@ -71,18 +75,18 @@ fn whoever_wrote_first_and_is_not_silent_comes_first() {
     assert_eq!(before(vec![renewed, second.clone()], 'b'), Some(vec![id('a')]));
     // Some clock skew is tolerated, but not an hour.
     assert_eq!(before(vec![first, at('b', &lease, 2, 60 * MINUTE)], 'b'), Some(vec![]));
-    assert_eq!(before(vec![second], 'c'), None, "it has not read up to its own");
+    assert_eq!(before(vec![second], 'c'), None, "the log does not reach this run's request");
 }
 
 #[test]
-fn old_runs_are_forgotten_whole() {
-    let ended = |name, offset| kept(&Key::RunEnd(name), to_bytes(&End { at: 0, found_by: None }), offset, 0);
+fn old_runs_are_deleted_completely() {
+    let ended = |name, offset| record(&Key::RunEnd(name), to_bytes(&End { at: 0, found_by: None }), offset, 0);
     let name = |number: i64| RunId(format!("{number:08x}").into());
     let records = (0..60).flat_map(|number| {
-        let begin = Entry::Began { errand: errand(), at: number, registry: None, steps: 0 };
-        [kept(&Key::Run(name(number), 0), to_bytes(&begin), number, 0), ended(name(number), number)]
+        let begin = Entry::Began { invocation: invocation(), at: number, registry: None, steps: 0 };
+        [record(&Key::Run(name(number), 0), to_bytes(&begin), number, 0), ended(name(number), number)]
     });
-    let outdated = Book::new(records, 0).outdated();
+    let outdated = RunLog::new(records, 0).outdated();
     assert_eq!(outdated.len(), 20);
     assert!(outdated.contains(&Key::RunEnd(name(9))) && !outdated.contains(&Key::RunEnd(name(10))), "{outdated:?}");
 }

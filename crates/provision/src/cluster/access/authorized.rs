@@ -10,7 +10,7 @@ use krafka::__private::protocol::{ApiKey, Decode as _, Encode as _, KafkaString,
 use krafka::error::{ErrorCode, KrafkaError};
 use topology::access::Operation;
 
-use super::wire::{OPERATIONS, list, number, text};
+use super::wire::{OPERATIONS, list, string, to_code};
 use crate::cluster::{Cluster, failed};
 use crate::error::Error;
 
@@ -32,7 +32,7 @@ pub(crate) struct Authorized {
 impl Operations {
     /// Whether the operation is allowed; `None` if the broker has not reported the operations.
     pub(crate) fn allow(self, operation: Operation) -> Option<bool> {
-        (self.0 != i32::MIN).then(|| self.0 >> number(&OPERATIONS, operation) & 1 == 1)
+        (self.0 != i32::MIN).then(|| self.0 >> to_code(&OPERATIONS, operation) & 1 == 1)
     }
 }
 
@@ -53,7 +53,7 @@ impl Cluster {
 
     /// Whether this principal may describe a group. Any broker checks that before it checks whether it is the coordinator.
     pub(crate) async fn may_describe_group(&self, group: &str) -> Result<bool, Error> {
-        let asked = async {
+        let request = async {
             let mut response = self
                 .any_broker()
                 .await?
@@ -62,7 +62,7 @@ impl Cluster {
             i32::decode(&mut response)?;
             Ok(ErrorCode::from_i16(i16::decode(&mut response)?) != ErrorCode::GroupAuthorizationFailed)
         };
-        asked.await.map_err(|error| failed("describe a consumer group", error))
+        request.await.map_err(|error| failed("describe a consumer group", error))
     }
 }
 
@@ -74,10 +74,10 @@ fn names(names: &[&str], buffer: &mut BytesMut) -> Result<(), KrafkaError> {
 fn metadata(response: &mut Bytes) -> Result<Authorized, KrafkaError> {
     let _throttle = i32::decode(response)?;
     let _brokers =
-        list(response, |broker| Ok((i32::decode(broker)?, text(broker)?, i32::decode(broker)?, text(broker)?)))?;
-    let (_cluster_id, _controller) = (text(response)?, i32::decode(response)?);
+        list(response, |broker| Ok((i32::decode(broker)?, string(broker)?, i32::decode(broker)?, string(broker)?)))?;
+    let (_cluster_id, _controller) = (string(response)?, i32::decode(response)?);
     let topics = list(response, |topic| {
-        let (code, name, _is_internal) = (ErrorCode::from_i16(i16::decode(topic)?), text(topic)?, i8::decode(topic)?);
+        let (code, name, _is_internal) = (ErrorCode::from_i16(i16::decode(topic)?), string(topic)?, i8::decode(topic)?);
         list(topic, skip_partition)?;
         let operations = i32::decode(topic)?;
         Ok((name, (Operations(if code == ErrorCode::TopicAuthorizationFailed { 0 } else { operations }), code.is_ok())))

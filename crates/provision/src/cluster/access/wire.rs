@@ -50,51 +50,51 @@ pub(super) type Outcome = Result<(), KrafkaError>;
 pub(super) type ReadOutcomes = fn(&mut Bytes) -> Result<Vec<Outcome>, KrafkaError>;
 
 /// The DescribeAcls request for all ACLs.
-pub(super) fn about_all() -> Vec<u8> {
+pub(super) fn describe_all() -> Vec<u8> {
     let any = ANY.cast_unsigned();
     // Null for names, principals and hosts.
     vec![any, 0xff, 0xff, any, 0xff, 0xff, 0xff, 0xff, any, any]
 }
 
 /// The DescribeAcls request for exactly this ACL.
-pub(super) fn about(right: &ObservedRight) -> Result<Vec<u8>, KrafkaError> {
-    let mut question = Vec::new();
-    put(right, &mut question)?;
-    Ok(question)
+pub(super) fn describe_one(acl: &ObservedRight) -> Result<Vec<u8>, KrafkaError> {
+    let mut request = Vec::new();
+    encode_acl(acl, &mut request)?;
+    Ok(request)
 }
 
 /// The list of ACLs in a CreateAcls or DeleteAcls request.
-pub(super) fn about_each(rights: &[&ObservedRight]) -> Result<Vec<u8>, KrafkaError> {
-    let mut question = Vec::new();
-    i32::try_from(rights.len()).unwrap_or(i32::MAX).encode(&mut question);
-    rights.iter().try_for_each(|right| put(right, &mut question))?;
-    Ok(question)
+pub(super) fn encode_acls(acls: &[&ObservedRight]) -> Result<Vec<u8>, KrafkaError> {
+    let mut request = Vec::new();
+    i32::try_from(acls.len()).unwrap_or(i32::MAX).encode(&mut request);
+    acls.iter().try_for_each(|acl| encode_acl(acl, &mut request))?;
+    Ok(request)
 }
 
-fn put(right: &ObservedRight, question: &mut Vec<u8>) -> Result<(), KrafkaError> {
-    let ObservedRight { principal, right, host, is_denial } = right;
-    number(&RESOURCES, right.resource).encode(question);
-    KafkaString::new(&*right.name).try_encode(question)?;
-    number(&PATTERNS, right.pattern).encode(question);
-    KafkaString::new(&**principal).try_encode(question)?;
-    KafkaString::new(&**host).try_encode(question)?;
-    number(&OPERATIONS, right.operation).encode(question);
-    (if *is_denial { DENY } else { ALLOW }).encode(question);
+fn encode_acl(acl: &ObservedRight, request: &mut Vec<u8>) -> Result<(), KrafkaError> {
+    let ObservedRight { principal, right, host, is_denial } = acl;
+    to_code(&RESOURCES, right.resource).encode(request);
+    KafkaString::new(&*right.name).try_encode(request)?;
+    to_code(&PATTERNS, right.pattern).encode(request);
+    KafkaString::new(&**principal).try_encode(request)?;
+    KafkaString::new(&**host).try_encode(request)?;
+    to_code(&OPERATIONS, right.operation).encode(request);
+    (if *is_denial { DENY } else { ALLOW }).encode(request);
     Ok(())
 }
 
 /// Decodes a DescribeAcls response. ACLs with codes from a newer Kafka version are skipped.
-pub(super) fn told(answer: &mut Bytes) -> Result<Vec<ObservedRight>, KrafkaError> {
-    i32::decode(answer)?;
-    outcome(answer)??;
-    let resources = list(answer, |answer| {
-        let (resource, name, pattern) = (i8::decode(answer)?, text(answer)?, i8::decode(answer)?);
-        list(answer, |answer| {
-            let (principal, host) = (text(answer)?, text(answer)?);
-            let (operation, permission) = (i8::decode(answer)?, i8::decode(answer)?);
+pub(super) fn decode_described(response: &mut Bytes) -> Result<Vec<ObservedRight>, KrafkaError> {
+    i32::decode(response)?;
+    outcome(response)??;
+    let resources = list(response, |response| {
+        let (resource, name, pattern) = (i8::decode(response)?, string(response)?, i8::decode(response)?);
+        list(response, |response| {
+            let (principal, host) = (string(response)?, string(response)?);
+            let (operation, permission) = (i8::decode(response)?, i8::decode(response)?);
             let right = || {
-                let (resource, pattern) = (meaning(&RESOURCES, resource)?, meaning(&PATTERNS, pattern)?);
-                Some(Right { resource, name: name.clone(), pattern, operation: meaning(&OPERATIONS, operation)? })
+                let (resource, pattern) = (from_code(&RESOURCES, resource)?, from_code(&PATTERNS, pattern)?);
+                Some(Right { resource, name: name.clone(), pattern, operation: from_code(&OPERATIONS, operation)? })
             };
             Ok(right().map(|right| ObservedRight { principal, right, host, is_denial: permission == DENY }))
         })
@@ -103,49 +103,49 @@ pub(super) fn told(answer: &mut Bytes) -> Result<Vec<ObservedRight>, KrafkaError
 }
 
 /// Decodes a CreateAcls response.
-pub(super) fn granted(answer: &mut Bytes) -> Result<Vec<Outcome>, KrafkaError> {
-    i32::decode(answer)?;
-    list(answer, outcome)
+pub(super) fn decode_created(response: &mut Bytes) -> Result<Vec<Outcome>, KrafkaError> {
+    i32::decode(response)?;
+    list(response, outcome)
 }
 
 /// Decodes a DeleteAcls response.
-pub(super) fn revoked(answer: &mut Bytes) -> Result<Vec<Outcome>, KrafkaError> {
-    i32::decode(answer)?;
-    list(answer, |answer| {
-        let whole = outcome(answer)?;
-        let each = list(answer, |answer| {
-            let one = outcome(answer)?;
+pub(super) fn decode_deleted(response: &mut Bytes) -> Result<Vec<Outcome>, KrafkaError> {
+    i32::decode(response)?;
+    list(response, |response| {
+        let whole = outcome(response)?;
+        let each = list(response, |response| {
+            let one = outcome(response)?;
             // Skips the fields of the deleted ACL, which the request already has.
-            let (_, _, _) = (i8::decode(answer)?, text(answer)?, i8::decode(answer)?);
-            let (_, _, _, _) = (text(answer)?, text(answer)?, i8::decode(answer)?, i8::decode(answer)?);
+            let (_, _, _) = (i8::decode(response)?, string(response)?, i8::decode(response)?);
+            let (_, _, _, _) = (string(response)?, string(response)?, i8::decode(response)?, i8::decode(response)?);
             Ok(one)
         })?;
         Ok(whole.and(each.into_iter().collect()))
     })
 }
 
-fn outcome(answer: &mut Bytes) -> Result<Outcome, KrafkaError> {
-    let (code, message) = (ErrorCode::from_i16(i16::decode(answer)?), KafkaString::decode(answer)?.0);
+fn outcome(response: &mut Bytes) -> Result<Outcome, KrafkaError> {
+    let (code, message) = (ErrorCode::from_i16(i16::decode(response)?), KafkaString::decode(response)?.0);
     Ok(if code.is_ok() { Ok(()) } else { Err(KrafkaError::broker(code, message.unwrap_or_default())) })
 }
 
-pub(super) fn text(answer: &mut Bytes) -> Result<String, KrafkaError> {
-    Ok(KafkaString::decode(answer)?.0.unwrap_or_default())
+pub(super) fn string(response: &mut Bytes) -> Result<String, KrafkaError> {
+    Ok(KafkaString::decode(response)?.0.unwrap_or_default())
 }
 
 pub(super) fn list<T>(
-    answer: &mut Bytes,
+    response: &mut Bytes,
     read: impl Fn(&mut Bytes) -> Result<T, KrafkaError>,
 ) -> Result<Vec<T>, KrafkaError> {
-    let count = i32::decode(answer)?;
+    let count = i32::decode(response)?;
     // Each item consumes at least two bytes, so a wrong count fails at the end of the response.
-    (0..count).map(|_| read(answer)).collect()
+    (0..count).map(|_| read(response)).collect()
 }
 
-pub(super) fn number<T: Copy + PartialEq>(table: &[(T, i8)], value: T) -> i8 {
+pub(super) fn to_code<T: Copy + PartialEq>(table: &[(T, i8)], value: T) -> i8 {
     table.iter().find(|(known, _)| *known == value).map_or(0, |(_, number)| *number)
 }
 
-fn meaning<T: Copy>(table: &[(T, i8)], number: i8) -> Option<T> {
+fn from_code<T: Copy>(table: &[(T, i8)], number: i8) -> Option<T> {
     table.iter().find(|(_, known)| *known == number).map(|(value, _)| *value)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::*;
 
 #[test]
-fn finds_the_cause_within_the_librarys_layers() {
+fn finds_the_cause_inside_wrapped_errors() {
     let refused = KrafkaError::network(io::Error::from(io::ErrorKind::ConnectionRefused));
     let wrapped = KrafkaError::Network(Arc::new(io::Error::new(io::ErrorKind::NotConnected, refused)));
     assert_eq!(reason(&wrapped), Reason::Refused);
@@ -13,7 +13,7 @@ fn finds_the_cause_within_the_librarys_layers() {
 }
 
 #[test]
-fn tells_tls_from_other_protocols() {
+fn distinguishes_tls_from_other_protocols() {
     let length = |length: u32| {
         let message = format!("message size {length} exceeds maximum 104857600");
         reason(&KrafkaError::protocol_kind(ProtocolErrorKind::InvalidLength, message))
@@ -23,15 +23,18 @@ fn tells_tls_from_other_protocols() {
 }
 
 #[test]
-fn tells_a_failed_handshake_from_a_failed_login() {
+fn distinguishes_a_failed_handshake_from_a_failed_login() {
     assert!(matches!(reason(&KrafkaError::auth("TLS handshake failed: x")), Reason::Tls(_)));
     assert!(matches!(reason(&KrafkaError::auth("SASL authentication failed: x")), Reason::Authentication(_)));
 }
 
 #[test]
-fn a_lost_answer_is_not_a_refusal() {
-    assert!(matches!(Answer::of(Err(KrafkaError::timeout("CreateTopics"))), Answer::Lost { .. }));
+fn a_timeout_is_not_a_rejection() {
+    assert!(matches!(ItemResponse::of(Err(KrafkaError::timeout("CreateTopics"))), ItemResponse::Unknown { .. }));
     let refused = KrafkaError::broker(ErrorCode::PolicyViolation, "no");
-    assert!(matches!(Answer::of(Err(refused)), Answer::Refused { .. }));
-    assert_eq!(Answer::of(Err(KrafkaError::broker(ErrorCode::TopicAlreadyExists, "x"))), Answer::Exists);
+    assert!(matches!(ItemResponse::of(Err(refused)), ItemResponse::Rejected { .. }));
+    assert_eq!(
+        ItemResponse::of(Err(KrafkaError::broker(ErrorCode::TopicAlreadyExists, "x"))),
+        ItemResponse::AlreadyExists
+    );
 }

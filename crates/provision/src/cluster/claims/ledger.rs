@@ -8,23 +8,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use krafka::consumer::ConsumerRecord;
 
-use crate::claims::{Claim, ClaimLog, Claimed, Claims, Entry, ExternalUse};
+use crate::claims::{Claim, ClaimLog, ClaimRecord, Claimed, Claims, ExternalUse};
 use crate::cluster::memory::now;
-use crate::runs::lease::Place;
-use crate::runs::stored::{Book, Kept, Key};
+use crate::runs::lease::RecordPosition;
+use crate::runs::stored::{Key, RunLog, StoredRecord};
 
 /// The latest value of each key that has been read.
 #[derive(Default)]
-pub(super) struct Ledger {
+pub(super) struct ClaimTable {
     claims: BTreeMap<Claimed, Claim>,
     damaged: BTreeSet<Claimed>,
     /// The keys of records that a newer release has written.
     later: BTreeSet<Vec<u8>>,
     external: BTreeMap<Vec<u8>, ExternalUse>,
-    runs: BTreeMap<Key, Kept>,
+    runs: BTreeMap<Key, StoredRecord>,
 }
 
-impl Ledger {
+impl ClaimTable {
     pub(super) fn add(&mut self, record: &ConsumerRecord) {
         let Some(key) = record.key.as_deref() else { return };
         if let Ok(run_key) = serde_json::from_slice(key) {
@@ -32,17 +32,17 @@ impl Ledger {
         }
         self.later.remove(key);
         self.external.remove(key);
-        match record.value.as_deref().map(|value| (Entry::read(key, value), value)) {
-            Some((Entry::Claim(claimed, claim), _)) => {
+        match record.value.as_deref().map(|value| (ClaimRecord::read(key, value), value)) {
+            Some((ClaimRecord::Claim(claimed, claim), _)) => {
                 self.damaged.remove(&claimed);
                 self.claims.insert(claimed, claim);
             }
-            Some((Entry::Damaged(claimed), _)) => {
+            Some((ClaimRecord::Damaged(claimed), _)) => {
                 self.claims.remove(&claimed);
                 self.damaged.insert(claimed);
             }
-            Some((Entry::Later, _)) => drop(self.later.insert(key.to_vec())),
-            Some((Entry::Foreign, value)) => {
+            Some((ClaimRecord::NewerFormat, _)) => drop(self.later.insert(key.to_vec())),
+            Some((ClaimRecord::Other, value)) => {
                 self.external.extend(ExternalUse::read(key, value).map(|used| (key.to_vec(), used)));
             }
             None => {
@@ -56,9 +56,9 @@ impl Ledger {
 
     /// The ownership records, with the unfinished runs of a manifest.
     pub(super) fn into_claims(self, manifest: &str) -> Claims {
-        let book = Book::new(self.runs.into_values(), now());
+        let run_log = RunLog::new(self.runs.into_values(), now());
         let runs =
-            Claims { unfinished: book.unfinished(manifest), last_run: book.last().cloned(), ..Claims::default() };
+            Claims { unfinished: run_log.unfinished(manifest), last_run: run_log.last().cloned(), ..Claims::default() };
         if !self.later.is_empty() {
             return Claims { log: ClaimLog::Later, ..runs };
         }
@@ -72,8 +72,10 @@ impl Ledger {
             // The first entry stays, because its offset orders the runs.
             self.runs.retain(|key, _| !matches!(key, Key::Run(run, 1..) if run == ended));
         }
-        let place = Place { offset: record.offset, time: record.timestamp };
-        self.runs
-            .insert(key, Kept { key: Bytes::copy_from_slice(written), value: Bytes::copy_from_slice(value), place });
+        let position = RecordPosition { offset: record.offset, time: record.timestamp };
+        self.runs.insert(
+            key,
+            StoredRecord { key: Bytes::copy_from_slice(written), value: Bytes::copy_from_slice(value), position },
+        );
     }
 }

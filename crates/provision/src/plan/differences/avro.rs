@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::{Part, below};
+use super::{Part, child_path};
 
 /// The attributes that the description of a field or a type already includes.
 const STRUCTURE: [&str; 13] = [
@@ -55,7 +55,7 @@ fn collect(path: &str, schema: &Value, found: &mut Vec<Part>) {
 }
 
 fn field(path: &str, field: &Value, found: &mut Vec<Part>) {
-    let path = below(path, field.get("name").and_then(Value::as_str).unwrap_or_default());
+    let path = child_path(path, field.get("name").and_then(Value::as_str).unwrap_or_default());
     let schema = field.get("type").unwrap_or(&Value::Null);
     let default = field.get("default").map(|default| format!(" = {default}")).unwrap_or_default();
     let order = field.get("order").map(|order| format!(" (order {order})")).unwrap_or_default();
@@ -69,7 +69,7 @@ fn field(path: &str, field: &Value, found: &mut Vec<Part>) {
 /// Collects the documentation, aliases and custom attributes of a type or a field.
 fn attributes(path: &str, object: &Map<String, Value>, found: &mut Vec<Part>) {
     let own = object.iter().filter(|(key, _)| !STRUCTURE.contains(&key.as_str()));
-    found.extend(own.map(|(key, value)| Part::new(below(path, key), value.to_string())));
+    found.extend(own.map(|(key, value)| Part::new(child_path(path, key), value.to_string())));
 }
 
 /// A short description of a type.

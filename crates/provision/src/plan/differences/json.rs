@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Part, below};
+use super::{Part, child_path};
 
 pub(super) fn parts(text: &str) -> Vec<Part> {
     let mut found = Vec::new();
@@ -13,7 +13,7 @@ pub(super) fn parts(text: &str) -> Vec<Part> {
 fn collect(path: &str, schema: &Value, found: &mut Vec<Part>) {
     match schema {
         Value::Object(keywords) if !keywords.is_empty() => {
-            keywords.iter().for_each(|(key, value)| collect(&below(path, key), value, found));
+            keywords.iter().for_each(|(key, value)| collect(&child_path(path, key), value, found));
         }
         Value::Array(schemas) if schemas.iter().any(Value::is_object) => {
             let numbered = schemas.iter().enumerate();

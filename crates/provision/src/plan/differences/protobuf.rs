@@ -1,6 +1,6 @@
 //! Splits a Protobuf file into parts by line. The canonical form has one statement per line.
 
-use super::{Part, below};
+use super::{Part, child_path};
 
 pub(super) fn parts(text: &str) -> Vec<Part> {
     let mut found = Vec::new();
@@ -34,8 +34,8 @@ fn part(path: &str, statement: &str) -> Option<Part> {
     let (kind, name) = left.rsplit_once(' ').unwrap_or(("", left));
     let is_named = !right.is_empty() || ["message", "enum", "oneof", "service", "extend"].contains(&kind);
     if !is_named {
-        return Some(Part::new(below(path, statement), ""));
+        return Some(Part::new(child_path(path, statement), ""));
     }
     let text = [kind, &right].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(" ");
-    Some(Part::new(below(path, name), text))
+    Some(Part::new(child_path(path, name), text))
 }

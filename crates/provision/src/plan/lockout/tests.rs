@@ -4,7 +4,7 @@ use topology::access::{Operation, Pattern, Resource, Right};
 use topology::platform::Platform;
 
 use super::AclTransition;
-use crate::desired::{Desired, DesiredAccess, DesiredRight};
+use crate::desired::{Desired, DesiredAccess, DesiredAcl};
 use crate::observed::{Observed, ObservedAccess, ObservedAuthorizer, ObservedRight};
 use crate::plan::plan;
 
@@ -51,7 +51,7 @@ fn an_own_acl_for_one_host_locks_out_every_other_host() {
 }
 
 #[test]
-fn closing_the_cluster_or_the_ownership_records_is_named() {
+fn losing_access_to_the_cluster_or_the_ownership_topic_is_reported() {
     let cluster = ObservedRight::granted("User:bi", Right::of(Resource::Cluster, "kafka-cluster", Operation::Describe));
     assert!(creating(&[], &[cluster]).contains("Only another administrator"));
     assert!(creating(&[], &[acl("bi", Operation::Read, "*")]).contains("Read, Write on topic `__topology_claims`"));
@@ -65,7 +65,7 @@ fn a_denial_of_everyone_applies_to_this_principal_too() {
 }
 
 #[test]
-fn deleting_a_redundant_acl_locks_nobody_out() {
+fn deleting_a_redundant_acl_has_no_lockout_risk() {
     let acls = [acl("bi", Operation::Read, "orders"), acl("bi", Operation::All, "ord*")];
     let risks = |deleted: &ObservedRight| {
         AclTransition::new(&acls, &authorizer(false)).deleting([deleted]).risks_of_deleting(deleted).len()
@@ -76,7 +76,7 @@ fn deleting_a_redundant_acl_locks_nobody_out() {
 #[test]
 fn the_first_acl_is_always_a_risk_on_msk() {
     let right = Right::topic(Operation::Read, &"orders");
-    let rights = vec![DesiredRight { principal: "User:bi".parse().unwrap(), right, reason: String::new() }];
+    let rights = vec![DesiredAcl { principal: "User:bi".parse().unwrap(), right, reason: String::new() }];
     let access = Some(DesiredAccess { rights, ..DesiredAccess::default() });
     let observed = Observed { access: Some(ObservedAccess::Told(Vec::new())), ..Observed::default() };
     let risks = |platform| {

@@ -26,15 +26,15 @@ impl<'a> Placer<'a> {
     }
 
     /// Moves all replicas off the brokers that are not selected; `None` if too few brokers are selected.
-    pub(in crate::plan) fn gather(&mut self, partitions: &[PlacedPartition]) -> Option<Vec<Vec<i32>>> {
+    pub(in crate::plan) fn drain(&mut self, partitions: &[PlacedPartition]) -> Option<Vec<Vec<i32>>> {
         let mut counts = count(partitions.iter().flat_map(|partition| &partition.replicas));
         let gather = |partition: &PlacedPartition| {
             let mut replicas = partition.replicas.clone();
             for at in 0..replicas.len() {
                 if !partition.is_reassigning() && !self.brokers.contains_key(&replicas[at]) {
-                    let next = self.best_for(&replicas, &counts)?;
-                    self.took(replicas[at], &mut counts);
-                    self.gave(next, &mut counts);
+                    let next = self.best_broker(&replicas, &counts)?;
+                    self.remove_replica(replicas[at], &mut counts);
+                    self.add_replica(next, &mut counts);
                     replicas[at] = next;
                 }
             }
@@ -46,16 +46,16 @@ impl<'a> Placer<'a> {
     /// Balances the replicas of a topic across brokers. The total load of a broker breaks ties.
     pub(in crate::plan) fn spread(&mut self, partitions: &[PlacedPartition], placed: &mut [Vec<i32>]) {
         let mut counts = count(placed.iter().flatten());
-        while let Some(Move { partition, at, to }) = self.better(partitions, placed, &counts) {
-            self.took(placed[partition][at], &mut counts);
-            self.gave(to, &mut counts);
+        while let Some(Move { partition, at, to }) = self.next_move(partitions, placed, &counts) {
+            self.remove_replica(placed[partition][at], &mut counts);
+            self.add_replica(to, &mut counts);
             placed[partition][at] = to;
         }
         self.even_out_leaders(placed, |at| !partitions[at].is_reassigning());
     }
 
     /// The next replica to move, if any: from the most loaded broker to the least loaded.
-    fn better(&self, partitions: &[PlacedPartition], placed: &[Vec<i32>], counts: &Counts) -> Option<Move> {
+    fn next_move(&self, partitions: &[PlacedPartition], placed: &[Vec<i32>], counts: &Counts) -> Option<Move> {
         let load = |id: &i32| (counts.get(id).copied().unwrap_or_default(), self.brokers[id].replicas);
         let mut brokers: Vec<i32> = self.brokers.keys().copied().collect();
         brokers.sort_by_key(|id| (load(id), *id));
@@ -68,7 +68,7 @@ impl<'a> Placer<'a> {
             let movable = placed.iter().enumerate().filter_map(|(partition, replicas)| {
                 let at = replicas.iter().position(|id| *id == from)?;
                 let is_free = !partitions[partition].is_reassigning() && !replicas.contains(&to);
-                (is_free && self.is_no_worse(replicas, from, to)).then_some(Move { partition, at, to })
+                (is_free && self.keeps_rack_spread(replicas, from, to)).then_some(Move { partition, at, to })
             });
             // Prefers to move followers and small replicas.
             movable.min_by_key(|found| (found.at == 0, partitions[found.partition].bytes, found.partition))
@@ -76,7 +76,7 @@ impl<'a> Placer<'a> {
     }
 
     /// Whether moving a replica keeps the partition on at least as many racks.
-    fn is_no_worse(&self, replicas: &[i32], from: i32, to: i32) -> bool {
+    fn keeps_rack_spread(&self, replicas: &[i32], from: i32, to: i32) -> bool {
         self.brokers[&from].rack == self.brokers[&to].rack || self.in_rack(from, replicas) > self.in_rack(to, replicas)
     }
 }

@@ -6,9 +6,9 @@ use super::*;
 use crate::observed::PlacedBroker;
 
 /// A deterministic random number generator (Knuth's 64-bit linear congruential generator).
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn below(&mut self, limit: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         usize::try_from(self.0 >> 33).unwrap() % limit
@@ -60,20 +60,24 @@ fn could_be_spread_better(cluster: &Placement, replicas: &[i32], old: i32) -> bo
 }
 
 fn each_case(mut check: impl FnMut(&Placement, &[PlacedPartition], &[Vec<i32>], usize)) {
-    let mut dice = Dice(3);
+    let mut rng = Rng(3);
     for _ in 0..500 {
-        let cluster = dice.cluster();
+        let cluster = rng.cluster();
         let brokers = cluster.brokers.len();
-        let (before, after) = (dice.below(brokers) + 1, dice.below(brokers) + 1);
-        let partitions = dice.topic(brokers, before);
+        let (before, after) = (rng.below(brokers) + 1, rng.below(brokers) + 1);
+        let partitions = rng.topic(brokers, before);
         let placed = Placer::new(&cluster).place(&partitions, after).expect("there are enough brokers");
-        assert_eq!(Placer::new(&cluster).place(&partitions, after).as_ref(), Some(&placed), "the same again");
+        assert_eq!(
+            Placer::new(&cluster).place(&partitions, after).as_ref(),
+            Some(&placed),
+            "placement is deterministic"
+        );
         check(&cluster, &partitions, &placed, after);
     }
 }
 
 #[test]
-fn each_partition_has_the_wanted_number_of_brokers_and_none_moves_that_need_not() {
+fn placement_reaches_the_replication_factor_without_needless_moves() {
     each_case(|_, partitions, placed, wanted| {
         for (partition, after) in partitions.iter().zip(placed) {
             let (old, new): (BTreeSet<_>, BTreeSet<_>) = (partition.replicas.iter().collect(), after.iter().collect());
@@ -84,7 +88,7 @@ fn each_partition_has_the_wanted_number_of_brokers_and_none_moves_that_need_not(
 }
 
 #[test]
-fn racks_are_used_as_evenly_as_what_stays_allows() {
+fn racks_are_as_balanced_as_the_retained_replicas_allow() {
     each_case(|cluster, partitions, placed, _| {
         for (partition, after) in partitions.iter().zip(placed) {
             for new in after.iter().filter(|id| !partition.replicas.contains(id)) {
@@ -93,8 +97,8 @@ fn racks_are_used_as_evenly_as_what_stays_allows() {
             let racks = racks(cluster, after);
             let of = |id: &i32| racks[cluster.brokers[id].rack.as_ref().unwrap()];
             let stays = |id: &&i32| Some(**id) != partition.leader;
-            for gone in partition.replicas.iter().filter(|id| !after.contains(id)) {
-                assert!(after.iter().filter(stays).all(|id| of(id) <= of(gone) + 1), "{partition:?} -> {after:?}");
+            for index in partition.replicas.iter().filter(|id| !after.contains(id)) {
+                assert!(after.iter().filter(stays).all(|id| of(id) <= of(index) + 1), "{partition:?} -> {after:?}");
             }
         }
     });
@@ -120,7 +124,7 @@ fn leaders_stay_unless_their_broker_leads_many_more_than_another() {
 }
 
 #[test]
-fn a_replica_that_lacks_records_goes_first_and_never_leads_alone() {
+fn out_of_sync_replicas_are_removed_first() {
     let cluster =
         Placement { brokers: (1..=3).map(|id| (id, PlacedBroker::default())).collect(), ..Placement::default() };
     let partition =
@@ -129,7 +133,7 @@ fn a_replica_that_lacks_records_goes_first_and_never_leads_alone() {
 }
 
 #[test]
-fn many_small_topics_come_to_all_brokers() {
+fn small_topics_are_spread_over_all_brokers() {
     let cluster =
         Placement { brokers: (1..=4).map(|id| (id, PlacedBroker::default())).collect(), ..Placement::default() };
     let mut placer = Placer::new(&cluster);
@@ -142,25 +146,25 @@ fn many_small_topics_come_to_all_brokers() {
 }
 
 #[test]
-fn more_replicas_than_brokers_have_no_place() {
+fn more_replicas_than_brokers_cannot_be_placed() {
     let cluster = Placement { brokers: BTreeMap::from([(1, PlacedBroker::default())]), ..Placement::default() };
     let on = |replicas: &[i32]| [PlacedPartition { replicas: replicas.to_vec(), ..PlacedPartition::default() }];
     assert_eq!(Placer::new(&cluster).place(&on(&[1]), 2), None);
     assert_eq!(
         Placer::new(&cluster).place(&on(&[1, 2]), 2),
         Some(vec![vec![1, 2]]),
-        "a broker that is away comes back"
+        "an offline broker keeps its replica"
     );
 }
 
 #[test]
-fn what_is_spread_is_even_wherever_racks_allow_it() {
-    let mut dice = Dice(5);
+fn spreading_balances_replicas_where_racks_allow() {
+    let mut rng = Rng(5);
     for _ in 0..500 {
-        let mut cluster = dice.cluster();
+        let mut cluster = rng.cluster();
         let count_of_brokers = cluster.brokers.len();
-        let replicas = dice.below(count_of_brokers) + 1;
-        let partitions = dice.topic(count_of_brokers, replicas);
+        let replicas = rng.below(count_of_brokers) + 1;
+        let partitions = rng.topic(count_of_brokers, replicas);
         let before: Vec<Vec<i32>> = partitions.iter().map(|partition| partition.replicas.clone()).collect();
         let spread = |cluster: &Placement| {
             let mut placed = before.clone();

@@ -3,7 +3,7 @@
 use super::{Assessor, Risk};
 use crate::observed::PlacedPartition;
 use crate::plan::stakes::Scope;
-use crate::plan::{CancelReassignment, MIN_IN_SYNC, Reassign, ReassignedPartition};
+use crate::plan::{CancelReassignment, MIN_ISR, Reassign, ReassignedPartition};
 
 /// The size from which copying replicas noticeably slows other clients.
 const LARGE_COPY_BYTES: u64 = 1_000_000_000;
@@ -45,7 +45,7 @@ impl Assessor<'_> {
 
     fn replication_factor(&self, change: &Reassign) -> Vec<Risk> {
         let (after, in_sync) = (change.after, self.min_in_sync(change));
-        let cause = || format!("`{MIN_IN_SYNC}` is {in_sync} with {after} replicas");
+        let cause = || format!("`{MIN_ISR}` is {in_sync} with {after} replicas");
         let mut risks = Vec::new();
         if after < change.before && after == 1 {
             risks.push(Risk::disruption(
@@ -54,13 +54,13 @@ impl Assessor<'_> {
         } else if after < change.before && in_sync >= after {
             let text = format!(
                 "Producers with `acks=all` fail while any of the {after} replicas is offline, because \
-                 `{MIN_IN_SYNC}` is {in_sync}."
+                 `{MIN_ISR}` is {in_sync}."
             );
             risks.push(Risk::lockout(cause(), text));
         }
         if in_sync > after {
             let text = format!(
-                "`{MIN_IN_SYNC}` is {in_sync}, more than the new replication factor: older brokers reject every \
+                "`{MIN_ISR}` is {in_sync}, more than the new replication factor: older brokers reject every \
                  write with `acks=all`."
             );
             risks.push(Risk::lockout(cause(), text));
@@ -72,9 +72,9 @@ impl Assessor<'_> {
     fn min_in_sync(&self, change: &Reassign) -> u32 {
         let set = match &change.min_in_sync {
             Some(value) => value.after.clone(),
-            None => self.config_after(&change.topic).remove(MIN_IN_SYNC),
+            None => self.config_after(&change.topic).remove(MIN_ISR),
         };
-        let default = self.observed.topics.get(&change.topic).and_then(|seen| seen.defaults.get(MIN_IN_SYNC));
+        let default = self.observed.topics.get(&change.topic).and_then(|seen| seen.defaults.get(MIN_ISR));
         set.as_ref().or(default).and_then(|value| value.trim().parse().ok()).unwrap_or(1)
     }
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Harm, Risk};
+use super::{Risk, RiskKind};
 use crate::observed::ObservedTopic;
 use crate::plan::Override;
 use crate::plan::stakes::Scope;
@@ -15,50 +15,52 @@ use crate::setting::{Limit, limit, words};
 const UNKNOWN: &str = "an unknown value";
 
 /// The settings of a topic before and after a step.
-pub(super) struct Values<'a> {
+pub(super) struct ConfigTransition<'a> {
     pub(super) topic: &'a ObservedTopic,
     pub(super) changed: &'a BTreeMap<String, Override>,
 }
 
 /// Describes each removed override whose removal can delete records.
-pub(in crate::plan) fn lossy_resets(topic: &ObservedTopic, changed: &BTreeMap<String, Override>) -> Vec<String> {
-    let values = Values { topic, changed };
+pub(in crate::plan) fn destructive_resets(topic: &ObservedTopic, changed: &BTreeMap<String, Override>) -> Vec<String> {
+    let values = ConfigTransition { topic, changed };
     let reset = changed.iter().filter(|(_, value)| value.after.is_none());
-    let cause = |risk: Risk| if let Harm::DataLoss { cause, .. } = risk.harm { Some(cause) } else { None };
+    let cause = |risk: Risk| if let RiskKind::DataLoss { cause, .. } = risk.kind { Some(cause) } else { None };
     reset.filter_map(|(key, _)| cause(risk(key, &values)?)).collect()
 }
 
-fn risk(key: &str, values: &Values<'_>) -> Option<Risk> {
+fn risk(key: &str, values: &ConfigTransition<'_>) -> Option<Risk> {
     let deletes = |scope, text: &str| Risk::data_loss(values.cause(key), scope, text);
-    let refuses = |text: &str| Risk::lockout(values.cause(key), text);
+    let rejects = |text: &str| Risk::lockout(values.cause(key), text);
     Some(match key {
-        "retention.ms" | "retention.bytes" if values.will("delete") && values.shrinks(key) => deletes(
+        "retention.ms" | "retention.bytes" if values.has_policy_after("delete") && values.shrinks(key) => deletes(
             values.scope(key),
             &format!("Records beyond the new `{key}` are deleted soon afterwards and cannot be recovered."),
         ),
         "cleanup.policy" => return policy(values),
-        "min.insync.replicas" => refuses(&in_sync(values)?),
-        "max.message.bytes" if values.shrinks(key) => refuses("Larger batches are rejected from then on."),
+        "min.insync.replicas" => rejects(&in_sync(values)?),
+        "max.message.bytes" if values.shrinks(key) => rejects("Larger batches are rejected from then on."),
         "message.timestamp.before.max.ms"
         | "message.timestamp.after.max.ms"
         | "message.timestamp.difference.max.ms"
             if values.shrinks(key) =>
         {
-            refuses(
+            rejects(
                 "Records whose timestamp differs from the broker's clock by more than this are rejected from then on.",
             )
         }
-        "delete.retention.ms" if values.will("compact") && values.shrinks(key) => {
+        "delete.retention.ms" if values.has_policy_after("compact") && values.shrinks(key) => {
             deletes(Scope::Any, "Consumers that lag by more than this may miss tombstones.")
         }
-        "min.compaction.lag.ms" | "max.compaction.lag.ms" if values.will("compact") && values.shrinks(key) => {
+        "min.compaction.lag.ms" | "max.compaction.lag.ms"
+            if values.has_policy_after("compact") && values.shrinks(key) =>
+        {
             deletes(Scope::Any, "Older records of a key may be compacted sooner, before slow consumers have read them.")
         }
         "message.timestamp.type" if values.becomes(key, "LogAppendTime") => Risk::disruption(
             "Records get the broker's append time from then on: windows and replays by time no longer see their \
              event time.",
         ),
-        "message.timestamp.type" if values.becomes(key, "CreateTime") && values.will("delete") => deletes(
+        "message.timestamp.type" if values.becomes(key, "CreateTime") && values.has_policy_after("delete") => deletes(
             Scope::Unmeasured,
             "Records keep the producer's timestamp from then on: those with an old timestamp are deleted immediately.",
         ),
@@ -73,9 +75,11 @@ fn risk(key: &str, values: &Values<'_>) -> Option<Risk> {
 }
 
 /// Only a cleanup policy that the topic did not have before can delete records that were retained so far.
-fn policy(values: &Values<'_>) -> Option<Risk> {
-    let is_new =
-        |word| values.will(word) && !values.before("cleanup.policy").is_some_and(|old| words(old).contains(word));
+fn policy(values: &ConfigTransition<'_>) -> Option<Risk> {
+    let is_new = |expected| {
+        values.has_policy_after(expected)
+            && !values.before("cleanup.policy").is_some_and(|old| words(old).contains(expected))
+    };
     let mut texts = Vec::new();
     if is_new("compact") {
         texts.push(
@@ -101,7 +105,7 @@ fn policy(values: &Values<'_>) -> Option<Risk> {
 }
 
 /// The risk of raising `min.insync.replicas`. Brokers cap the value at the replication factor.
-fn in_sync(values: &Values<'_>) -> Option<String> {
+fn in_sync(values: &ConfigTransition<'_>) -> Option<String> {
     let replicas = i64::from(values.topic.replication_factor);
     let needed = |value: Option<&str>| value?.trim().parse::<i64>().ok().map(|value| value.min(replicas));
     let (before, after) = (needed(values.before("min.insync.replicas")), needed(values.after("min.insync.replicas"))?);
@@ -110,7 +114,7 @@ fn in_sync(values: &Values<'_>) -> Option<String> {
     })
 }
 
-impl Values<'_> {
+impl ConfigTransition<'_> {
     /// The risks of all changed configs.
     pub(super) fn risks(&self) -> Vec<Risk> {
         self.changed.keys().filter_map(|key| risk(key, self)).collect()
@@ -143,12 +147,12 @@ impl Values<'_> {
     }
 
     /// Whether `cleanup.policy` includes this policy after the step. Kafka's own default is `delete`.
-    fn will(&self, word: &str) -> bool {
-        words(self.after("cleanup.policy").unwrap_or("delete")).contains(word)
+    fn has_policy_after(&self, expected: &str) -> bool {
+        words(self.after("cleanup.policy").unwrap_or("delete")).contains(expected)
     }
 
-    fn becomes(&self, key: &str, word: &str) -> bool {
-        let is_word = |value: Option<&str>| value.is_some_and(|value| value.trim().eq_ignore_ascii_case(word));
+    fn becomes(&self, key: &str, expected: &str) -> bool {
+        let is_word = |value: Option<&str>| value.is_some_and(|value| value.trim().eq_ignore_ascii_case(expected));
         is_word(self.after(key)) && !is_word(self.before(key))
     }
 

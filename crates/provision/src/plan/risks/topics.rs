@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use super::settings::Values;
-use super::{Assessor, Harm, Risk};
+use super::settings::ConfigTransition;
+use super::{Assessor, Risk, RiskKind};
 use crate::desired::DesiredTopic;
 use crate::observed::{ObservedRename, ObservedTopic};
 use crate::plan::stakes::Scope;
@@ -54,9 +54,9 @@ impl<'a> Assessor<'a> {
 
 /// Why a topic with these overrides would delete records that `old` retains.
 pub(in crate::plan) fn shorter_retention(old: &ObservedTopic, config: &BTreeMap<String, String>) -> Option<String> {
-    setting_risks(old, config).into_iter().find_map(|risk| match risk.harm {
-        Harm::DataLoss { cause, .. } => Some(cause),
-        Harm::Lockout { .. } | Harm::Disruption => None,
+    setting_risks(old, config).into_iter().find_map(|risk| match risk.kind {
+        RiskKind::DataLoss { cause, .. } => Some(cause),
+        RiskKind::Lockout { .. } | RiskKind::Disruption => None,
     })
 }
 
@@ -70,5 +70,5 @@ fn setting_risks(old: &ObservedTopic, config: &BTreeMap<String, String>) -> Vec<
     let new = DesiredTopic { partitions, keeps_partitions: true, replication_factor, config: config.clone() };
     let mut changed = overrides(&new, old);
     changed.retain(|key, _| !IRRELEVANT_TO_COPIES.contains(&key.as_str()));
-    Values { topic: old, changed: &changed }.risks()
+    ConfigTransition { topic: old, changed: &changed }.risks()
 }

@@ -49,7 +49,7 @@ fn read_by(members: usize) -> TopicUse {
 }
 
 #[test]
-fn an_empty_topic_that_left_goes_if_that_is_asked_for() {
+fn a_removed_empty_topic_is_deleted_on_request() {
     let plan = Case::default().plan();
     assert_eq!(ids(&plan), ["topic/notes/delete"]);
     assert!(plan.notices.is_empty() && plan.claims[0].after.is_none(), "{plan:?}");
@@ -59,10 +59,10 @@ fn an_empty_topic_that_left_goes_if_that_is_asked_for() {
 }
 
 #[test]
-fn what_somebody_else_has_made_stays() {
+fn a_foreign_or_recreated_topic_is_not_deleted() {
     let others = Case { owner: "billing", ..Case::default() };
-    let made_anew = Case { id: "b", ..Case::default() };
-    for case in [others, made_anew] {
+    let recreated = Case { id: "b", ..Case::default() };
+    for case in [others, recreated] {
         let plan = case.plan();
         assert!(plan.is_empty(), "{plan:?}");
         assert_eq!(plan.notices, [Notice::TopicsNotInManifest { topics: vec!["notes".into()] }]);
@@ -70,7 +70,7 @@ fn what_somebody_else_has_made_stays() {
 }
 
 #[test]
-fn a_topic_that_is_protected_or_read_stays_whatever_is_accepted() {
+fn a_protected_or_consumed_topic_is_never_deleted() {
     let accepted = Some(&["notes"][..]);
     for case in
         [Case { protected: true, accepted, ..Case::default() }, Case { seen: read_by(1), accepted, ..Case::default() }]
@@ -81,7 +81,7 @@ fn a_topic_that_is_protected_or_read_stays_whatever_is_accepted() {
 }
 
 #[test]
-fn what_is_in_a_topic_is_lost_only_if_that_is_accepted() {
+fn a_topic_with_data_is_deleted_only_if_the_loss_is_accepted() {
     for seen in [TopicUse { records: 7, ..TopicUse::default() }, read_by(0)] {
         let plan = Case { seen: seen.clone(), ..Case::default() }.plan();
         assert!(plan.problems[0].help.contains("--accept-loss notes"), "{plan:?}");
@@ -89,6 +89,6 @@ fn what_is_in_a_topic_is_lost_only_if_that_is_accepted() {
         assert_eq!(ids(&accepted), ["topic/notes/delete"]);
         let reviewed_empty = Case::default().plan();
         assert!(reviewed_empty.steps[0].does_as_reviewed(&accepted.steps[0]));
-        assert!(!accepted.steps[0].does_as_reviewed(&reviewed_empty.steps[0]), "nobody has seen what would be lost");
+        assert!(!accepted.steps[0].does_as_reviewed(&reviewed_empty.steps[0]), "the loss was not reviewed");
     }
 }

@@ -24,7 +24,7 @@ fn wanted(revision: Option<u32>, quotas: Vec<Quota>) -> Desired {
     Desired { access: Some(access), claimant, ..Desired::default() }
 }
 
-fn world(credentials: Credentials, quotas: Vec<Quota>) -> Observed {
+fn observed_with(credentials: Credentials, quotas: Vec<Quota>) -> Observed {
     let users = if credentials.is_empty() { BTreeMap::new() } else { [("desk".to_owned(), credentials)].into() };
     let clients = ObservedClients { users: Reply::Told(users), quotas: Reply::Told(quotas) };
     Observed { clients, access: Some(crate::observed::ObservedAccess::Told(Vec::new())), ..observed(&[]) }
@@ -45,42 +45,46 @@ fn text(desired: &Desired, observed: &Observed, claims: &Claims) -> String {
 }
 
 #[test]
-fn a_password_is_set_where_its_revision_is_another() {
-    let held = || world([(SHA_512, 4096)].into(), Vec::new());
-    let nobody = || Claims { log: ClaimLog::Told([].into()), ..Claims::default() };
+fn a_password_is_set_when_its_revision_changes() {
+    let existing_user = || observed_with([(SHA_512, 4096)].into(), Vec::new());
+    let no_records = || Claims { log: ClaimLog::Told([].into()), ..Claims::default() };
     let parts = [
-        text(&wanted(Some(1), Vec::new()), &world([].into(), Vec::new()), &nobody()),
-        text(&wanted(Some(1), Vec::new()), &held(), &claims("shop", Some(1))),
-        text(&wanted(Some(2), Vec::new()), &held(), &claims("shop", Some(1))),
-        text(&wanted(None, Vec::new()), &held(), &nobody()),
-        text(&wanted(Some(1), Vec::new()), &held(), &nobody()),
-        text(&wanted(Some(2), Vec::new()), &held(), &claims("other", Some(1))),
-        text(&wanted(None, Vec::new()), &world([(SHA_256, 4096), (SHA_512, 4096)].into(), Vec::new()), &nobody()),
-        text(&wanted(None, Vec::new()), &world([(SHA_256, 4096)].into(), Vec::new()), &nobody()),
+        text(&wanted(Some(1), Vec::new()), &observed_with([].into(), Vec::new()), &no_records()),
+        text(&wanted(Some(1), Vec::new()), &existing_user(), &claims("shop", Some(1))),
+        text(&wanted(Some(2), Vec::new()), &existing_user(), &claims("shop", Some(1))),
+        text(&wanted(None, Vec::new()), &existing_user(), &no_records()),
+        text(&wanted(Some(1), Vec::new()), &existing_user(), &no_records()),
+        text(&wanted(Some(2), Vec::new()), &existing_user(), &claims("other", Some(1))),
+        text(
+            &wanted(None, Vec::new()),
+            &observed_with([(SHA_256, 4096), (SHA_512, 4096)].into(), Vec::new()),
+            &no_records(),
+        ),
+        text(&wanted(None, Vec::new()), &observed_with([(SHA_256, 4096)].into(), Vec::new()), &no_records()),
     ];
     insta::assert_snapshot!(parts.join("---\n"));
 }
 
 #[test]
-fn a_quota_is_all_that_its_clients_have() {
+fn undeclared_limits_of_a_quota_are_removed() {
     let one = quota(&[(Usage::ConsumerByteRate, 1e6)]);
     let other = quota(&[(Usage::ConsumerByteRate, 2e6), (Usage::RequestPercentage, 12.5)]);
-    let held = Credentials::from([(SHA_512, 4096)]);
-    let nobody = Claims { log: ClaimLog::Told([].into()), ..Claims::default() };
+    let existing_user = Credentials::from([(SHA_512, 4096)]);
+    let no_records = Claims { log: ClaimLog::Told([].into()), ..Claims::default() };
     let parts = [
-        text(&wanted(None, vec![one.clone()]), &world(held.clone(), Vec::new()), &nobody),
-        text(&wanted(None, vec![one.clone()]), &world(held.clone(), vec![other]), &nobody),
-        text(&wanted(None, vec![one.clone()]), &world(held, vec![one]), &nobody),
+        text(&wanted(None, vec![one.clone()]), &observed_with(existing_user.clone(), Vec::new()), &no_records),
+        text(&wanted(None, vec![one.clone()]), &observed_with(existing_user.clone(), vec![other]), &no_records),
+        text(&wanted(None, vec![one.clone()]), &observed_with(existing_user, vec![one]), &no_records),
     ];
     insta::assert_snapshot!(parts.join("---\n"));
 }
 
 #[test]
-fn who_left_the_manifest_goes_when_that_is_asked_for() {
+fn a_removed_user_is_deleted_on_request() {
     let desired = Desired { access: None, ..wanted(None, Vec::new()) };
-    let held = world([(SHA_512, 4096)].into(), Vec::new());
-    let listed = text(&desired, &held, &claims("shop", None));
-    let gone = text(&desired.clone().deleting([].into()), &held, &claims("shop", None));
-    let others = text(&desired.deleting([].into()), &held, &claims("other", None));
+    let existing_user = observed_with([(SHA_512, 4096)].into(), Vec::new());
+    let listed = text(&desired, &existing_user, &claims("shop", None));
+    let gone = text(&desired.clone().deleting([].into()), &existing_user, &claims("shop", None));
+    let others = text(&desired.deleting([].into()), &existing_user, &claims("other", None));
     insta::assert_snapshot!([listed, gone, others].join("---\n"));
 }

@@ -4,37 +4,37 @@ use topology::access::{Operation, Pattern, Resource, Right};
 
 use super::*;
 use crate::claims::{ClaimLog, Claimant};
-use crate::desired::{DesiredAccess, DesiredRight};
+use crate::desired::{DesiredAccess, DesiredAcl};
 use crate::observed::{ObservedAccess, ObservedRight};
 use crate::runs::Outcome;
 use crate::runs::{Fate, Invocation, Owner, Purpose, Run, RunState, RunStep};
 
 /// Applies a change to the modelled state, as Kafka and a registry would.
-fn carry_out(change: &Change, world: &mut Observed) {
+fn apply_to(change: &Change, state: &mut Observed) {
     match change {
         Change::CreateTopic(CreateTopic { topic, partitions, replication_factor, config }) => {
             let (partitions, replication_factor) = (*partitions, *replication_factor);
             let created =
                 ObservedTopic { partitions, replication_factor, config: config.clone(), ..ObservedTopic::default() };
-            assert!(world.topics.insert(topic.to_string(), created).is_none(), "{topic} exists already");
+            assert!(state.topics.insert(topic.to_string(), created).is_none(), "{topic} exists already");
         }
         Change::AddPartitions(AddPartitions { topic, before, after }) => {
-            let topic = world.topics.get_mut(topic.as_str()).unwrap();
+            let topic = state.topics.get_mut(topic.as_str()).unwrap();
             assert!(topic.partitions == *before && before < after);
             topic.partitions = *after;
         }
         Change::Replicas(ReplicaChange::Reassign(change)) => {
-            let topic = world.topics.get_mut(&change.topic).unwrap();
+            let topic = state.topics.get_mut(&change.topic).unwrap();
             assert_eq!(topic.replication_factor, change.before);
             topic.replication_factor = change.after;
             if let Some(value) = &change.min_in_sync {
-                assert_eq!(topic.config.get(MIN_IN_SYNC), value.before.as_ref());
+                assert_eq!(topic.config.get(MIN_ISR), value.before.as_ref());
                 match value.after.clone() {
-                    Some(after) => topic.config.insert(MIN_IN_SYNC.to_owned(), after),
-                    None => topic.config.remove(MIN_IN_SYNC),
+                    Some(after) => topic.config.insert(MIN_ISR.to_owned(), after),
+                    None => topic.config.remove(MIN_ISR),
                 };
             }
-            let placed = world.placement.topics.get_mut(&change.topic).unwrap();
+            let placed = state.placement.topics.get_mut(&change.topic).unwrap();
             for moved in &change.partitions {
                 let partition = &mut placed[usize::try_from(moved.partition).unwrap()];
                 assert_eq!(partition.replicas, moved.before);
@@ -43,9 +43,9 @@ fn carry_out(change: &Change, world: &mut Observed) {
                 partition.leader = moved.after.first().copied();
             }
         }
-        Change::Replicas(other) => panic!("nobody asked for {other:?}"),
+        Change::Replicas(other) => panic!("unexpected change: {other:?}"),
         Change::AlterConfig(AlterConfig { topic, config }) => {
-            let topic = world.topics.get_mut(topic.as_str()).unwrap();
+            let topic = state.topics.get_mut(topic.as_str()).unwrap();
             for (key, value) in config {
                 assert_eq!(topic.config.get(key), value.before.as_ref());
                 match &value.after {
@@ -55,40 +55,42 @@ fn carry_out(change: &Change, world: &mut Observed) {
             }
         }
         Change::SetCompatibility(SetCompatibility { subject, before, after, .. }) => {
-            let subject = world.registry.as_mut().unwrap().subjects.entry(subject.clone()).or_default();
+            let subject = state.registry.as_mut().unwrap().subjects.entry(subject.clone()).or_default();
             assert_eq!(subject.compatibility, *before);
             subject.compatibility = *after;
         }
         Change::RegisterSchema(RegisterSchema { subject, before, schema, .. }) => {
-            let subject = world.registry.as_mut().unwrap().subjects.entry(subject.clone()).or_default();
+            let subject = state.registry.as_mut().unwrap().subjects.entry(subject.clone()).or_default();
             assert_eq!(subject.latest, *before);
             let version = before.as_ref().map_or(1, |before| before.version + 1);
             subject.latest = Some(registered(version, schema));
             subject.declared_version = Some(version);
         }
         Change::GrantRight(right) => {
-            let Some(ObservedAccess::Told(rights)) = &mut world.access else { panic!("nobody was asked") };
-            assert!(!rights.contains(right), "{right} already");
+            let Some(ObservedAccess::Told(rights)) = &mut state.access else { panic!("ACLs were not observed") };
+            assert!(!rights.contains(right), "{right} already exists");
             rights.push(right.clone());
         }
         Change::RevokeRight(right) => {
-            let Some(ObservedAccess::Told(rights)) = &mut world.access else { panic!("nobody was asked") };
-            rights.remove(rights.iter().position(|known| known == right).expect("it is there"));
+            let Some(ObservedAccess::Told(rights)) = &mut state.access else { panic!("ACLs were not observed") };
+            rights.remove(rights.iter().position(|known| known == right).expect("the ACL exists"));
         }
-        Change::ConfigureSubject(_) | Change::SetMode(_) => panic!("nothing of this is declared"),
-        Change::SetUser(_) | Change::SetQuota(_) | Change::CopyRecords(_) => panic!("nobody declares any"),
-        Change::DeleteTopic(change) => assert!(world.topics.remove(&change.topic).is_some()),
+        Change::ConfigureSubject(_) | Change::SetMode(_) => panic!("the model declares no such setting"),
+        Change::SetUser(_) | Change::SetQuota(_) | Change::CopyRecords(_) => {
+            panic!("the model declares no such resource")
+        }
+        Change::DeleteTopic(change) => assert!(state.topics.remove(&change.topic).is_some()),
         Change::DeleteSubject(DeleteSubject { subject }) | Change::DeleteVersion(DeleteVersion { subject, .. }) => {
-            world.registry.as_mut().unwrap().subjects.get_mut(subject).unwrap().latest = None;
+            state.registry.as_mut().unwrap().subjects.get_mut(subject).unwrap().latest = None;
         }
-        Change::ProtectTopic(_) | Change::HandOver(_) => panic!("nobody has claimed it"),
+        Change::ProtectTopic(_) | Change::HandOver(_) => panic!("the model changes no ownership"),
     }
 }
 
 /// A deterministic random number generator (Knuth's 64-bit linear congruential generator).
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn below(&mut self, limit: u64) -> u64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) % limit
@@ -100,7 +102,7 @@ impl Dice {
     }
 
     fn config(&mut self) -> BTreeMap<String, String> {
-        let keys = ["retention.ms", "cleanup.policy", "preallocate", "max.message.bytes", MIN_IN_SYNC];
+        let keys = ["retention.ms", "cleanup.policy", "preallocate", "max.message.bytes", MIN_ISR];
         let values = ["1", "2", "-1", "true", "TRUE", "compact,delete", "compact, delete", "0.5"];
         (0..self.below(4)).map(|_| (self.of(&keys).to_owned(), self.of(&values).to_owned())).collect()
     }
@@ -124,7 +126,7 @@ impl Dice {
     fn access(&mut self) -> Option<DesiredAccess> {
         let mut needs: BTreeSet<(&str, Right)> = BTreeSet::new();
         needs.extend((0..self.below(5)).map(|_| (self.of(&["User:one", "User:two"]), self.right())));
-        let rights = needs.into_iter().map(|(principal, right)| DesiredRight {
+        let rights = needs.into_iter().map(|(principal, right)| DesiredAcl {
             principal: principal.parse().unwrap(),
             right,
             reason: "it is needed".to_owned(),
@@ -133,10 +135,10 @@ impl Dice {
         (self.below(3) > 0).then_some(access)
     }
 
-    fn rights(&mut self) -> Vec<ObservedRight> {
-        let right = |dice: &mut Self| {
-            let granted = ObservedRight::granted(dice.of(&["User:one", "User:two", "User:foreign"]), dice.right());
-            ObservedRight { host: dice.of(&["*", "10.0.0.1"]).to_owned(), is_denial: dice.below(5) == 0, ..granted }
+    fn acls(&mut self) -> Vec<ObservedRight> {
+        let right = |rng: &mut Self| {
+            let granted = ObservedRight::granted(rng.of(&["User:one", "User:two", "User:foreign"]), rng.right());
+            ObservedRight { host: rng.of(&["*", "10.0.0.1"]).to_owned(), is_denial: rng.below(5) == 0, ..granted }
         };
         (0..self.below(6)).map(|_| right(self)).collect::<BTreeSet<_>>().into_iter().collect()
     }
@@ -159,24 +161,24 @@ impl Dice {
         desired
     }
 
-    fn world(&mut self, desired: &Desired) -> Observed {
+    fn observed(&mut self, desired: &Desired) -> Observed {
         let registry = ObservedRegistry {
             url: "http://registry".into(),
             compatibility: Level::Backward,
             policy: Policy::Strict,
             subjects: BTreeMap::new(),
         };
-        let access = Some(ObservedAccess::Told(self.rights()));
-        let mut world = Observed { registry: Some(registry), access, ..observed(&[]) };
+        let access = Some(ObservedAccess::Told(self.acls()));
+        let mut state = Observed { registry: Some(registry), access, ..observed(&[]) };
         for name in ["a", "b", "c", "foreign"] {
             if self.below(2) > 0 {
                 let (partitions, replication_factor) = (self.partitions(), self.of(&[1, 2]));
                 let config = self.config();
                 let topic = ObservedTopic { partitions, replication_factor, config, ..ObservedTopic::default() };
-                world.topics.insert(name.to_owned(), topic);
+                state.topics.insert(name.to_owned(), topic);
                 let wanted = desired.topics.iter().find(|(topic, _)| topic.as_str() == name);
                 if wanted.is_some_and(|(_, wanted)| wanted.replication_factor != replication_factor) {
-                    world.placement.topics.insert(name.to_owned(), replicas::on_first(partitions, replication_factor));
+                    state.placement.topics.insert(name.to_owned(), replicas::on_first(partitions, replication_factor));
                 }
             }
             if self.below(2) > 0 {
@@ -189,29 +191,29 @@ impl Dice {
                     compatibility: self.level(),
                     ..ObservedSubject::default()
                 };
-                world.registry.as_mut().unwrap().subjects.insert(subject(name), seen);
+                state.registry.as_mut().unwrap().subjects.insert(subject(name), seen);
             }
         }
-        world
+        state
     }
 }
 
 /// The ACLs that no plan may change: those of other principals, and DENY ACLs.
-fn untouchable(world: &Observed) -> Vec<&ObservedRight> {
-    let Some(ObservedAccess::Told(rights)) = &world.access else { return Vec::new() };
+fn untouchable(state: &Observed) -> Vec<&ObservedRight> {
+    let Some(ObservedAccess::Told(rights)) = &state.access else { return Vec::new() };
     rights.iter().filter(|right| right.is_denial || right.principal == "User:foreign").collect()
 }
 
 #[test]
 fn applying_a_plan_leaves_no_step_and_touches_nothing_else() {
-    let mut dice = Dice(7);
+    let mut rng = Rng(7);
     for _ in 0..3_000 {
-        let desired = dice.desired();
-        let before = dice.world(&desired);
+        let desired = rng.desired();
+        let before = rng.observed(&desired);
         let first = plan(&desired, &before);
         let mut after = before.clone();
         for step in &first.steps {
-            carry_out(&step.change, &mut after);
+            apply_to(&step.change, &mut after);
         }
         let second = plan(&desired, &after);
         assert!(second.steps.is_empty(), "{desired:?}\n{before:?}\n{:?}", second.steps);
@@ -223,68 +225,68 @@ fn applying_a_plan_leaves_no_step_and_touches_nothing_else() {
 
 #[test]
 fn a_plan_that_was_applied_in_part_can_be_finished_by_the_next() {
-    let mut dice = Dice(11);
+    let mut rng = Rng(11);
     for _ in 0..1_000 {
-        let desired = dice.desired();
-        let mut world = dice.world(&desired);
-        for step in &plan(&desired, &world).steps {
-            if dice.below(2) > 0 {
-                carry_out(&step.change, &mut world);
+        let desired = rng.desired();
+        let mut state = rng.observed(&desired);
+        for step in &plan(&desired, &state).steps {
+            if rng.below(2) > 0 {
+                apply_to(&step.change, &mut state);
             }
         }
-        for step in &plan(&desired, &world).steps {
-            carry_out(&step.change, &mut world);
+        for step in &plan(&desired, &state).steps {
+            apply_to(&step.change, &mut state);
         }
-        assert!(plan(&desired, &world).steps.is_empty());
+        assert!(plan(&desired, &state).steps.is_empty());
     }
 }
 
 #[test]
-fn steps_are_in_the_order_in_which_they_may_run() {
-    let mut dice = Dice(13);
+fn steps_are_sorted_by_phase() {
+    let mut rng = Rng(13);
     for _ in 0..500 {
-        let desired = dice.desired();
-        let world = dice.world(&desired);
-        let phases: Vec<Phase> = plan(&desired, &world).steps.iter().map(|step| step.change.phase()).collect();
+        let desired = rng.desired();
+        let state = rng.observed(&desired);
+        let phases: Vec<Phase> = plan(&desired, &state).steps.iter().map(|step| step.change.phase()).collect();
         assert!(phases.is_sorted());
     }
 }
 
 /// The state that `undo` can restore: replicas and configs of topics, compatibility levels of subjects, and ACLs.
-fn returnable(world: &Observed) -> (BTreeSet<String>, Vec<(&Subject, Level)>, BTreeSet<String>) {
+fn restorable(state: &Observed) -> (BTreeSet<String>, Vec<(&Subject, Level)>, BTreeSet<String>) {
     // Kafka normalizes the case of values.
     let topic = |(name, topic): (&String, &ObservedTopic)| {
         format!("{name} {} {:?}", topic.replication_factor, topic.config).to_lowercase()
     };
-    let topics = world.topics.iter().map(topic);
-    let subjects = world.registry.iter().flat_map(|registry| &registry.subjects);
+    let topics = state.topics.iter().map(topic);
+    let subjects = state.registry.iter().flat_map(|registry| &registry.subjects);
     let levels = subjects.filter_map(|(name, seen)| Some((name, seen.compatibility?))).collect();
-    let Some(ObservedAccess::Told(rights)) = &world.access else { panic!("everything is told") };
+    let Some(ObservedAccess::Told(rights)) = &state.access else { panic!("ACLs were not observed") };
     (topics.collect(), levels, rights.iter().map(ToString::to_string).collect())
 }
 
 #[test]
-fn undoing_a_run_returns_what_was_there() {
-    let mut dice = Dice(17);
+fn undoing_a_run_restores_the_previous_state() {
+    let mut rng = Rng(17);
     for _ in 0..1_000 {
-        let declared = dice.desired();
-        let before = dice.world(&declared);
+        let declared = rng.desired();
+        let before = rng.observed(&declared);
         let claimant = Claimant { manifest: "shop".into(), ..Claimant::default() };
         let desired = Desired { claimant: Some(claimant), ..declared };
         let mut log = BTreeMap::new();
         let claims = |log: &BTreeMap<_, _>| Claims { log: ClaimLog::Told(log.clone()), ..Claims::default() };
         let plan = plan_with_claims(&desired, &before, &claims(&log));
-        let mut world = before.clone();
-        plan.steps.iter().for_each(|step| carry_out(&step.change, &mut world));
+        let mut state = before.clone();
+        plan.steps.iter().for_each(|step| apply_to(&step.change, &mut state));
         log.extend(plan.claims.iter().filter_map(|claim| Some((claim.claimed.clone(), claim.after.clone()?))));
 
         let run = Run::of(&plan);
         let nothing = Desired { claimant: desired.claimant.clone(), ..Desired::default() };
-        let undone = undo(&run, &nothing, &world, &claims(&log));
+        let undone = undo(&run, &nothing, &state, &claims(&log));
         assert_eq!(undone.problems, []);
-        undone.steps.iter().for_each(|step| carry_out(&step.change, &mut world));
-        assert_eq!(returnable(&world), returnable(&before), "{plan:?}\n{undone:?}");
-        assert!(undo(&run, &nothing, &world, &claims(&log)).steps.is_empty());
+        undone.steps.iter().for_each(|step| apply_to(&step.change, &mut state));
+        assert_eq!(restorable(&state), restorable(&before), "{plan:?}\n{undone:?}");
+        assert!(undo(&run, &nothing, &state, &claims(&log)).steps.is_empty());
     }
 }
 

@@ -32,8 +32,8 @@ fn reassigned(plan: &Plan) -> &Reassign {
 }
 
 #[test]
-fn new_replicas_ask_for_nobody_in_sync_before_they_are() {
-    let declared = desired(&[("orders", topic(1, 3, &[(MIN_IN_SYNC, "2")]))]);
+fn min_isr_is_raised_only_after_new_replicas_are_in_sync() {
+    let declared = desired(&[("orders", topic(1, 3, &[(MIN_ISR, "2")]))]);
     let plan = plan(&declared, &with(on_first(1, 1), &[]));
     let change = reassigned(&plan);
     assert_eq!((change.before, change.after, change.bytes()), (1, 3, Some(20)));
@@ -41,8 +41,8 @@ fn new_replicas_ask_for_nobody_in_sync_before_they_are() {
 }
 
 #[test]
-fn a_reassignment_that_runs_is_followed_and_that_of_others_left_alone() {
-    let on_its_way = |before: &[i32], after: &[i32]| PlacedPartition {
+fn a_matching_reassignment_is_awaited_and_others_are_ignored() {
+    let reassigning = |before: &[i32], after: &[i32]| PlacedPartition {
         replicas: after.to_vec(),
         adding: after.iter().copied().filter(|broker| !before.contains(broker)).collect(),
         removing: before.iter().copied().filter(|broker| !after.contains(broker)).collect(),
@@ -51,13 +51,13 @@ fn a_reassignment_that_runs_is_followed_and_that_of_others_left_alone() {
         bytes: None,
     };
     let declared = desired(&[("orders", topic(1, 2, &[]))]);
-    let followed = plan(&declared, &with(vec![on_its_way(&[1], &[1, 3])], &[]));
+    let followed = plan(&declared, &with(vec![reassigning(&[1], &[1, 3])], &[]));
     assert_eq!(reassigned(&followed).partitions[0].after, [1, 3]);
-    assert!(plan(&declared, &with(vec![on_its_way(&[1, 2], &[3, 2])], &[])).is_empty());
+    assert!(plan(&declared, &with(vec![reassigning(&[1, 2], &[3, 2])], &[])).is_empty());
 }
 
 #[test]
-fn a_throttle_is_left_over_only_where_nothing_is_reassigned() {
+fn a_throttle_is_removed_only_while_no_reassignment_runs() {
     let declared = desired(&[("orders", topic(1, 1, &[]))]);
     let mut seen = observed(&[("orders", existing(1, 1, &[(KEPT_CONFIG[0], "0:1,0:3")]))]);
     let foreign = plan(&declared, &seen);
@@ -72,7 +72,7 @@ fn a_throttle_is_left_over_only_where_nothing_is_reassigned() {
 }
 
 #[test]
-fn a_reviewed_reassignment_holds_while_partitions_grow_and_arrive() {
+fn a_review_still_covers_partitions_that_grow_or_finish_moving() {
     let declared = desired(&[("orders", topic(2, 2, &[]))]);
     let reviewed = plan(&declared, &with(on_first(2, 1), &[]));
     let mut later = reviewed.steps[0].clone();
@@ -86,7 +86,7 @@ fn a_reviewed_reassignment_holds_while_partitions_grow_and_arrive() {
     let others = Plan { steps: vec![later], ..reviewed.clone() };
     assert!(
         others.placed_as(&reviewed).steps[0].does_as_reviewed(&reviewed.steps[0]),
-        "what was reviewed is what runs"
+        "the reviewed assignment is used"
     );
     assert_eq!(Plan::from_json(&reviewed.to_json()).unwrap(), reviewed);
 }
@@ -99,21 +99,21 @@ fn on_four_brokers() -> Observed {
 }
 
 #[test]
-fn a_topic_is_spread_over_the_brokers_that_somebody_names() {
+fn a_topic_is_spread_over_the_selected_brokers() {
     let observed = on_four_brokers();
     let on = |brokers: &[i32]| reassign(&observed, &["orders".to_owned()].into(), &brokers.iter().copied().collect());
     let plan = on(&[3, 4]);
     let change = reassigned(&plan);
     assert_eq!((change.before, change.after, change.bytes()), (2, 2, Some(80)));
     assert!(change.partitions.iter().all(|partition| !partition.after.contains(&1) && !partition.after.contains(&2)));
-    assert_eq!(reassigned(&on(&[])).bytes(), Some(40), "half of it moves to the two that have nothing");
+    assert_eq!(reassigned(&on(&[])).bytes(), Some(40), "half of the replicas move to the two empty brokers");
     let problems = |plan: Plan| plan.problems.into_iter().map(|problem| problem.what).collect::<Vec<_>>();
     assert_eq!(problems(on(&[4])), ["topic `orders` has 2 replicas, more than the number of selected brokers: 1"]);
     assert_eq!(problems(on(&[3, 4, 9])), ["the cluster has no live broker 9"]);
 }
 
 #[test]
-fn what_is_even_stays_where_it_is() {
+fn a_balanced_topic_is_not_reassigned() {
     let mut observed = on_four_brokers();
     for _ in 0..2 {
         let plan = reassign(&observed, &BTreeSet::new(), &BTreeSet::new());

@@ -6,25 +6,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::replicas::reassign;
-use super::super::{AlterConfig, Change, MIN_IN_SYNC, Reassign, ReassignedPartition, ReplicaChange, Step};
-use super::{Since, gone};
+use super::super::{AlterConfig, Change, MIN_ISR, Reassign, ReassignedPartition, ReplicaChange, Step};
+use super::{RevertState, gone};
 use crate::desired::DesiredTopic;
 use crate::observed::{Observed, PlacedPartition};
 use crate::runs::RunStep;
 
 /// The steps of a run, with each `min.insync.replicas` change of a reassignment moved into a config step.
-pub(super) fn with_settings_apart(steps: &[RunStep]) -> Vec<RunStep> {
+pub(super) fn split_min_isr(steps: &[RunStep]) -> Vec<RunStep> {
     let mut steps = steps.to_vec();
-    let mut apart = Vec::new();
+    let mut config_steps = Vec::new();
     for step in &mut steps {
         let Change::Replicas(ReplicaChange::Reassign(change)) = &mut step.change else { continue };
-        let held = change.min_in_sync.take().filter(|value| value.before != value.after);
-        let Some((value, topic)) = held.zip(change.topic.parse().ok()) else { continue };
-        let config = BTreeMap::from([(MIN_IN_SYNC.to_owned(), value)]);
+        let deferred = change.min_in_sync.take().filter(|value| value.before != value.after);
+        let Some((value, topic)) = deferred.zip(change.topic.parse().ok()) else { continue };
+        let config = BTreeMap::from([(MIN_ISR.to_owned(), value)]);
         let change = Change::AlterConfig(AlterConfig { topic, config });
-        apart.push(RunStep { id: step.id.replace("/replicas", "/config"), change, ..step.clone() });
+        config_steps.push(RunStep { id: step.id.replace("/replicas", "/config"), change, ..step.clone() });
     }
-    for new in apart {
+    for new in config_steps {
         // All config changes of a topic belong in one step.
         match (steps.iter_mut().find(|known| known.id == new.id).map(|known| &mut known.change), new.change.clone()) {
             (Some(Change::AlterConfig(known)), Change::AlterConfig(change)) => known.config.extend(change.config),
@@ -35,7 +35,7 @@ pub(super) fn with_settings_apart(steps: &[RunStep]) -> Vec<RunStep> {
 }
 
 /// Checks the partitions that a run has moved. `back` is the reassignment that reverts the move.
-pub(super) fn since(back: Reassign, observed: &Observed) -> Since {
+pub(super) fn since(back: Reassign, observed: &Observed) -> RevertState {
     let Some(seen) = observed.placement.topics.get(&back.topic) else { return gone() };
     let mut partitions = Vec::new();
     for moved in back.partitions {
@@ -45,25 +45,25 @@ pub(super) fn since(back: Reassign, observed: &Observed) -> Since {
         if now.replicas == moved.after {
             continue;
         }
-        if let Some(why) = in_the_way(&moved, now, observed) {
-            return Since::Other(why);
+        if let Some(why) = obstacle(&moved, now, observed) {
+            return RevertState::Blocked(why);
         }
         partitions.push(ReassignedPartition { before: now.replicas.clone(), bytes: now.bytes, ..moved });
     }
     if partitions.is_empty() {
-        return Since::Back;
+        return RevertState::Reverted;
     }
-    Since::Same(Change::Replicas(ReplicaChange::Reassign(Reassign { partitions, ..back })))
+    RevertState::Pending(Change::Replicas(ReplicaChange::Reassign(Reassign { partitions, ..back })))
 }
 
 /// Why a partition cannot be moved back.
-fn in_the_way(moved: &ReassignedPartition, now: &PlacedPartition, observed: &Observed) -> Option<String> {
+fn obstacle(moved: &ReassignedPartition, now: &PlacedPartition, observed: &Observed) -> Option<String> {
     let set = |brokers: &[i32]| brokers.iter().copied().collect::<BTreeSet<i32>>();
     if set(&now.replicas) != set(&moved.before) {
         return Some(format!("partition {} has been reassigned since", moved.partition));
     }
-    let away = moved.after.iter().find(|broker| !observed.placement.brokers.contains_key(broker))?;
-    Some(format!("broker {away}, which had replicas of it, is offline"))
+    let offline = moved.after.iter().find(|broker| !observed.placement.brokers.contains_key(broker))?;
+    Some(format!("broker {offline}, which had replicas of it, is offline"))
 }
 
 /// For topics that regain replicas, defers raising `min.insync.replicas` until the new replicas are in sync.
@@ -76,10 +76,10 @@ pub(super) fn settle(steps: &mut Vec<Step>, observed: &Observed) {
             Change::AlterConfig(settings) if settings.topic == name => Some(&mut settings.config),
             _ => None,
         });
-        if let Some(value) = settings.as_ref().and_then(|settings| settings.get(MIN_IN_SYNC)) {
+        if let Some(value) = settings.as_ref().and_then(|settings| settings.get(MIN_ISR)) {
             match &value.after {
-                Some(after) => drop(config.insert(MIN_IN_SYNC.to_owned(), after.clone())),
-                None => drop(config.remove(MIN_IN_SYNC)),
+                Some(after) => drop(config.insert(MIN_ISR.to_owned(), after.clone())),
+                None => drop(config.remove(MIN_ISR)),
             }
         }
         let wanted = DesiredTopic {
@@ -90,7 +90,7 @@ pub(super) fn settle(steps: &mut Vec<Step>, observed: &Observed) {
         };
         let change = reassign(&name, &wanted, seen, change.partitions);
         if let Some(settings) = settings.filter(|_| change.min_in_sync.is_some()) {
-            settings.remove(MIN_IN_SYNC);
+            settings.remove(MIN_ISR);
         }
         steps[at].change = Change::Replicas(ReplicaChange::Reassign(change));
     }

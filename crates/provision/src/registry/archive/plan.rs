@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value};
 use topology::ir::Mode;
 
-use super::same::Essence;
+use super::same::SchemaIdentity;
 use super::{Archive, ImportPlan, Settings, context, qualified};
 use crate::registry::SchemaVersion;
 
@@ -13,29 +13,29 @@ impl Archive {
     /// Plans the import of this archive into `target`.
     pub fn missing_in(&self, target: &Self) -> ImportPlan {
         let mut plan = ImportPlan::default();
-        let mut claims = Claims::of(target, self);
+        let mut ids = IdIndex::of(target, self);
         let mut missing = BTreeMap::new();
         let mut deleted = BTreeMap::new();
         for (name, number, version) in self.versions() {
-            let there = target.version(name, number);
-            if version.deleted && there.is_none_or(|there| !there.deleted) {
+            let existing = target.version(name, number);
+            if version.deleted && existing.is_none_or(|existing| !existing.deleted) {
                 deleted.insert((name, number), version);
             }
-            let essence = Essence::of(version, self, target);
-            let Some(there) = there else {
-                plan.conflicts.extend(claims.against(version, &essence));
-                plan.conflicts.extend(self.nowhere(version, target));
-                claims.note(version, essence);
+            let identity = SchemaIdentity::of(version, self, target);
+            let Some(existing) = existing else {
+                plan.conflicts.extend(ids.conflict(version, &identity));
+                plan.conflicts.extend(self.dangling_references(version, target));
+                ids.add(version, identity);
                 missing.insert((name, number), version);
                 continue;
             };
-            match contradiction((version, &essence), (there, &Essence::of(there, target, self))) {
+            match conflict((version, &identity), (existing, &SchemaIdentity::of(existing, target, self))) {
                 Some(how) => plan.conflicts.push(format!("version {number} of subject `{name}` already exists {how}")),
                 None => plan.present += 1,
             }
         }
         let written: BTreeSet<&str> = missing.keys().map(|(name, _)| *name).collect();
-        plan.conflicts.extend(written.into_iter().filter_map(|name| elsewhere(name, target)));
+        plan.conflicts.extend(written.into_iter().filter_map(|name| alias_conflict(name, target)));
         plan.settings = self.settings_missing_in(target);
         plan.left_open = self.left_open(target);
         plan.steps = steps(&missing);
@@ -45,7 +45,7 @@ impl Archive {
     }
 
     /// The conflicts for references of a version that exist neither in this archive nor in `target`.
-    fn nowhere(&self, version: &SchemaVersion, target: &Self) -> Vec<String> {
+    fn dangling_references(&self, version: &SchemaVersion, target: &Self) -> Vec<String> {
         let is_somewhere = |subject: &str, number: i32| match u32::try_from(number) {
             Ok(number) => [self, target].iter().any(|archive| archive.version(subject, number).is_some()),
             // Version -1 means the latest version.
@@ -84,7 +84,8 @@ impl Archive {
             let theirs = target.subjects.get(name).map_or(&none, |subject| &subject.settings);
             (name.clone(), &ours.settings, theirs)
         });
-        let changes = scopes.chain(contexts).chain(subjects).map(|(name, ours, theirs)| (name, ours.over(theirs)));
+        let changes =
+            scopes.chain(contexts).chain(subjects).map(|(name, ours, theirs)| (name, ours.update_from(theirs)));
         changes.filter(|(_, change)| *change != none).collect()
     }
 }
@@ -92,7 +93,7 @@ impl Archive {
 impl Settings {
     /// The update that turns `others` into these settings; empty if they are equal. A request leaves omitted keys
     /// unchanged, and `null` removes a key. A scope without settings in the archive is left unchanged.
-    fn over(&self, others: &Self) -> Self {
+    fn update_from(&self, others: &Self) -> Self {
         let mode = self.mode.clone().filter(|_| self.mode != others.mode);
         if self.config.is_empty() || self.config == others.config {
             return Self { config: Map::new(), mode };
@@ -105,38 +106,38 @@ impl Settings {
 
 /// The schema ids that are already assigned, in both directions.
 #[derive(Default)]
-struct Claims<'a> {
-    by_id: BTreeMap<(&'a str, u32), (&'a SchemaVersion, Essence)>,
+struct IdIndex<'a> {
+    by_id: BTreeMap<(&'a str, u32), (&'a SchemaVersion, SchemaIdentity)>,
     /// Keyed by context and schema. If a schema has several ids, this holds the lowest.
-    by_schema: BTreeMap<(&'a str, Essence), &'a SchemaVersion>,
+    by_schema: BTreeMap<(&'a str, SchemaIdentity), &'a SchemaVersion>,
 }
 
-impl<'a> Claims<'a> {
-    fn of(archive: &'a Archive, beside: &Archive) -> Self {
-        let mut claims = Self::default();
+impl<'a> IdIndex<'a> {
+    fn of(archive: &'a Archive, fallback: &Archive) -> Self {
+        let mut ids = Self::default();
         for (_, _, version) in archive.versions() {
-            claims.note(version, Essence::of(version, archive, beside));
+            ids.add(version, SchemaIdentity::of(version, archive, fallback));
         }
-        claims
+        ids
     }
 
-    fn note(&mut self, version: &'a SchemaVersion, essence: Essence) {
+    fn add(&mut self, version: &'a SchemaVersion, identity: SchemaIdentity) {
         let context = context(&version.subject);
-        let first = self.by_schema.entry((context, essence.clone())).or_insert(version);
+        let first = self.by_schema.entry((context, identity.clone())).or_insert(version);
         if version.id < first.id {
             *first = version;
         }
-        self.by_id.entry((context, version.id)).or_insert((version, essence));
+        self.by_id.entry((context, version.id)).or_insert((version, identity));
     }
 
     /// The conflict that prevents a version from getting its id.
-    fn against(&self, version: &SchemaVersion, essence: &Essence) -> Option<String> {
+    fn conflict(&self, version: &SchemaVersion, identity: &SchemaIdentity) -> Option<String> {
         let SchemaVersion { subject, version: number, id, .. } = version;
         let context = context(subject);
         if let Some((other, known)) = self.by_id.get(&(context, *id))
-            && known != essence
+            && known != identity
         {
-            let what = if known.differs_in_contract_alone(essence) {
+            let what = if known.differs_only_in_contract(identity) {
                 "the same schema with other metadata or rules"
             } else {
                 "another schema"
@@ -146,7 +147,7 @@ impl<'a> Claims<'a> {
                 "id {id} of version {number} of subject `{subject}` is taken by {what}, of subject `{whose}`"
             ));
         }
-        let other = self.by_schema.get(&(context, essence.clone())).filter(|other| other.id != *id)?;
+        let other = self.by_schema.get(&(context, identity.clone())).filter(|other| other.id != *id)?;
         Some(format!(
             "version {number} of subject `{subject}` has id {id}, but the same schema has id {} as version {} of subject \
              `{}`: a schema has one id in a context",
@@ -156,25 +157,25 @@ impl<'a> Claims<'a> {
 }
 
 /// How a version differs from the existing version with the same number.
-fn contradiction(
-    (version, essence): (&SchemaVersion, &Essence),
-    (there, known): (&SchemaVersion, &Essence),
+fn conflict(
+    (version, identity): (&SchemaVersion, &SchemaIdentity),
+    (existing, known): (&SchemaVersion, &SchemaIdentity),
 ) -> Option<String> {
-    if there.id != version.id {
-        return Some(format!("with id {} instead of {}", there.id, version.id));
+    if existing.id != version.id {
+        return Some(format!("with id {} instead of {}", existing.id, version.id));
     }
-    if known.differs_in_contract_alone(essence) {
+    if known.differs_only_in_contract(identity) {
         return Some("with other metadata or rules".to_owned());
     }
-    if known != essence {
+    if known != identity {
         return Some("with another schema".to_owned());
     }
     // Registries cannot undo a soft deletion.
-    (there.deleted && !version.deleted).then(|| "but is soft-deleted, which cannot be undone".to_owned())
+    (existing.deleted && !version.deleted).then(|| "but is soft-deleted, which cannot be undone".to_owned())
 }
 
 /// The conflict if the target registry has the subject as an alias of another subject.
-fn elsewhere(name: &str, target: &Archive) -> Option<String> {
+fn alias_conflict(name: &str, target: &Archive) -> Option<String> {
     let alias = target.subjects.get(name)?.settings.config.get("alias")?.as_str().filter(|alias| !alias.is_empty())?;
     (qualified(name, alias) != name).then(|| {
         format!("subject `{name}` is an alias of `{alias}` in the registry, so its versions would be imported there")

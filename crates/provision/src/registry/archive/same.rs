@@ -12,11 +12,11 @@ use super::{Archive, SchemaVersion, qualified};
 use crate::registry::SchemaReference;
 
 /// The maximum number of transitive references of a schema. Beyond it, the schema is compared byte by byte.
-const MAX_TEXTS: usize = 10_000;
+const MAX_REFERENCES: usize = 10_000;
 
 /// The properties by which a registry decides whether two versions are the same schema.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Essence {
+pub(super) struct SchemaIdentity {
     format: String,
     text: String,
     references: Vec<SchemaReference>,
@@ -24,21 +24,21 @@ pub(super) struct Essence {
     contract: [Option<String>; 2],
 }
 
-impl Essence {
+impl SchemaIdentity {
     /// The identity of a version of `archive`. References are resolved in `archive`, and then in `fallback`.
-    pub(super) fn of(version: &SchemaVersion, archive: &Archive, beside: &Archive) -> Self {
-        let text = canonical(version, [archive, beside]).unwrap_or_else(|| version.schema.clone());
+    pub(super) fn of(version: &SchemaVersion, archive: &Archive, fallback: &Archive) -> Self {
+        let text = canonical(version, [archive, fallback]).unwrap_or_else(|| version.schema.clone());
         Self {
             format: version.schema_type.clone().unwrap_or_else(|| Format::Avro.as_str().to_owned()),
             text,
             references: version.references.clone(),
-            contract: [said(version.metadata.as_ref()), said(version.rule_set.as_ref())],
+            contract: [canonical_json(version.metadata.as_ref()), canonical_json(version.rule_set.as_ref())],
         }
     }
 
     /// Whether the two differ only in their metadata or rules.
-    pub(super) fn differs_in_contract_alone(&self, other: &Self) -> bool {
-        let schema = |essence: &Self| Self { contract: [None, None], ..essence.clone() };
+    pub(super) fn differs_only_in_contract(&self, other: &Self) -> bool {
+        let schema = |identity: &Self| Self { contract: [None, None], ..identity.clone() };
         self.contract != other.contract && schema(self) == schema(other)
     }
 }
@@ -60,31 +60,31 @@ struct Search<'a> {
 impl<'a> Search<'a> {
     fn follow(&mut self, version: &'a SchemaVersion) -> Option<()> {
         // Uses an explicit stack, because references that are read from files can be nested to any depth.
-        let mut under_way = vec![(version, 0)];
-        while let Some((version, next)) = under_way.last_mut() {
+        let mut stack = vec![(version, 0)];
+        while let Some((version, next)) = stack.last_mut() {
             let Some(reference) = version.references.get(*next) else {
-                under_way.pop();
-                if let Some((parent, next)) = under_way.last_mut() {
+                stack.pop();
+                if let Some((parent, next)) = stack.last_mut() {
                     let (parent, reference) = (*parent, &parent.references[*next]);
                     *next += 1;
-                    self.note(parent, reference)?;
+                    self.add(parent, reference)?;
                 }
                 continue;
             };
             let (subject, number, target) = self.target(version, reference)?;
             if self.seen.insert((subject, number, &reference.name)) {
-                under_way.push((target, 0));
+                stack.push((target, 0));
             } else {
                 *next += 1;
             }
-            if self.seen.len() > MAX_TEXTS {
+            if self.seen.len() > MAX_REFERENCES {
                 return None;
             }
         }
         Some(())
     }
 
-    fn note(&mut self, parent: &'a SchemaVersion, reference: &'a SchemaReference) -> Option<()> {
+    fn add(&mut self, parent: &'a SchemaVersion, reference: &'a SchemaReference) -> Option<()> {
         let (subject, version, target) = self.target(parent, reference)?;
         let (name, text) = (reference.name.as_str().into(), target.schema.as_str().into());
         self.found.push(Referenced { name, subject: subject.into(), version, text });
@@ -101,7 +101,7 @@ impl<'a> Search<'a> {
 
 /// Metadata or rules as canonical JSON; `None` if empty. Some registries return empty objects, and order keys
 /// differently.
-fn said(value: Option<&Value>) -> Option<String> {
+fn canonical_json(value: Option<&Value>) -> Option<String> {
     value.and_then(ordered).map(|value| value.to_string())
 }
 

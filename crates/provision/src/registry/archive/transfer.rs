@@ -13,7 +13,7 @@ use crate::error::Reason;
 use crate::registry::{Client, Config, Listing, NewSchema, Refusal, SchemaVersion, Scope};
 
 /// The number of concurrent requests.
-const SIDE_BY_SIDE: usize = 16;
+const CONCURRENCY: usize = 16;
 
 impl Client {
     /// Exports all subjects that start with `prefix`, which may name a context; `:*:` selects all contexts. Aliases of
@@ -39,7 +39,7 @@ impl Client {
             }
         }
         let names: Vec<String> = archive.subjects.keys().cloned().collect();
-        for (name, settings) in until_refused(&names, |name| self.settings(Scope::Subject(name)))? {
+        for (name, settings) in try_concurrently(&names, |name| self.settings(Scope::Subject(name)))? {
             if let Some(subject) = archive.subjects.get_mut(name) {
                 subject.settings = settings;
             }
@@ -52,7 +52,7 @@ impl Client {
         let mode = match self.mode(scope) {
             // Karapace supports only the global mode.
             Err(refusal) if refusal.is_unknown_request() => None,
-            answer => answer?,
+            response => response?,
         };
         Ok(Settings { config, mode })
     }
@@ -62,10 +62,10 @@ impl Client {
         let listing = Listing { prefix: Some(prefix), deleted: true, aliases: true, latest_only: false };
         match self.schemas(listing) {
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => {}
-            answer => return answer,
+            response => return response,
         }
         let subjects = self.subjects(listing)?;
-        let versions = until_refused(&subjects, |subject| {
+        let versions = try_concurrently(&subjects, |subject| {
             let live: BTreeSet<u32> = self.versions(subject, false)?.into_iter().collect();
             let mut found = Vec::new();
             for number in self.versions(subject, true)? {
@@ -86,15 +86,15 @@ impl Client {
     pub fn import(&self, plan: &ImportPlan, watch: &Watch<'_>) -> Result<Imported, Refusal> {
         let names: BTreeSet<String> = plan.steps.iter().flatten().map(|version| version.subject.clone()).collect();
         let names: Vec<String> = names.into_iter().collect();
-        let before = until_refused(&names, |name| {
+        let before = try_concurrently(&names, |name| {
             let mode = self.mode(Scope::Subject(name))?;
             Ok(mode.filter(|_| !plan.left_open.contains(name)))
         })?;
         let opened =
-            until_refused(&names, |name| self.set_mode(Scope::Subject(name), Mode::Import.as_str(), true)).map(drop);
+            try_concurrently(&names, |name| self.set_mode(Scope::Subject(name), Mode::Import.as_str(), true)).map(drop);
         let written = opened.and_then(|()| self.write(plan, watch));
         // Restores the mode of every subject, even if some of these requests fail.
-        let closed = until_refused(&before, |(name, mode)| Ok(self.put_back(name, mode.as_deref())))?;
+        let closed = try_concurrently(&before, |(name, mode)| Ok(self.restore_mode(name, mode.as_deref())))?;
         let left: Vec<_> =
             closed.into_iter().filter_map(|((name, _), closed)| Some((name.as_str(), closed.err()?))).collect();
         if let Some((_, first)) = left.first() {
@@ -113,7 +113,7 @@ impl Client {
     fn write(&self, plan: &ImportPlan, watch: &Watch<'_>) -> Result<Imported, Refusal> {
         let written = AtomicUsize::new(0);
         for step in &plan.steps {
-            until_refused(step, |version| {
+            try_concurrently(step, |version| {
                 if watch(written.load(Ordering::Relaxed)).is_continue() {
                     self.register(&version.subject, &imported(version), false)?;
                     written.fetch_add(1, Ordering::Relaxed);
@@ -130,7 +130,7 @@ impl Client {
         Ok(if watch(written.into_inner()).is_continue() { Imported::Whole } else { Imported::Stopped })
     }
 
-    fn put_back(&self, subject: &str, mode: Option<&str>) -> Result<(), Refusal> {
+    fn restore_mode(&self, subject: &str, mode: Option<&str>) -> Result<(), Refusal> {
         match mode {
             Some(mode) => self.set_mode(Scope::Subject(subject), mode, true),
             None => self.delete_mode(Scope::Subject(subject)),
@@ -205,30 +205,30 @@ fn imported(version: &SchemaVersion) -> NewSchema {
 
 /// Runs a request for each input on a few threads. Returns the responses in input order, or the first error, after
 /// which no request is started. Async callers that need every response use [`Client::concurrently`].
-fn until_refused<I: Sync, R: Send>(
+fn try_concurrently<I: Sync, R: Send>(
     inputs: &[I],
-    ask: impl Fn(&I) -> Result<R, Refusal> + Sync,
+    request: impl Fn(&I) -> Result<R, Refusal> + Sync,
 ) -> Result<Vec<(&I, R)>, Refusal> {
     let next = AtomicUsize::new(0);
-    let answers: Mutex<BTreeMap<usize, R>> = Mutex::new(BTreeMap::new());
-    let refused = Mutex::new(None);
+    let responses: Mutex<BTreeMap<usize, R>> = Mutex::new(BTreeMap::new());
+    let first_error = Mutex::new(None);
     let lock = "no thread panics while it holds the lock";
     thread::scope(|scope| {
-        for _ in 0..SIDE_BY_SIDE.min(inputs.len()) {
+        for _ in 0..CONCURRENCY.min(inputs.len()) {
             scope.spawn(|| {
-                while refused.lock().expect(lock).is_none() {
+                while first_error.lock().expect(lock).is_none() {
                     let position = next.fetch_add(1, Ordering::Relaxed);
                     let Some(input) = inputs.get(position) else { return };
-                    match ask(input) {
-                        Ok(answer) => drop(answers.lock().expect(lock).insert(position, answer)),
-                        Err(refusal) => drop(refused.lock().expect(lock).get_or_insert(refusal)),
+                    match request(input) {
+                        Ok(response) => drop(responses.lock().expect(lock).insert(position, response)),
+                        Err(refusal) => drop(first_error.lock().expect(lock).get_or_insert(refusal)),
                     }
                 }
             });
         }
     });
-    match refused.into_inner().expect(lock) {
+    match first_error.into_inner().expect(lock) {
         Some(refusal) => Err(refusal),
-        None => Ok(inputs.iter().zip(answers.into_inner().expect(lock).into_values()).collect()),
+        None => Ok(inputs.iter().zip(responses.into_inner().expect(lock).into_values()).collect()),
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use schema::compatibility::{Level, Policy};
 
-use super::{Defaults, Task};
+use super::{GlobalSettings, SubjectQuery};
 use crate::desired::{DesiredSubject, Subject};
 use crate::registry::{Client, Refusal, SchemaReference, SchemaVersion};
 
@@ -40,16 +40,16 @@ impl Client {
                 version,
             });
         }
-        let task = Task {
+        let query = SubjectQuery {
             subject: subject.clone(),
             wanted: wanted.clone(),
             exists: true,
             latest: None,
             references: Some(references),
             // Only a compatibility check reads these.
-            defaults: Defaults { level: Level::Backward, policy: Policy::default() },
+            defaults: GlobalSettings { level: Level::Backward, policy: Policy::default() },
         };
-        let found = match self.declared_version(&task, &latest)? {
+        let found = match self.declared_version(&query, &latest)? {
             Some(version) if version == latest.version => Some(latest),
             Some(version) => self.version(name, version, false)?,
             None => None,

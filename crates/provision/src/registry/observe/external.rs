@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use schema::compatibility::{Level, Policy};
 
-use super::{Defaults, READERS, Task, registered, registered_references, waves, withheld};
+use super::{CONCURRENCY, GlobalSettings, SubjectQuery, registered, registered_references, waves, withheld};
 use crate::desired::{External, Subject};
 use crate::error::{Error, Reason};
 use crate::observed::ObservedSubject;
@@ -18,26 +18,26 @@ impl Client {
         let mut found: BTreeMap<Subject, ObservedSubject> = BTreeMap::new();
         let schemas = external.subjects.iter().map(|(name, subject)| (name.clone(), subject.schema.clone())).collect();
         for wave in waves(&schemas) {
-            let asked = wave.into_iter().map(|(subject, wanted)| {
-                let task = Task {
+            let pending = wave.into_iter().map(|(subject, wanted)| {
+                let query = SubjectQuery {
                     subject: subject.clone(),
                     wanted: wanted.clone(),
                     exists: true,
                     latest: None,
                     references: registered_references(wanted, &found),
-                    defaults: Defaults { level: Level::None, policy: Policy::default() },
+                    defaults: GlobalSettings { level: Level::None, policy: Policy::default() },
                 };
                 let is_read = external.subjects[subject].is_read;
                 let hidden = wanted.references.iter().find_map(|to| found.get(&to.subject)?.withheld.clone());
                 move |client: &Self| {
                     let observed = hidden.map_or_else(
-                        || if is_read { client.with_all_versions(&task) } else { client.external_subject(&task) },
+                        || if is_read { client.with_all_versions(&query) } else { client.external_subject(&query) },
                         |why| Ok(withheld(why)),
                     );
-                    (task.subject, observed)
+                    (query.subject, observed)
                 }
             });
-            for (subject, observed) in self.side_by_side(READERS, asked.collect::<Vec<_>>()).await {
+            for (subject, observed) in self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await {
                 let observed = match observed {
                     Ok(observed) => observed,
                     Err(Refusal { reason: Reason::Authorization(why), .. }) => withheld(why),
@@ -54,9 +54,9 @@ impl Client {
     /// refuse to answer for those, so a refusal counts as no schema.
     async fn primitive_subjects(&self, external: &External) -> Result<Vec<(Subject, ObservedSubject)>, Error> {
         let unread = external.primitive_subjects().filter(|subject| !external.subjects.contains_key(*subject));
-        let asked = unread.cloned().map(|subject| move |client: &Self| (client.latest(subject.as_str()), subject));
+        let pending = unread.cloned().map(|subject| move |client: &Self| (client.latest(subject.as_str()), subject));
         let mut found = Vec::new();
-        for (latest, subject) in self.side_by_side(READERS, asked.collect::<Vec<_>>()).await {
+        for (latest, subject) in self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await {
             match latest {
                 Ok(Some(latest)) => {
                     found.push((subject, ObservedSubject { latest: Some(registered(latest)), ..Default::default() }));
@@ -68,21 +68,21 @@ impl Client {
         Ok(found)
     }
 
-    fn external_subject(&self, task: &Task) -> Result<ObservedSubject, Refusal> {
-        let Some(latest) = self.latest(task.subject.as_str())? else { return Ok(ObservedSubject::default()) };
+    fn external_subject(&self, query: &SubjectQuery) -> Result<ObservedSubject, Refusal> {
+        let Some(latest) = self.latest(query.subject.as_str())? else { return Ok(ObservedSubject::default()) };
         let format = latest.format();
         let name = || format.map_or_else(|| latest.schema_type.clone().unwrap_or_default(), |it| it.to_string());
         Ok(ObservedSubject {
-            other_format: (format != Some(task.wanted.format)).then(name),
-            declared_version: self.declared_version(task, &latest)?,
+            other_format: (format != Some(query.wanted.format)).then(name),
+            declared_version: self.declared_version(query, &latest)?,
             latest: Some(registered(latest)),
             ..ObservedSubject::default()
         })
     }
 
     /// Adds every version but the declared one: the topic can hold records of any of them.
-    fn with_all_versions(&self, task: &Task) -> Result<ObservedSubject, Refusal> {
-        let (name, mut observed) = (task.subject.as_str(), self.external_subject(task)?);
+    fn with_all_versions(&self, query: &SubjectQuery) -> Result<ObservedSubject, Refusal> {
+        let (name, mut observed) = (query.subject.as_str(), self.external_subject(query)?);
         if observed.latest.is_none() {
             return Ok(observed);
         }

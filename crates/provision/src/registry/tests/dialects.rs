@@ -1,4 +1,4 @@
-//! Claims about other registries: each answers as it does, and the client makes the same of it.
+//! Claims about other registries: each responses as it does, and the client makes the same of it.
 //!
 //! Karapace has no contexts, settings that cannot be taken away, and ids alone after a registration. Apicurio writes its
 //! one context with colons, says more in refusals and knows levels alone. Redpanda lists no schemas. What none of them
@@ -15,17 +15,17 @@ use schema::Format;
 use super::super::{Against, Archive, Client, Listing, NewSchema, Scope};
 use crate::connection::{RegistryEndpoint, Timeouts};
 
-type Answer = (u16, &'static str);
+type MockResponse = (u16, &'static str);
 
 /// A registry's response to unsupported requests, and its responses to the supported ones.
 struct Dialect {
-    unknown: Answer,
-    answers: &'static [(&'static str, u16, &'static str)],
+    unknown: MockResponse,
+    responses: &'static [(&'static str, u16, &'static str)],
 }
 
 const KARAPACE: Dialect = Dialect {
     unknown: (404, r#"{"detail":"Not Found"}"#),
-    answers: &[
+    responses: &[
         ("GET /subjects", 200, r#"["a","b"]"#),
         ("GET /subjects/a/versions", 200, "[1,2]"),
         ("GET /subjects/a/versions/1", 200, r#"{"subject":"a","version":1,"id":1,"schema":"\"int\""}"#),
@@ -68,7 +68,7 @@ const KARAPACE: Dialect = Dialect {
 
 const APICURIO: Dialect = Dialect {
     unknown: (404, r#"{"error_code":404,"message":"HTTP 404 Not Found","detail":"NotFoundException","name":null}"#),
-    answers: &[
+    responses: &[
         ("GET /contexts", 200, r#"[":.:"]"#),
         (
             "GET /schemas",
@@ -93,7 +93,7 @@ const APICURIO: Dialect = Dialect {
 
 const REDPANDA: Dialect = Dialect {
     unknown: (404, r#"{"message": "Not found", "code": 404}"#),
-    answers: &[
+    responses: &[
         ("GET /subjects", 200, r#"["a","b"]"#),
         ("GET /subjects/a/versions", 200, "[1,2]"),
         ("GET /subjects/a/versions/1", 200, r#"{"subject":"a","id":1,"version":1,"schema":"\"int\""}"#),
@@ -127,19 +127,19 @@ const REDPANDA: Dialect = Dialect {
 fn client(dialect: &Dialect) -> Client {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let answers: HashMap<&str, Answer> =
-        dialect.answers.iter().map(|(request, status, text)| (*request, (*status, *text))).collect();
-    let (answers, unknown) = (Arc::new(answers), dialect.unknown);
+    let responses: HashMap<&str, MockResponse> =
+        dialect.responses.iter().map(|(request, status, text)| (*request, (*status, *text))).collect();
+    let (responses, unknown) = (Arc::new(responses), dialect.unknown);
     thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            let answers = answers.clone();
-            thread::spawn(move || answer(stream, &answers, unknown));
+            let responses = responses.clone();
+            thread::spawn(move || respond(stream, &responses, unknown));
         }
     });
     Client::new(&RegistryEndpoint::new(&url, None), Timeouts::default(), None).unwrap()
 }
 
-fn answer(mut stream: TcpStream, answers: &HashMap<&str, Answer>, unknown: Answer) {
+fn respond(mut stream: TcpStream, responses: &HashMap<&str, MockResponse>, unknown: MockResponse) {
     let mut reader = BufReader::new(stream.try_clone().unwrap());
     let (mut request, mut length) = (String::new(), 0);
     loop {
@@ -158,18 +158,18 @@ fn answer(mut stream: TcpStream, answers: &HashMap<&str, Answer>, unknown: Answe
     reader.read_exact(&mut vec![0; length]).unwrap();
     // All of these registries ignore unknown query parameters.
     let request = request.trim_end().trim_end_matches(" HTTP/1.1").split('?').next().unwrap_or_default();
-    let (status, text) = answers.get(request).copied().unwrap_or(unknown);
+    let (status, text) = responses.get(request).copied().unwrap_or(unknown);
     let length = text.len();
     write!(stream, "HTTP/1.1 {status} X\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n{text}").unwrap();
 }
 
-fn every() -> [Client; 3] {
+fn all_dialects() -> [Client; 3] {
     [&KARAPACE, &APICURIO, &REDPANDA].map(client)
 }
 
 #[test]
-fn the_same_archive_is_taken_from_each() {
-    let told = |archive: Archive| {
+fn every_registry_exports_the_same_archive() {
+    let summary = |archive: Archive| {
         let versions = archive.subjects.iter().flat_map(|(name, subject)| {
             let of =
                 |version: &super::super::SchemaVersion| (name.clone(), version.version, version.id, version.format());
@@ -179,45 +179,46 @@ fn the_same_archive_is_taken_from_each() {
         let level = |name: &str| archive.subjects[name].settings.config.get("compatibility").cloned();
         (versions, level("a"), level("b"), archive.contexts.len())
     };
-    for client in every() {
+    for client in all_dialects() {
         let (avro, json) = (Some(Format::Avro), Some(Format::Json));
         let versions = [("a", 1, 1, avro), ("a", 2, 2, avro), ("b", 1, 3, json)];
         let versions = versions.map(|(name, version, id, format)| (name.to_owned(), version, id, format));
         let expected = (versions.to_vec(), Some("FULL".into()), None, 0);
-        assert_eq!(told(client.archive(":*:").unwrap()), expected);
+        assert_eq!(summary(client.archive(":*:").unwrap()), expected);
     }
 }
 
 #[test]
-fn whoever_has_no_contexts_has_the_default_one_at_most() {
-    let contexts = every().map(|client| client.contexts().unwrap());
+fn registries_without_contexts_list_at_most_the_default() {
+    let contexts = all_dialects().map(|client| client.contexts().unwrap());
     assert_eq!(contexts, [vec![], vec![".".to_owned()], vec![]]);
 }
 
 #[test]
-fn a_registration_may_yield_an_id_alone() {
-    for client in every() {
-        let answer = client.register("a", &NewSchema::new(Format::Avro, "\"int\""), true).unwrap();
-        assert_eq!((answer.id, answer.version), (3, None));
+fn a_registration_may_return_only_an_id() {
+    for client in all_dialects() {
+        let response = client.register("a", &NewSchema::new(Format::Avro, "\"int\""), true).unwrap();
+        assert_eq!((response.id, response.version), (3, None));
         assert_eq!(client.subjects(Listing::default()).unwrap(), ["a", "b"]);
     }
 }
 
 #[test]
-fn a_refusal_is_told_in_the_words_of_whoever_refuses() {
-    let refusals = every().map(|client| client.register("b", &NewSchema::new(Format::Json, "{}"), true).unwrap_err());
-    let told = refusals.map(|refusal| (refusal.is_incompatible(), refusal.reason.to_string()));
+fn errors_carry_the_message_of_the_registry() {
+    let refusals =
+        all_dialects().map(|client| client.register("b", &NewSchema::new(Format::Json, "{}"), true).unwrap_err());
+    let summary = refusals.map(|refusal| (refusal.is_incompatible(), refusal.reason.to_string()));
     let expected = [
         (false, "Schema references are not supported for 'JSON' schema type (HTTP 422)"),
         (true, "Incompatible artifact: b (HTTP 409)"),
         (true, "Schema being registered is incompatible (HTTP 409)"),
     ];
-    assert_eq!(told, expected.map(|(incompatible, text)| (incompatible, text.to_owned())));
+    assert_eq!(summary, expected.map(|(incompatible, text)| (incompatible, text.to_owned())));
 }
 
 #[test]
-fn a_test_against_nothing_has_no_verdict() {
-    for client in every() {
+fn a_compatibility_check_of_a_missing_subject_has_no_verdict() {
+    for client in all_dialects() {
         let schema = NewSchema::new(Format::Avro, "\"int\"");
         assert_eq!(client.test("none", Against::Latest, &schema, true).unwrap(), None);
     }
@@ -227,7 +228,7 @@ fn a_test_against_nothing_has_no_verdict() {
 }
 
 #[test]
-fn settings_that_cannot_be_taken_away_are_no_success() {
+fn an_unsupported_config_deletion_is_an_error() {
     let refusal = client(&KARAPACE).delete_config(Scope::Subject("a")).unwrap_err();
     assert!(refusal.is_unknown_request());
 }

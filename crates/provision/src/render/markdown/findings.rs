@@ -82,12 +82,12 @@ impl Findings<'_> {
             Severity::Warning => "Warning",
             Severity::Advice => "Advice",
         };
-        let place = finding.labels.first().map(|label| {
+        let location = finding.labels.first().map(|label| {
             let file = self.sources.get(label.location.file).path();
             escape(&format!("at `{file}:{}`", self.sources.line_column(label.location).line))
         });
-        let place = place.map(|place| format!(" {place}")).unwrap_or_default();
-        format!("- **{severity}**: {} (`{}`{place})\n", escape(&finding.message), finding.code)
+        let location = location.map(|location| format!(" {location}")).unwrap_or_default();
+        format!("- **{severity}**: {} (`{}`{location})\n", escape(&finding.message), finding.code)
     }
 }
 

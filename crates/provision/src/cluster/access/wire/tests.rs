@@ -3,8 +3,8 @@
 use super::*;
 
 fn right(pattern: Pattern, is_denial: bool) -> ObservedRight {
-    let right = Right { pattern, ..Right::of(Resource::Topic, "ab", Operation::Read) };
-    ObservedRight { is_denial, ..ObservedRight::granted("User:x", right) }
+    let acl = Right { pattern, ..Right::of(Resource::Topic, "ab", Operation::Read) };
+    ObservedRight { is_denial, ..ObservedRight::granted("User:x", acl) }
 }
 
 /// The encoded fields of a prefixed ALLOW ACL and of a literal DENY ACL.
@@ -12,31 +12,31 @@ const PREFIXED: &[u8] = b"\x02\0\x02ab\x04\0\x06User:x\0\x01*\x03\x03";
 const DENIED: &[u8] = b"\x02\0\x02ab\x03\0\x06User:x\0\x01*\x03\x02";
 
 #[test]
-fn a_prefix_is_4_and_a_denial_is_2() {
-    assert_eq!(about(&right(Pattern::Prefixed, false)).unwrap(), PREFIXED);
-    let both = about_each(&[&right(Pattern::Prefixed, false), &right(Pattern::Literal, true)]).unwrap();
+fn pattern_and_permission_types_use_kafkas_codes() {
+    assert_eq!(describe_one(&right(Pattern::Prefixed, false)).unwrap(), PREFIXED);
+    let both = encode_acls(&[&right(Pattern::Prefixed, false), &right(Pattern::Literal, true)]).unwrap();
     assert_eq!(both, [b"\0\0\0\x02", PREFIXED, DENIED].concat());
 }
 
 #[test]
-fn what_is_told_is_what_was_granted_and_numbers_of_a_later_kafka_are_passed_over() {
+fn described_acls_round_trip_and_unknown_codes_are_skipped() {
     let resource = b"\x02\0\x02ab\x04\0\0\0\x02\0\x06User:x\0\x01*\x03\x03\0\x06User:x\0\x01*\x63\x03";
-    let answer = [b"\0\0\0\0\0\0\xff\xff\0\0\0\x01", &resource[..]].concat();
-    assert_eq!(told(&mut answer.into()).unwrap(), [right(Pattern::Prefixed, false)]);
+    let response = [b"\0\0\0\0\0\0\xff\xff\0\0\0\x01", &resource[..]].concat();
+    assert_eq!(decode_described(&mut response.into()).unwrap(), [right(Pattern::Prefixed, false)]);
 }
 
 #[test]
-fn an_answer_that_is_cut_or_lies_is_an_error() {
-    assert!(told(&mut Bytes::from_static(b"\0\0\0\0\0\0\xff\xff\x7f\xff\xff\xff\x02")).is_err());
-    assert!(granted(&mut Bytes::from_static(b"\0\0\0\0")).is_err());
+fn a_truncated_or_malformed_response_is_an_error() {
+    assert!(decode_described(&mut Bytes::from_static(b"\0\0\0\0\0\0\xff\xff\x7f\xff\xff\xff\x02")).is_err());
+    assert!(decode_created(&mut Bytes::from_static(b"\0\0\0\0")).is_err());
 }
 
 #[test]
 fn each_change_has_its_own_outcome() {
-    let outcomes = granted(&mut Bytes::from_static(b"\0\0\0\0\0\0\0\x02\0\0\xff\xff\0\x1f\0\x02no")).unwrap();
+    let outcomes = decode_created(&mut Bytes::from_static(b"\0\0\0\0\0\0\0\x02\0\0\xff\xff\0\x1f\0\x02no")).unwrap();
     assert!(outcomes[0].is_ok());
     assert!(matches!(&outcomes[1], Err(KrafkaError::Broker { message, .. }) if message == "no"));
     // The filter is valid, but the matching ACL could not be deleted.
-    let answer = [b"\0\0\0\0\0\0\0\x01\0\0\xff\xff\0\0\0\x01\0\x1f\xff\xff", PREFIXED].concat();
-    assert!(revoked(&mut answer.into()).unwrap()[0].is_err());
+    let response = [b"\0\0\0\0\0\0\0\x01\0\0\xff\xff\0\0\0\x01\0\x1f\xff\xff", PREFIXED].concat();
+    assert!(decode_deleted(&mut response.into()).unwrap()[0].is_err());
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Values;
+use super::ConfigTransition;
 use crate::observed::ObservedTopic;
 use crate::plan::Override;
 
@@ -18,7 +18,7 @@ const DEFAULTS: [(&str, &str); 7] = [
 ];
 
 /// The risks of changing an override from `before` to `after`, on a topic that also has the overrides `others`.
-fn told(key: &str, before: Option<&str>, after: Option<&str>, others: &[(&str, &str)]) -> String {
+fn risks_of(key: &str, before: Option<&str>, after: Option<&str>, others: &[(&str, &str)]) -> String {
     let texts = |entries: &[(&str, &str)]| -> BTreeMap<String, String> {
         entries.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
     };
@@ -30,12 +30,12 @@ fn told(key: &str, before: Option<&str>, after: Option<&str>, others: &[(&str, &
     }
     let [before, after] = [before, after].map(|value| value.map(str::to_owned));
     let changed = BTreeMap::from([(key.to_owned(), Override { before, after, default: None })]);
-    let risks = Values { topic: &topic, changed: &changed }.risks();
+    let risks = ConfigTransition { topic: &topic, changed: &changed }.risks();
     risks.into_iter().map(|risk| risk.text).collect::<Vec<_>>().join("\n")
 }
 
 #[test]
-fn what_is_as_the_default_or_looser_is_no_risk() {
+fn an_equal_or_looser_value_has_no_risk() {
     let day = "86400000";
     for (key, before, after, others) in [
         ("retention.ms", None, Some("2592000000"), &[][..]),
@@ -53,12 +53,12 @@ fn what_is_as_the_default_or_looser_is_no_risk() {
         ("unclean.leader.election.enable", Some("true"), None, &[]),
         ("segment.ms", None, Some("1"), &[]),
     ] {
-        assert_eq!(told(key, before, after, others), "", "{key}: {before:?} -> {after:?} with {others:?}");
+        assert_eq!(risks_of(key, before, after, others), "", "{key}: {before:?} -> {after:?} with {others:?}");
     }
 }
 
 #[test]
-fn what_is_stricter_than_what_holds_is_a_risk() {
+fn a_stricter_value_is_a_risk() {
     for (key, before, after, others, expected) in [
         ("retention.ms", None, Some("86400000"), &[][..], "Records beyond the new `retention.ms` are deleted"),
         ("retention.ms", Some("-1"), None, &[], "Records beyond the new `retention.ms` are deleted"),
@@ -70,7 +70,7 @@ fn what_is_stricter_than_what_holds_is_a_risk() {
         ("message.timestamp.type", None, Some("LogAppendTime"), &[], "Records get the broker's append time"),
         ("unclean.leader.election.enable", None, Some("true"), &[], "are lost when an out-of-sync replica"),
     ] {
-        let told = told(key, before, after, others);
-        assert!(told.contains(expected), "{key}: {before:?} -> {after:?}: {told:?}");
+        let risks = risks_of(key, before, after, others);
+        assert!(risks.contains(expected), "{key}: {before:?} -> {after:?}: {risks:?}");
     }
 }

@@ -38,7 +38,7 @@ fn names(plan: &ImportPlan) -> Vec<Vec<String>> {
 }
 
 #[test]
-fn what_is_referred_to_comes_first() {
+fn references_are_imported_first() {
     let source = archive(&[
         version("a", 1, 3, &[("b", 2)]),
         version("b", 1, 1, &[]),
@@ -49,14 +49,14 @@ fn what_is_referred_to_comes_first() {
 }
 
 #[test]
-fn what_is_there_is_left_alone() {
+fn existing_versions_are_skipped() {
     let source = archive(&[version("a", 1, 1, &[]), version("a", 2, 2, &[])]);
     let plan = source.missing_in(&archive(&[version("a", 1, 1, &[])]));
     assert_eq!((names(&plan), plan.present, plan.conflicts.len()), (vec![vec!["a 2".to_owned()]], 1, 0));
 }
 
 #[test]
-fn what_contradicts_is_said_before_anything_is_written() {
+fn conflicting_ids_are_reported() {
     let source = archive(&[version("a", 1, 1, &[]), version("b", 1, 2, &[]), version(":.c:a", 1, 9, &[])]);
     let target = archive(&[
         version("a", 1, 7, &[]),
@@ -73,7 +73,7 @@ fn what_contradicts_is_said_before_anything_is_written() {
 }
 
 #[test]
-fn what_refers_to_nothing_is_said_before_anything_is_written() {
+fn dangling_references_are_reported() {
     let source = archive(&[version("a", 1, 1, &[("b", 1)]), version(":.c:a", 1, 1, &[("b", 1)])]);
     let conflicts = source.missing_in(&archive(&[version("b", 1, 9, &[])])).conflicts;
     assert_eq!(
@@ -91,7 +91,7 @@ fn a_reference_without_a_context_is_to_the_same_context() {
 }
 
 #[test]
-fn deletions_that_are_left_are_made_up_for() {
+fn missing_soft_deletions_are_planned() {
     let deleted = |version: SchemaVersion| SchemaVersion { deleted: true, ..version };
     let source =
         archive(&[deleted(version("a", 1, 1, &[])), deleted(version("b", 1, 2, &[("a", 1)])), version("c", 1, 3, &[])]);
@@ -102,13 +102,13 @@ fn deletions_that_are_left_are_made_up_for() {
 }
 
 #[test]
-fn a_circle_does_not_hang() {
+fn a_reference_cycle_terminates() {
     let source = archive(&[version("a", 1, 1, &[("b", 1)]), version("b", 1, 2, &[("a", 1)])]);
     assert_eq!(source.missing_in(&Archive::default()).steps.iter().map(Vec::len).sum::<usize>(), 2);
 }
 
 #[test]
-fn a_schema_that_has_another_id_is_said_before_anything_is_written() {
+fn a_schema_with_another_id_is_a_conflict() {
     let text = |version: SchemaVersion| SchemaVersion { schema: "\"int\"".to_owned(), ..version };
     let source = archive(&[text(version("a", 1, 7, &[])), text(version(":.c:a", 1, 7, &[]))]);
     // A differently formatted schema is the same schema.
@@ -135,7 +135,7 @@ fn a_schema_that_has_another_id_is_said_before_anything_is_written() {
 }
 
 #[test]
-fn metadata_and_rules_are_part_of_what_is_compared() {
+fn metadata_and_rules_are_compared() {
     let owned = |owner: &str, version: SchemaVersion| {
         let metadata = Some(json!({ "properties": { "owner": owner } }));
         SchemaVersion { metadata, ..version }
@@ -151,16 +151,16 @@ fn metadata_and_rules_are_part_of_what_is_compared() {
             "id 2 of version 1 of subject `b` is taken by the same schema with other metadata or rules, of subject `z`",
         ]
     );
-    assert_eq!(plan.present, 1, "empty rules are none");
+    assert_eq!(plan.present, 1, "empty rules count as absent");
 }
 
 #[test]
-fn the_same_schema_in_other_words_is_there_already() {
-    let worded = |text: &str, version: SchemaVersion| SchemaVersion { schema: text.to_owned(), ..version };
+fn a_reformatted_schema_counts_as_present() {
+    let with_text = |text: &str, version: SchemaVersion| SchemaVersion { schema: text.to_owned(), ..version };
     let inner = r#"{"type":"record","name":"b","fields":[]}"#;
     let spread = r#"{ "name": "b", "type": "record", "fields": [] }"#;
     let one = |text: &str, list: &str| {
-        archive(&[worded(list, version("a", 1, 2, &[("b", 1)])), worded(text, version("b", 1, 1, &[]))])
+        archive(&[with_text(list, version("a", 1, 2, &[("b", 1)])), with_text(text, version("b", 1, 1, &[]))])
     };
     let source = one(spread, r#"{ "items": "b", "type": "array" }"#);
     let plan = source.missing_in(&one(inner, r#"{"type":"array","items":"b"}"#));
@@ -168,7 +168,7 @@ fn the_same_schema_in_other_words_is_there_already() {
 }
 
 #[test]
-fn what_an_alias_would_take_is_said_before_anything_is_written() {
+fn importing_into_an_alias_is_a_conflict() {
     let mut target = Archive::default();
     target.subjects.insert("a".to_owned(), with_settings(&json!({ "alias": "b" }), None));
     let conflicts = archive(&[version("a", 1, 1, &[])]).missing_in(&target).conflicts;
@@ -176,7 +176,7 @@ fn what_an_alias_would_take_is_said_before_anything_is_written() {
 }
 
 #[test]
-fn settings_that_are_there_are_not_written_again() {
+fn unchanged_settings_are_not_written() {
     let mut source = Archive::default();
     source.subjects.insert("a".to_owned(), with_settings(&json!({ "alias": "b" }), Some("READONLY_OVERRIDE")));
     source.subjects.insert("c".to_owned(), with_settings(&json!({ "compatibility": "FULL" }), None));
