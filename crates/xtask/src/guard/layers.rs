@@ -1,6 +1,7 @@
 //! The layers of the large crates: each top-level module imports only lower layers, so a crate has no import cycle.
 
 mod runtime;
+mod provision;
 
 use std::fs;
 use std::path::Path;
@@ -10,6 +11,7 @@ use crate::shell;
 const CRATES: &[&Layered] = &[
     // Each has its table in a module of its own.
     &runtime::CRATE,
+    &provision::CRATE,
 ];
 
 /// A crate whose top-level modules are ordered.

@@ -1,0 +1,272 @@
+//! A client for Confluent's Schema Registry REST API, which the built-in registry, Karapace, Apicurio and Redpanda
+//! implement.
+//!
+//! Requests block the thread, because there are few of them and a blocking HTTP client is small. `observe` and `apply`
+//! run as many concurrently as the caller allows. A request that fails transiently is retried if that is safe.
+//! [`auth::Route`] chooses the proxy. This module makes no decisions.
+
+pub(crate) mod wire;
+mod transport;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use tokio::task::{JoinError, JoinSet};
+
+use self::transport::{Retry, Transport};
+use self::wire::{Against, Listing, NewSchema, Refusal, Registration, SchemaVersion, Verdict};
+use super::connection::{Connection, RegistryEndpoint, Timeouts};
+use crate::model::error::{Error, Reason};
+
+/// The page size of list requests.
+const PAGE_SIZE: usize = 1000;
+
+/// A registry client. Cheap to clone; clones share their connections.
+#[derive(Clone, Debug)]
+pub struct Client {
+    pub(crate) transport: Transport,
+}
+
+impl Client {
+    /// Creates a client without sending a request. `ca_file` is a PEM file of CA certificates that are trusted in
+    /// addition to the system's.
+    ///
+    /// # Errors
+    ///
+    /// If the certificates cannot be read.
+    pub fn new(endpoint: &RegistryEndpoint, timeouts: Timeouts, ca_file: Option<&str>) -> Result<Self, Error> {
+        Transport::new(endpoint, timeouts, auth::Credentials::default().or_ca_file(ca_file))
+            .map(|transport| Self { transport })
+    }
+
+    /// A client for the registry of a connection.
+    ///
+    /// # Errors
+    ///
+    /// If the certificates cannot be read.
+    pub fn of(endpoint: &RegistryEndpoint, connection: &Connection) -> Result<Self, Error> {
+        Transport::new(endpoint, connection.timeouts, connection.registry_credentials(endpoint))
+            .map(|transport| Self { transport })
+    }
+
+    /// The base URL.
+    pub fn url(&self) -> &str {
+        &self.transport.url
+    }
+
+    /// Lists the contexts, such as `.` and `.staging`; empty if the registry does not support contexts.
+    pub fn contexts(&self) -> Result<Vec<String>, Refusal> {
+        let contexts: Vec<String> = match self.get("/contexts") {
+            Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Vec::new(),
+            response => response?,
+        };
+        // Apicurio returns contexts with the colons of a subject prefix.
+        Ok(contexts.iter().map(|context| context.trim_matches(':').to_owned()).collect())
+    }
+
+    /// The names of subjects, sorted.
+    pub fn subjects(&self, listing: Listing<'_>) -> Result<Vec<String>, Refusal> {
+        let mut subjects: Vec<String> = self.pages("/subjects", &listing.query())?;
+        subjects.sort_unstable();
+        subjects.dedup();
+        Ok(subjects)
+    }
+
+    /// Lists every version of the selected subjects, with its schema.
+    pub fn schemas(&self, listing: Listing<'_>) -> Result<Vec<SchemaVersion>, Refusal> {
+        let mut query = listing.query();
+        if listing.latest_only {
+            query.push("latestOnly=true".to_owned());
+        }
+        if listing.aliases {
+            query.push("aliases=true".to_owned());
+        }
+        self.pages("/schemas", &query)
+    }
+
+    /// The versions of a subject, oldest first; empty if the subject does not exist.
+    pub fn versions(&self, subject: &str, deleted: bool) -> Result<Vec<u32>, Refusal> {
+        let query = if deleted { vec!["deleted=true".to_owned()] } else { Vec::new() };
+        let mut versions: Vec<u32> =
+            absent(self.pages(&format!("/subjects/{}/versions", encode(subject)), &query))?.unwrap_or_default();
+        versions.sort_unstable();
+        versions.dedup();
+        Ok(versions)
+    }
+
+    /// One version of a subject.
+    pub fn version(&self, subject: &str, version: u32, deleted: bool) -> Result<Option<SchemaVersion>, Refusal> {
+        let deleted = if deleted { "?deleted=true" } else { "" };
+        absent(self.get(&format!("/subjects/{}/versions/{version}{deleted}", encode(subject))))
+    }
+
+    /// The latest version of a subject.
+    pub fn latest(&self, subject: &str) -> Result<Option<SchemaVersion>, Refusal> {
+        absent(self.get(&format!("/subjects/{}/versions/latest", encode(subject))))
+    }
+
+    /// Gets a schema by id. The response has no subject and no version.
+    pub fn schema(&self, id: u32) -> Result<Option<SchemaVersion>, Refusal> {
+        let found: Option<SchemaVersion> = absent(self.get(&format!("/schemas/ids/{id}")))?;
+        Ok(found.map(|found| SchemaVersion { id, ..found }))
+    }
+
+    /// Looks up the version of a subject that matches a schema.
+    pub fn look_up(
+        &self,
+        subject: &str,
+        schema: &NewSchema,
+        normalize: bool,
+    ) -> Result<Option<SchemaVersion>, Refusal> {
+        let path = format!("/subjects/{}?normalize={normalize}", encode(subject));
+        absent(self.transport.send("POST", &path, Some(&body(schema)), Retry::Idempotent))
+    }
+
+    /// Registers a schema. Registering it again yields the same id.
+    pub fn register(&self, subject: &str, schema: &NewSchema, normalize: bool) -> Result<Registration, Refusal> {
+        let path = format!("/subjects/{}/versions?normalize={normalize}", encode(subject));
+        self.transport.send("POST", &path, Some(&body(schema)), Retry::Idempotent)
+    }
+
+    /// Runs the registry's compatibility check, with verbose messages. Returns `None` if there is nothing to compare
+    /// with, or the registry does not support the request.
+    pub fn test(
+        &self,
+        subject: &str,
+        against: Against,
+        schema: &NewSchema,
+        normalize: bool,
+    ) -> Result<Option<Verdict>, Refusal> {
+        let version = match against {
+            Against::Level => "",
+            Against::Latest => "/latest",
+        };
+        let subject = encode(subject);
+        let path = format!("/compatibility/subjects/{subject}/versions{version}?normalize={normalize}&verbose=true");
+        match self.transport.send("POST", &path, Some(&body(schema)), Retry::Idempotent) {
+            Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Ok(None),
+            response => response.map(Some),
+        }
+    }
+
+    /// Soft-deletes a subject. Its versions keep their ids, so existing records stay readable.
+    pub fn delete_subject(&self, subject: &str) -> Result<Vec<u32>, Refusal> {
+        self.transport.send("DELETE", &format!("/subjects/{}", encode(subject)), None, Retry::Never)
+    }
+
+    /// Deletes a version and returns its number. A permanent deletion requires an earlier soft deletion.
+    pub fn delete_version(&self, subject: &str, version: u32, permanent: bool) -> Result<u32, Refusal> {
+        let path = format!("/subjects/{}/versions/{version}?permanent={permanent}", encode(subject));
+        self.transport.send("DELETE", &path, None, Retry::Never)
+    }
+
+    pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Refusal> {
+        self.transport.send("GET", path, None, Retry::Idempotent)
+    }
+
+    /// Fetches a whole list page by page. Registries without pagination return everything at once.
+    fn pages<T: DeserializeOwned>(&self, path: &str, query: &[String]) -> Result<Vec<T>, Refusal> {
+        let mut list: Vec<T> = Vec::new();
+        let mut first: Option<String> = None;
+        loop {
+            let page = [format!("offset={}", list.len()), format!("limit={PAGE_SIZE}")];
+            let query: Vec<&str> = query.iter().chain(&page).map(String::as_str).collect();
+            let items: Vec<Value> = self.get(&format!("{path}?{}", query.join("&")))?;
+            // A repeated page means that the registry ignores `offset`.
+            let head = items.first().map(Value::to_string);
+            if items.is_empty() || (head.is_some() && head == first) {
+                return Ok(list);
+            }
+            first = head;
+            let is_last = items.len() != PAGE_SIZE;
+            for item in items {
+                list.push(serde_json::from_value(item).map_err(|error| unreadable(&error))?);
+            }
+            if is_last {
+                return Ok(list);
+            }
+        }
+    }
+
+    /// Runs blocking requests concurrently, at most `limit` at a time, and returns the responses in request order. The
+    /// iterator is consumed lazily, so that thousands of requests are not in memory at once.
+    pub(crate) async fn concurrently<R: Send + 'static>(
+        &self,
+        limit: usize,
+        requests: impl IntoIterator<Item = impl FnOnce(&Self) -> R + Send + 'static>,
+    ) -> Vec<R> {
+        let mut running = JoinSet::new();
+        let mut responses = Vec::new();
+        for (index, request) in requests.into_iter().enumerate() {
+            if running.len() >= limit {
+                responses.extend(running.join_next().await.map(joined));
+            }
+            let client = self.clone();
+            running.spawn_blocking(move || (index, request(&client)));
+        }
+        while let Some(done) = running.join_next().await {
+            responses.push(joined(done));
+        }
+        responses.sort_by_key(|(index, _)| *index);
+        responses.into_iter().map(|(_, response)| response).collect()
+    }
+
+    pub(crate) async fn blocking<R: Send + 'static>(&self, request: impl FnOnce(&Self) -> R + Send + 'static) -> R {
+        let client = self.clone();
+        joined(tokio::task::spawn_blocking(move || request(&client)).await)
+    }
+
+    /// Converts a refusal to an error. `action` completes the phrase "did not ...".
+    pub fn error(&self, action: &str, refusal: Refusal) -> Error {
+        Error::Registry { url: self.url().to_owned(), action: action.to_owned(), reason: refusal.reason }
+    }
+}
+
+/// The result of a blocking task. Propagates the task's panic.
+fn joined<R>(done: Result<R, JoinError>) -> R {
+    done.unwrap_or_else(|stopped| std::panic::resume_unwind(stopped.into_panic()))
+}
+
+impl Listing<'_> {
+    fn query(&self) -> Vec<String> {
+        let mut query = Vec::new();
+        query.extend(self.prefix.map(|prefix| format!("subjectPrefix={}", encode(prefix))));
+        query.extend(self.deleted.then(|| "deleted=true".to_owned()));
+        query
+    }
+}
+
+fn body(schema: &NewSchema) -> Value {
+    serde_json::to_value(schema).expect("strings and numbers serialize")
+}
+
+fn unreadable(error: &serde_json::Error) -> Refusal {
+    Refusal {
+        status: 200,
+        code: 0,
+        message: String::new(),
+        reason: Reason::Other(format!("it listed an entry that is not a schema ({error})")),
+    }
+}
+
+/// Maps "not found" to `None`.
+fn absent<T>(response: Result<T, Refusal>) -> Result<Option<T>, Refusal> {
+    match response {
+        Ok(value) => Ok(Some(value)),
+        Err(refusal) if refusal.is_absent() => Ok(None),
+        Err(refusal) => Err(refusal),
+    }
+}
+
+/// Percent-encodes a string as a path segment or a query value.
+fn encode(text: &str) -> String {
+    text.bytes().fold(String::new(), |mut path, byte| {
+        match byte {
+            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'.' | b'_' | b'-' | b'~' => path.push(char::from(byte)),
+            _ => path.push_str(&format!("%{byte:02X}")),
+        }
+        path
+    })
+}

@@ -1,0 +1,189 @@
+//! Detects changes to a cluster since a manifest was last applied.
+//!
+//! A plan compares the cluster with the manifest, so it cannot distinguish a manual change from an edit of the
+//! manifest. This module compares the cluster with the last applied state, which the ownership records store.
+
+pub(crate) mod unreadable;
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize, Serializer};
+use topology::access::Acl;
+
+use self::unreadable::Unreadable;
+use super::observe::observe_with_claims;
+use crate::client::connection::Connection;
+use crate::model::config::Override;
+use crate::model::drift::Fate;
+use crate::model::error::Error;
+use crate::resource::acl::model::ObservedAccess;
+use crate::resource::ownership::{Claim, Claims};
+use crate::resource::state::{Desired, Observed};
+use crate::resource::topic::drift::changed;
+use crate::resource::{Applied, Claimed};
+
+/// The version of the JSON form.
+const FORMAT_VERSION: u32 = 1;
+
+/// The differences from the last applied state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Drift {
+    /// The version of the JSON format.
+    pub format_version: u32,
+    /// The cluster id.
+    pub cluster_id: String,
+    /// The resources that have changed.
+    pub changes: Vec<Drifted>,
+    /// The number of unchanged resources.
+    pub unchanged: usize,
+    /// The resources that could not be read completely. They do not count as unchanged.
+    #[serde(default)]
+    pub unreadable: Vec<Unreadable>,
+}
+
+/// A resource that has changed.
+///
+/// Its JSON form has the kind of change twice: as `change`, and under its earlier name `fate`.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct Drifted {
+    /// The resource.
+    pub claimed: Claimed,
+    /// How it has changed.
+    #[serde(flatten)]
+    pub fate: Fate,
+}
+
+impl Serialize for Drifted {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct Document<'a> {
+            claimed: &'a Claimed,
+            change: &'static str,
+            #[serde(flatten)]
+            fate: &'a Fate,
+        }
+        let change = match self.fate {
+            Fate::Gone => "deleted",
+            Fate::MadeAnew => "recreated",
+            Fate::Changed { .. } => "changed",
+        };
+        Document { claimed: &self.claimed, change, fate: &self.fate }.serialize(serializer)
+    }
+}
+
+/// Detects drift in the resources that the manifest of `desired` owns.
+///
+/// # Errors
+///
+/// If the cluster cannot be reached, or its ownership records cannot be read.
+pub async fn drift(connection: &Connection, desired: &Desired) -> Result<Drift, Error> {
+    // With nothing declared, every owned resource counts as removed, and is therefore observed.
+    let nothing =
+        Desired { claimant: desired.claimant.clone(), external: desired.external.clone(), ..Desired::default() };
+    let (_, claims) = observe_with_claims(connection, &nothing).await?;
+    if let Some(why) = claims.log.why_unknown() {
+        return Err(Error::ClaimsNotKnown { why: why.to_owned() });
+    }
+    let settings = |(claimed, claim): (&Claimed, &Claim)| match (claimed, &claim.topic) {
+        (Claimed::Topic(name), Some(topic)) => Some((name.parse().ok()?, topic.clone())),
+        _ => None,
+    };
+    let topics = claims.log.removed(&nothing).filter_map(settings).collect();
+    let (observed, claims) = observe_with_claims(connection, &Desired { topics, ..nothing.clone() })
+        .await
+        .map(|(observed, again)| (observed, Claims { log: again.log, ..claims }))?;
+    Ok(compare(desired, &nothing, &observed, &claims))
+}
+
+impl Drift {
+    /// How many resources the manifest owns.
+    pub(super) fn total(&self) -> usize {
+        let changed = self.changes.iter().map(|drifted| &drifted.claimed);
+        let others: BTreeSet<&Claimed> = changed.chain(self.unreadable.iter().map(|it| &it.claimed)).collect();
+        self.unchanged + others.len()
+    }
+}
+
+fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &Claims) -> Drift {
+    let mut drift = Drift {
+        format_version: FORMAT_VERSION,
+        cluster_id: observed.cluster_id.clone(),
+        changes: Vec::new(),
+        unchanged: 0,
+        unreadable: claims.damaged.iter().filter(|it| it.is_declared(desired)).map(Unreadable::damaged).collect(),
+    };
+    let acls: Option<BTreeSet<&Acl>> = match &observed.access {
+        Some(ObservedAccess::Told(acls)) => Some(acls.iter().collect()),
+        _ => None,
+    };
+    for (claimed, claim) in claims.log.removed(nothing) {
+        let unreadable = Unreadable::of(claimed, observed, claims);
+        let fate = match claimed {
+            Claimed::Topic(name) => match observed.topics.get(name) {
+                None => unreadable.is_none().then_some(Fate::Gone),
+                // Without a topic ID, only the configuration identifies the topic.
+                Some(seen) if !claim.is_about(seen) && (claim.topic_id.is_some() || !seen.withheld) => {
+                    Some(Fate::MadeAnew)
+                }
+                Some(seen) => changed(claim.topic.as_ref(), desired.topic(name), seen),
+            },
+            Claimed::Subject(name) => {
+                (claims.registry.is_some() && !claims.subjects.contains(name)).then_some(Fate::Gone)
+            }
+            Claimed::Right(acl) => acls.as_ref().is_some_and(|acls| !acls.contains(acl)).then_some(Fate::Gone),
+            _ => {
+                let declared = Applied::declared(claimed, desired);
+                applied_state_drift(claimed, claim.applied.as_ref(), declared.as_ref(), observed)
+            }
+        };
+        match fate {
+            Some(fate) => drift.changes.push(Drifted { claimed: claimed.clone(), fate }),
+            None => drift.unchanged += usize::from(unreadable.is_none()),
+        }
+        drift.unreadable.extend(unreadable);
+    }
+    drift
+}
+
+/// `None` if the resource matches its last applied state or the current manifest, or could not be read.
+fn applied_state_drift(
+    claimed: &Claimed,
+    applied: Option<&Applied>,
+    declared: Option<&Applied>,
+    observed: &Observed,
+) -> Option<Fate> {
+    let is_listed = claimed.listing(observed).available().is_some();
+    let Some(seen) = Applied::seen(claimed, observed) else { return is_listed.then_some(Fate::Gone) };
+    let seen = seen.settings();
+    let applied = applied?.settings();
+    if applied == seen || declared.is_some_and(|declared| declared.settings() == seen) {
+        return None;
+    }
+    let keys = applied.keys().chain(seen.keys()).filter(|key| applied.get(*key) != seen.get(*key));
+    let changed = keys.map(|key| {
+        let [before, after] = [&applied, &seen].map(|settings| settings.get(key).cloned());
+        (key.clone(), Override { before, after, default: None })
+    });
+    Some(Fate::Changed { settings: changed.collect() })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    #[test]
+    fn the_json_form_has_change_beside_fate() {
+        for (fate, old, new) in [
+            (Fate::Gone, "gone", "deleted"),
+            (Fate::MadeAnew, "made_anew", "recreated"),
+            (Fate::Changed { settings: BTreeMap::new() }, "changed", "changed"),
+        ] {
+            let drifted = Drifted { claimed: Claimed::Topic("orders".into()), fate };
+            let document = serde_json::to_value(&drifted).unwrap();
+            assert_eq!((document["fate"].as_str(), document["change"].as_str()), (Some(old), Some(new)));
+            assert_eq!(serde_json::from_value::<Drifted>(document).unwrap(), drifted);
+        }
+    }
+}

@@ -1,0 +1,232 @@
+//! Reads the current state of the cluster and the registry in bulk.
+//!
+//! One response holds all topics, and configs are requested for hundreds of topics at a time. The registry lists the
+//! latest versions in pages if it can, and its other requests run concurrently. This module makes no decisions; see
+//! `plan`.
+
+pub(crate) mod run;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::Pin;
+
+use topology::name::TopicName;
+
+use super::order;
+use crate::client::cluster::Cluster;
+use crate::client::connection::Connection;
+use crate::client::registry::Client;
+use crate::model::error::{Error, Reason};
+use crate::resource::Claimed;
+use crate::resource::ownership::{Claim, Claims};
+use crate::resource::replica::model::PlacedPartition;
+use crate::resource::state::{Desired, DesiredAccess, Observed};
+use crate::resource::subject::model::ObservedRegistry;
+
+/// Reads the current state of the declared resources, and the names of all other topics.
+pub async fn observe(connection: &Connection, desired: &Desired) -> Result<Observed, Error> {
+    observe_with_claims(connection, desired).await.map(|(observed, _)| observed)
+}
+
+/// Like [`observe`], and also reads the ownership records if `desired` has a claimant.
+pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {
+    observation(connection, desired).await
+}
+
+type Observation<'a> = Pin<Box<dyn Future<Output = Result<(Observed, Claims), Error>> + Send + 'a>>;
+
+/// A future is compiled in each crate that polls it. Boxed here, it is compiled once, with the optimisation level of this crate.
+fn observation<'a>(connection: &'a Connection, desired: &'a Desired) -> Observation<'a> {
+    Box::pin(async move {
+        let (cluster, registry) =
+            tokio::join!(Box::pin(observe_cluster(connection, desired)), observe_registry(connection, desired));
+        let (mut observed, mut claims) = cluster?;
+        observed.registry = registry?;
+        observe_removed_subjects(connection, desired, &mut claims).await?;
+        Ok((observed, claims))
+    })
+}
+
+/// Reads every topic with its configs, and every other resource of the cluster, whether declared or not.
+pub async fn everything(connection: &Connection) -> Result<Observed, Error> {
+    let cluster = Cluster::connect(connection).await?;
+    let mut observed = cluster.overview();
+    let names: Vec<String> = observed.topics.keys().cloned().collect();
+    let mut topics = std::mem::take(&mut observed.topics);
+    let (described, access, others) = tokio::join!(
+        cluster.describe(&names, &mut topics),
+        cluster.access(),
+        order::observe_all(&cluster, &mut observed)
+    );
+    described?;
+    let access = Some(access?);
+    others.map(|()| Observed { topics, access, ..observed })
+}
+
+async fn observe_cluster(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {
+    observe_connected(&Cluster::connect(connection).await?, desired).await
+}
+
+pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> Result<(Observed, Claims), Error> {
+    let mut observed = cluster.overview();
+    let declared = desired.topics.keys().chain(desired.external.topics.keys()).map(TopicName::to_string);
+    let present: Vec<String> = declared.filter(|name| observed.topics.contains_key(name)).collect();
+    let names = present.iter().map(String::as_str).collect();
+    let claims = async {
+        let Some(claimant) = &desired.claimant else { return Ok(Claims::default()) };
+        cluster.claims(&claimant.manifest).await
+    };
+    let wanted: BTreeMap<&str, u32> =
+        desired.topics.iter().map(|(name, topic)| (name.as_str(), topic.replication_factor)).collect();
+    let placement = cluster.placement(|name, partition| {
+        wanted
+            .get(name)
+            .is_some_and(|wanted| partition.is_reassigning() || partition.replicas.len() != *wanted as usize)
+    });
+    let mut topics = std::mem::take(&mut observed.topics);
+    let (described, groups, others, claims, placement) = tokio::join!(
+        cluster.describe(&present, &mut topics),
+        cluster.groups_of(&desired.readers, &names),
+        order::observe_declared(cluster, desired, &mut observed),
+        claims,
+        placement
+    );
+    described?;
+    observed.topics = topics;
+    observed.groups = groups;
+    observed.placement = placement;
+    observed.placement.throttled = cluster.throttled_topics(&observed).await;
+    others?;
+    for (new, old) in &desired.renamed {
+        if observed.topics.contains_key(old.as_str()) {
+            observed.renames.insert(new.to_string(), cluster.rename(old.as_str(), new.as_str()).await?);
+        }
+    }
+    let mut claims = claims?;
+    observe_authorization(cluster, desired, &mut observed, &claims).await?;
+    observe_removed(cluster, desired, &mut observed, &mut claims).await?;
+    Ok((observed, claims))
+}
+
+/// Reads the topics with partitions that are being reassigned or are not led by their preferred leader.
+///
+/// # Errors
+///
+/// If the cluster cannot be reached.
+pub async fn replicas(connection: &Connection) -> Result<Observed, Error> {
+    let cluster = Cluster::connect(connection).await?;
+    let is_led_by_other = |partition: &PlacedPartition| partition.leader != partition.replicas.first().copied();
+    let placement = cluster.placement(|_, partition| partition.is_reassigning() || is_led_by_other(partition)).await;
+    Ok(Observed { placement, ..cluster.overview() })
+}
+
+/// Reads the replica assignment of these topics, or of all topics if `topics` is empty.
+///
+/// # Errors
+///
+/// If the cluster cannot be reached.
+pub async fn placement(connection: &Connection, topics: &BTreeSet<String>) -> Result<Observed, Error> {
+    let cluster = Cluster::connect(connection).await?;
+    let placement = cluster.placement(|name, _| topics.is_empty() || topics.contains(name)).await;
+    Ok(Observed { placement, ..cluster.overview() })
+}
+
+/// Reads the ACLs if the manifest declares or owns any, and determines which missing topics are only hidden.
+async fn observe_authorization(
+    cluster: &Cluster,
+    desired: &Desired,
+    observed: &mut Observed,
+    claims: &Claims,
+) -> Result<(), Error> {
+    let mut topics: BTreeSet<&str> =
+        desired.topics.keys().chain(desired.renamed.values()).map(TopicName::as_str).collect();
+    let declared = desired.access.iter().flat_map(DesiredAccess::all);
+    let mut principals: BTreeSet<String> = declared.map(|(acl, _)| acl.principal).collect();
+    for (claimed, _) in claims.log.removed(desired) {
+        match claimed {
+            Claimed::Topic(name) => drop(topics.insert(name)),
+            Claimed::Right(acl) => drop(principals.insert(acl.principal.clone())),
+            _ => {}
+        }
+    }
+    let missing: Vec<&str> = topics.into_iter().filter(|name| !observed.topics.contains_key(*name)).collect();
+    observed.hidden_topics = cluster.hidden_topics(&missing).await?;
+    let external = desired.external.topics.keys().map(TopicName::as_str);
+    let missing: Vec<&str> = external.filter(|name| !observed.topics.contains_key(*name)).collect();
+    observed.hidden_external_topics = cluster.hidden_topics(&missing).await?;
+    if desired.access.is_some() || !principals.is_empty() {
+        observed.access = Some(cluster.access_naming(|principal| principals.contains(principal)).await?);
+        observed.authorizer = cluster.authorizer(observed.access.as_ref()).await;
+    }
+    Ok(())
+}
+
+/// Reads the state of owned resources that were removed from the manifest. Usually there are none, and no request is
+/// sent.
+async fn observe_removed(
+    cluster: &Cluster,
+    desired: &Desired,
+    observed: &mut Observed,
+    claims: &mut Claims,
+) -> Result<(), Error> {
+    let resources: Vec<&Claimed> = claims.log.removed(desired).map(|(claimed, _)| claimed).collect();
+    order::observe_kinds_of(cluster, &resources, observed).await?;
+    let lacks_id = |(claimed, claim): (&Claimed, &Claim)| match claimed {
+        Claimed::Topic(name) if claim.topic_id.is_none() && observed.topics.contains_key(name) => Some(name.clone()),
+        _ => None,
+    };
+    // Without a recorded topic id, only the configs show whether these are still the owned topics.
+    let without_id: Vec<String> = claims.log.removed(desired).filter_map(lacks_id).collect();
+    if !without_id.is_empty() {
+        cluster.describe(&without_id, &mut observed.topics).await?;
+    }
+    let deletes = desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some());
+    let removed = claims.removed_topics(desired, observed).map(|(name, _, topic)| (name.to_owned(), topic.partitions));
+    let removed: BTreeMap<String, u32> = removed.collect();
+    if deletes && !removed.is_empty() {
+        claims.uses = cluster.topic_usage(&removed).await?;
+    }
+    Ok(())
+}
+
+async fn observe_removed_subjects(
+    connection: &Connection,
+    desired: &Desired,
+    claims: &mut Claims,
+) -> Result<(), Error> {
+    let is_subject = |(claimed, _): (&Claimed, _)| matches!(claimed, Claimed::Subject(_));
+    let Some(endpoint) = connection.registry.as_ref().filter(|_| claims.log.removed(desired).any(is_subject)) else {
+        return Ok(());
+    };
+    let client = Client::of(endpoint, connection)?;
+    match client.existing().await {
+        Ok(subjects) => (claims.subjects, claims.registry) = (subjects, Some(client.url().to_owned())),
+        Err(Error::Registry { reason: Reason::Authorization(why), .. }) => claims.subjects_withheld = Some(why),
+        Err(error) => return Err(error),
+    }
+    Ok(())
+}
+
+pub(crate) async fn observe_registry(
+    connection: &Connection,
+    desired: &Desired,
+) -> Result<Option<ObservedRegistry>, Error> {
+    let Some(endpoint) = &connection.registry else {
+        return Ok(None);
+    };
+    // Without subjects of its own, a manifest needs the registry only to verify those of its external topics.
+    let mut verified = desired.external.subjects.keys().chain(desired.external.primitive_subjects());
+    let verifies = verified.next().is_some() && !desired.destroys();
+    if desired.subjects.is_empty() && !verifies {
+        return Ok(None);
+    }
+    let client = Client::of(endpoint, connection)?;
+    let mut registry = client.observe_declared(desired).await?;
+    // A pin matters only when the id that it pins is about to change.
+    let gets_new_id = |subject| registry.subjects.get(subject).is_some_and(|seen| seen.outgoing().is_some());
+    let pins = desired.partitioning.pins.iter().filter(|(_, subjects)| subjects.iter().any(gets_new_id));
+    let pins: BTreeSet<_> = pins.map(|(pin, _)| pin.clone()).collect();
+    if !pins.is_empty() {
+        registry.subjects.extend(client.present(pins).await?.subjects);
+    }
+    Ok(Some(registry))
+}

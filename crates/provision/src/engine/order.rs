@@ -1,0 +1,263 @@
+//! Lists the kinds of resource, and the order in which they are read, compared and changed.
+//!
+//! `observe` reads topics, replicas, subjects and ACLs itself, because those reads depend on each other. The
+//! `observe_*` functions here read all other kinds.
+
+use std::collections::BTreeSet;
+
+use topology::access::Acl;
+
+use super::apply::ownership::ClaimWriter;
+use super::apply::recheck::admit;
+use super::plan::Plan;
+use crate::client::cluster::Cluster;
+use crate::client::cluster::batch::batches;
+use crate::client::connection::Passwords;
+use crate::client::registry::Client;
+use crate::model::error::Error;
+use crate::model::reply::Reply;
+use crate::resource::acl::model::ObservedAccess;
+use crate::resource::change::Change;
+use crate::resource::journal::Journal;
+use crate::resource::ownership::Claims;
+use crate::resource::quota::model::SetQuota;
+use crate::resource::replica::model::ReplicaChange;
+use crate::resource::replica::throttle::Throttler;
+use crate::resource::state::{Desired, Observed, ObservedClients};
+use crate::resource::step::{Findings, Step};
+use crate::resource::subject::apply::{Parallelism, SubjectChange, SubjectDeletion};
+use crate::resource::topic::apply::Controller;
+use crate::resource::topic::model::{AddPartitions, AlterConfig, CreateTopic, DeleteTopic};
+use crate::resource::topic::rename::CopyRecords;
+use crate::resource::user::model::SetUser;
+use crate::resource::{Claimed, acl, quota, replica, subject, topic, user};
+
+const NO_REGISTRY: &str = "the environment has no schema registry";
+const STILL_NEEDED: &str = "an earlier step failed, and it may have been meant to replace this resource";
+
+/// Reads the kinds of which the manifest declares a resource.
+pub(super) async fn observe_declared(
+    cluster: &Cluster,
+    desired: &Desired,
+    observed: &mut Observed,
+) -> Result<(), Error> {
+    let Some(access) = &desired.access else { return Ok(()) };
+    if !access.users.is_empty() {
+        observed.clients.users = cluster.users().await?;
+    }
+    if !access.quotas.is_empty() {
+        observed.clients.quotas = cluster.quotas().await?;
+    }
+    Ok(())
+}
+
+/// Reads the kinds of these resources, which the manifest need not declare.
+pub(super) async fn observe_kinds_of(
+    cluster: &Cluster,
+    resources: &[&Claimed],
+    observed: &mut Observed,
+) -> Result<(), Error> {
+    if resources.iter().any(|claimed| matches!(claimed, Claimed::User(_) | Claimed::Quota(_))) {
+        observe_clients(cluster, observed).await?;
+    }
+    Ok(())
+}
+
+/// Reads every kind, whether declared or not.
+pub(super) async fn observe_all(cluster: &Cluster, observed: &mut Observed) -> Result<(), Error> {
+    observe_clients(cluster, observed).await
+}
+
+/// Reads the kinds on whose current state the risks of these steps depend.
+pub(super) async fn observe_before(cluster: &Cluster, steps: &[&Step], observed: &mut Observed) -> Result<(), Error> {
+    if steps.iter().any(|step| matches!(step.change, Change::SetUser(_))) {
+        observed.clients.users = cluster.users().await?;
+    }
+    Ok(())
+}
+
+async fn observe_clients(cluster: &Cluster, observed: &mut Observed) -> Result<(), Error> {
+    observed.clients = ObservedClients { users: cluster.users().await?, quotas: cluster.quotas().await? };
+    Ok(())
+}
+
+/// Compares every kind. Problems, notices and the steps of one phase appear in this order.
+pub(crate) fn diff(desired: &Desired, observed: &Observed, claims: &Claims, findings: &mut Findings) {
+    topic::diff::compare(desired, observed, findings);
+    topic::rename::diff::compare(desired, observed, findings);
+    subject::diff::compare(desired, observed, findings);
+    topic::external::compare(desired, observed, findings);
+    subject::external::compare(desired, observed, findings);
+    subject::partitioning::compare(desired, observed, findings);
+    acl::diff::compare(desired, observed, &claims.log, findings);
+    user::diff::compare(desired, observed, claims, findings);
+    quota::diff::compare(desired, observed, findings);
+    topic::abandoned::compare(desired, observed, findings);
+}
+
+/// Executes the steps of a plan in dependency order. Nothing is deleted after a failure.
+pub(super) async fn apply<'a>(
+    (cluster, registry): (&Cluster, Option<&Client>),
+    plan: &'a Plan,
+    (parallelism, passwords): (Parallelism, &Passwords),
+    journal: &mut Journal<'a>,
+) {
+    let work = Work::of(plan);
+    let preexisting = Box::pin(preexisting(cluster, registry, plan)).await;
+    let mut claims = ClaimWriter::begin(cluster, plan, &preexisting).await;
+    // Reassignments start first, because added partitions get as many replicas as partition 0 has at that time.
+    let mut throttler = Throttler::new(cluster);
+    let moves = admit(cluster, plan, work.replicas, journal).await;
+    let reassigned = Box::pin(replica::apply::begin(cluster, &mut throttler, moves, journal)).await;
+    let mut controller = Controller::new(cluster, journal);
+    let created = controller.send(work.topics).await;
+    let grown = controller.send(work.partitions).await;
+    let configs = admit(cluster, plan, work.configs, journal).await;
+    let altered = Controller::new(cluster, journal).send(configs).await;
+    topic::apply::finish_configs(cluster, altered, journal).await;
+    topic::apply::finish_partitions(cluster, created, grown, journal).await;
+    acl::apply::create(cluster, work.acls, journal).await;
+    quota::apply::apply(cluster, work.quotas, journal).await;
+    let users = admit(cluster, plan, work.users, journal).await;
+    user::apply::apply(cluster, passwords, users, journal).await;
+    match registry {
+        Some(registry) => subject::apply::apply(registry, parallelism, work.subjects, journal).await,
+        None => journal.skip(work.subjects.iter().map(|(step, _)| *step), NO_REGISTRY),
+    }
+    for (step, change) in work.renames {
+        if !journal.all_succeeded() {
+            journal.skip([step], "an earlier step failed, and the new topic may not be ready");
+        } else if !admit(cluster, plan, vec![(step, ())], journal).await.is_empty() {
+            Box::pin(topic::rename::apply::apply(cluster, step, change, journal)).await;
+        }
+    }
+    if journal.all_succeeded() {
+        Box::pin(delete((cluster, registry), (plan, passwords), work.deletions, journal)).await;
+    } else {
+        journal.skip(plan.steps.iter().filter(|step| step.change.destroys()), STILL_NEEDED);
+    }
+    // Written before the ownership records: releasing a topic deletes the list of dependents that these records
+    // replace.
+    let recorded =
+        if plan.external_uses.is_empty() { Ok(()) } else { cluster.write_external_uses(&plan.external_uses).await };
+    claims.settle(cluster, work.ownership, journal).await;
+    Box::pin(replica::apply::finish(cluster, &mut throttler, reassigned, journal)).await;
+    claims.settle(cluster, Vec::new(), journal).await;
+    if let Err(error) = recorded {
+        journal.not_claimed.get_or_insert_with(|| error.to_string());
+    }
+}
+
+async fn delete<'a>(
+    (cluster, registry): (&Cluster, Option<&Client>),
+    (plan, passwords): (&Plan, &Passwords),
+    deletions: Deletions<'a>,
+    journal: &mut Journal<'a>,
+) {
+    user::apply::apply(cluster, passwords, deletions.users, journal).await;
+    let postponed = acl::apply::delete(cluster, deletions.acls, journal).await;
+    quota::apply::apply(cluster, deletions.quotas, journal).await;
+    for batch in batches(deletions.topics, |_| 1) {
+        let batch = admit(cluster, plan, batch, journal).await;
+        if !batch.is_empty() {
+            topic::apply::delete(cluster, batch, journal).await;
+        }
+    }
+    acl::apply::delete_postponed(cluster, postponed, journal).await;
+    match registry {
+        Some(registry) => subject::apply::delete(registry, deletions.subjects, journal).await,
+        None => journal.skip(deletions.subjects.iter().map(|(step, _)| *step), NO_REGISTRY),
+    }
+}
+
+/// Finds the resources that a plan creates and that another client has created since the plan was made.
+///
+/// Their steps succeed, because the cluster has what the manifest declares. But the manifest must not own them, or it
+/// would delete them later. A resource that cannot be read counts as absent, and the step that creates it reports the
+/// error. Users are checked in `recheck`.
+async fn preexisting(cluster: &Cluster, registry: Option<&Client>, plan: &Plan) -> BTreeSet<Claimed> {
+    let adding = plan.steps.iter().filter(|step| step.change.adds());
+    let added: BTreeSet<Claimed> = adding.map(|step| step.change.resource()).collect();
+    if added.is_empty() || plan.claims.is_empty() {
+        return BTreeSet::new();
+    }
+    let mut existing: BTreeSet<Claimed> = cluster.overview().topics.into_keys().map(Claimed::Topic).collect();
+    if added.iter().any(|claimed| matches!(claimed, Claimed::Right(_)))
+        && let Ok(ObservedAccess::Told(acls)) = cluster.access().await
+    {
+        existing.extend(acls.into_iter().map(Claimed::Right));
+    }
+    if added.iter().any(|claimed| matches!(claimed, Claimed::Quota(_)))
+        && let Ok(Reply::Told(quotas)) = cluster.quotas().await
+    {
+        existing.extend(quotas.into_iter().map(|quota| Claimed::Quota(quota.clients)));
+    }
+    if let Some(registry) = registry.filter(|_| added.iter().any(|claimed| matches!(claimed, Claimed::Subject(_)))) {
+        existing.extend(registry.existing().await.unwrap_or_default().into_iter().map(Claimed::Subject));
+    }
+    &added & &existing
+}
+
+/// The steps of a plan, grouped by the function that executes them.
+///
+/// A new kind of change does not compile until it has a field here, and a field that [`apply`] does not execute is
+/// reported as never read.
+#[derive(Default)]
+struct Work<'a> {
+    topics: Vec<(&'a Step, &'a CreateTopic)>,
+    partitions: Vec<(&'a Step, &'a AddPartitions)>,
+    replicas: Vec<(&'a Step, &'a ReplicaChange)>,
+    configs: Vec<(&'a Step, &'a AlterConfig)>,
+    renames: Vec<(&'a Step, &'a CopyRecords)>,
+    subjects: Vec<(&'a Step, SubjectChange<'a>)>,
+    acls: Vec<(&'a Step, &'a Acl)>,
+    users: Vec<(&'a Step, &'a SetUser)>,
+    quotas: Vec<(&'a Step, &'a SetQuota)>,
+    deletions: Deletions<'a>,
+    /// The steps that change only ownership records.
+    ownership: Vec<&'a Step>,
+}
+
+/// The steps that delete a resource. They run only if all earlier steps have succeeded.
+#[derive(Default)]
+struct Deletions<'a> {
+    users: Vec<(&'a Step, &'a SetUser)>,
+    acls: Vec<(&'a Step, &'a Acl)>,
+    quotas: Vec<(&'a Step, &'a SetQuota)>,
+    topics: Vec<(&'a Step, &'a DeleteTopic)>,
+    subjects: Vec<(&'a Step, SubjectDeletion<'a>)>,
+}
+
+impl<'a> Work<'a> {
+    fn of(plan: &'a Plan) -> Self {
+        let mut work = Self::default();
+        for step in &plan.steps {
+            match &step.change {
+                Change::CreateTopic(change) => work.topics.push((step, change)),
+                Change::AddPartitions(change) => work.partitions.push((step, change)),
+                Change::Replicas(change) => work.replicas.push((step, change)),
+                Change::AlterConfig(change) => work.configs.push((step, change)),
+                Change::CopyRecords(change) => work.renames.push((step, change)),
+                Change::SetCompatibility(change) => work.subjects.push((step, SubjectChange::Compatibility(change))),
+                Change::ConfigureSubject(change) => work.subjects.push((step, SubjectChange::Config(change))),
+                Change::SetMode(change) => work.subjects.push((step, SubjectChange::Mode(change))),
+                Change::RegisterSchema(change) => work.subjects.push((step, SubjectChange::Schema(change))),
+                Change::GrantRight(acl) => work.acls.push((step, acl)),
+                Change::RevokeRight(acl) => work.deletions.acls.push((step, acl)),
+                Change::SetUser(change) if change.destroys() => work.deletions.users.push((step, change)),
+                Change::SetUser(change) => work.users.push((step, change)),
+                Change::SetQuota(change) if change.destroys() => work.deletions.quotas.push((step, change)),
+                Change::SetQuota(change) => work.quotas.push((step, change)),
+                Change::DeleteTopic(change) => work.deletions.topics.push((step, change)),
+                Change::DeleteSubject(change) => {
+                    work.deletions.subjects.push((step, SubjectDeletion::Subject(&change.subject)));
+                }
+                Change::DeleteVersion(change) => {
+                    work.deletions.subjects.push((step, SubjectDeletion::Version(&change.subject, change.version)));
+                }
+                Change::ProtectTopic(_) | Change::HandOver(_) => work.ownership.push(step),
+            }
+        }
+        work
+    }
+}

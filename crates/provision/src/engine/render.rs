@@ -1,0 +1,188 @@
+//! Formats plans, drift and reports for a terminal, in the style of Terraform.
+//!
+//! Each kind of resource formats its own changes, and `!` marks a problem or a risk. Programs should use
+//! [`Plan::to_json`] instead.
+
+mod runs;
+pub(crate) mod markdown;
+#[cfg(test)]
+mod tests;
+
+use super::drift::unreadable::Unreadable;
+use super::drift::{Drift, Drifted};
+use super::plan::Plan;
+use crate::model::config::override_text;
+use crate::model::drift::Fate;
+use crate::model::problem::Problem;
+use crate::model::run::Outcome;
+use crate::resource::change::Change;
+use crate::resource::journal::Report;
+use crate::resource::notice::describe_unchanged;
+use crate::resource::step::Step;
+use crate::text::{Paint, attributes, in_line, line};
+
+impl Plan {
+    /// The plan for a terminal; `color` adds ANSI colours and changes nothing else.
+    pub fn to_text(&self, color: bool) -> String {
+        let paint = Paint::new(color);
+        let mut text = String::new();
+        for step in &self.steps {
+            write_step(&mut text, step, paint);
+        }
+        for problem in &self.problems {
+            write_problem(&mut text, problem, paint);
+        }
+        for notice in &self.notices {
+            line(&mut text, 0, notice);
+        }
+        for change in self.external_use_changes() {
+            line(&mut text, 0, change);
+        }
+        if !text.is_empty() {
+            text.push('\n');
+        }
+        if let Some(target) = &self.target {
+            line(&mut text, 0, format!("Target: {}", target.describe(&self.cluster_id)));
+        }
+        line(&mut text, 0, self.summary(paint));
+        text
+    }
+
+    /// A line for the records of external topics that are written, and one for those that are deleted.
+    fn external_use_changes(&self) -> impl Iterator<Item = String> {
+        let uses = [("now", &self.external_uses.added), ("no longer", &self.external_uses.removed)];
+        uses.into_iter().filter_map(|(when, uses)| {
+            let uses: Vec<_> = uses.iter().filter(|used| !used.unowned).collect();
+            let topics: Vec<String> = uses.iter().map(|used| used.topic.clone()).collect();
+            let manifest = &uses.first()?.manifest;
+            Some(format!("To record on the cluster: manifest {manifest} {when} depends on {}", in_line(&topics)))
+        })
+    }
+
+    fn summary(&self, paint: Paint) -> String {
+        if self.is_blocked() {
+            let count = self.problems.len();
+            let problems = if count == 1 { "1 problem".into() } else { format!("{count} problems") };
+            return paint.remove(format!("Plan: {problems} to solve first; nothing can be applied."));
+        }
+        let counts = self.counts();
+        if self.steps.is_empty() && self.is_incomplete() {
+            return paint.change("Incomplete: no steps were found, but what is listed above could not be read.");
+        }
+        if let Some(run) = self.undoes.as_ref().filter(|_| self.steps.is_empty()) {
+            return format!("Nothing to undo: no remaining change of run {run} can be reverted.");
+        }
+        if self.steps.is_empty() && self.destroys {
+            return "Nothing to destroy: this manifest owns no existing resources.".into();
+        }
+        if self.steps.is_empty() {
+            let others = describe_unchanged(self.unchanged_rights, self.unchanged_clients);
+            return format!("No changes: {} topics and subjects{others} are as declared.", self.unchanged);
+        }
+        format!("Plan: {} to add, {} to change, {} to destroy.", counts.add, counts.change, counts.destroy)
+    }
+}
+
+impl Drift {
+    /// Formats the drift for a terminal, followed by a line with the counts.
+    pub fn to_text(&self, color: bool) -> String {
+        let paint = Paint::new(color);
+        let mut text = String::new();
+        for Drifted { claimed, fate } in &self.changes {
+            match fate {
+                Fate::Gone => line(&mut text, 0, format!("{} {claimed}", paint.remove("-"))),
+                Fate::MadeAnew => {
+                    line(&mut text, 0, format!("{} {claimed}", paint.change("~")));
+                    line(&mut text, 4, "deleted and recreated outside this manifest");
+                }
+                Fate::Changed { settings } => {
+                    line(&mut text, 0, format!("{} {claimed}", paint.change("~")));
+                    attributes(&mut text, settings.iter().map(|(key, value)| (key.as_str(), override_text(value))));
+                }
+            }
+        }
+        for Unreadable { claimed, why } in &self.unreadable {
+            line(&mut text, 0, format!("{} {claimed}", paint.change("?")));
+            line(&mut text, 4, format!("not compared: {why}"));
+        }
+        let (count, unreadable, total) = (self.changes.len(), self.unreadable.len(), self.total());
+        if unreadable > 0 {
+            line(
+                &mut text,
+                0,
+                format!("\nIncomplete: {unreadable} of {total} resources could not be read and may have drifted."),
+            );
+            if count == 0 {
+                return text;
+            }
+        } else if count > 0 {
+            text.push('\n');
+        }
+        line(
+            &mut text,
+            0,
+            match (count, self.unchanged) {
+                (0, 0) => "No drift: this manifest owns no resources on this cluster.".to_owned(),
+                (0, unchanged) => format!("No drift: {unchanged} of {unchanged} resources are as last applied."),
+                (count, _) => format!(
+                    "Drift: {count} of {total} resources have changed since they were applied. `topology apply` \
+                     restores those that are still declared."
+                ),
+            },
+        );
+        text
+    }
+}
+
+impl Report {
+    /// Formats the outcome of each step for a terminal, followed by a line with the counts.
+    pub fn to_text(&self, color: bool) -> String {
+        let paint = Paint::new(color);
+        let mut text = String::new();
+        let (mut failed, mut skipped) = (0, 0);
+        for step in &self.steps {
+            match &step.outcome {
+                Outcome::Done { note: None } => {}
+                Outcome::Done { note: Some(note) } => {
+                    line(&mut text, 0, format!("{} {}: {note}", paint.add("done"), step.step));
+                }
+                Outcome::Failed { why, help } => {
+                    failed += 1;
+                    line(&mut text, 0, format!("{} {}: {why}", paint.remove("failed"), step.step));
+                    line(&mut text, 2, format!("help: {help}"));
+                }
+                Outcome::NotAttempted { why } => {
+                    skipped += 1;
+                    line(&mut text, 0, format!("{} {}: {why}", paint.change("not attempted"), step.step));
+                }
+            }
+        }
+        let summary = format!("Applied: {} done, {failed} failed, {skipped} not attempted.", self.done());
+        let again = if self.is_complete() { "" } else { " Apply again to finish: completed steps are not repeated." };
+        line(&mut text, 0, summary + again);
+        text
+    }
+}
+
+fn write_step(text: &mut String, step: &Step, paint: Paint) {
+    step.render_change(text, paint);
+    write_remarks(text, step, paint);
+}
+
+fn write_remarks(text: &mut String, step: &Step, paint: Paint) {
+    for risk in &step.risks {
+        line(text, 4, format!("{} {risk}", paint.change("! risk:")));
+    }
+    if let Some(lost) = step.change.reversal(None).lost.filter(|_| !matches!(step.change, Change::Replicas(_))) {
+        line(text, 4, format!("{} This cannot be undone. {lost}", paint.change("!")));
+    }
+}
+
+fn write_problem(text: &mut String, problem: &Problem, paint: Paint) {
+    line(text, 0, format!("{} {}", paint.remove("!"), problem.what));
+    line(text, 4, &problem.why);
+    for detail in &problem.details {
+        line(text, 6, format!("- {detail}"));
+    }
+    line(text, 4, format!("help: {}", problem.help));
+}

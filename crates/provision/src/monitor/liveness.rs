@@ -1,0 +1,205 @@
+//! Polls the liveness of every broker over a persistent connection.
+//!
+//! A cluster takes seconds to notice that a broker is gone, and a frozen broker keeps its port open. Each broker is
+//! therefore polled directly.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::time::{Duration, Instant};
+
+use krafka::__private::network::BrokerConnection;
+use krafka::__private::protocol::MetadataResponse;
+use serde::Serialize;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use super::unresponsive::SilentBroker;
+use crate::client::cluster::broker;
+use crate::client::cluster::errors::reason;
+use crate::client::connection::Connection;
+use crate::model::error::Reason;
+
+/// A broker that does not respond within this time is down, or too busy to be useful.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long a broker is still reported after it has left the cluster metadata. After that it counts as decommissioned.
+const REMOVED_BROKER_RETENTION: Duration = Duration::from_mins(10);
+
+/// The current liveness of the brokers of a cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct ClusterLiveness {
+    /// Every current or recently seen broker, ordered by id.
+    pub brokers: Vec<BrokerLiveness>,
+}
+
+/// The liveness of a broker.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct BrokerLiveness {
+    /// Its id.
+    pub id: i32,
+    /// Its advertised address.
+    pub address: String,
+    /// Why it does not respond, if it does not.
+    pub problem: Option<String>,
+    /// How long it has been unresponsive, in milliseconds.
+    pub silent_ms: u64,
+}
+
+/// Polls which brokers respond.
+///
+/// It keeps its connections open, so all calls must come from the same tokio runtime.
+pub struct LivenessPoller {
+    probe: LivenessProbe,
+}
+
+impl LivenessPoller {
+    /// Creates a poller for this cluster without connecting.
+    pub fn new(connection: &Connection) -> Self {
+        Self { probe: LivenessProbe::new(connection) }
+    }
+
+    /// Checks which brokers respond. Takes two seconds if one does not, and four if none does.
+    pub async fn look(&mut self) -> ClusterLiveness {
+        self.probe.probe().await
+    }
+}
+
+impl fmt::Debug for LivenessPoller {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("BrokerFollower").finish_non_exhaustive()
+    }
+}
+
+/// Probes the brokers of a cluster over persistent connections.
+pub(super) struct LivenessProbe {
+    connection: Connection,
+    brokers: BTreeMap<i32, BrokerState>,
+    /// The broker that clients send admin requests to. With a controller quorum, this can be any broker.
+    controller: Option<i32>,
+    /// The bootstrap servers that failed in the last probe. They are tried only when no known broker responds.
+    unreached: Vec<(String, Reason)>,
+}
+
+struct BrokerState {
+    address: String,
+    link: Option<BrokerConnection>,
+    /// When the broker stopped responding or, while it responds, when it was last probed.
+    since: Instant,
+    problem: Option<Reason>,
+}
+
+impl LivenessProbe {
+    pub(crate) fn new(connection: &Connection) -> Self {
+        Self { connection: connection.clone(), brokers: BTreeMap::new(), controller: None, unreached: Vec::new() }
+    }
+
+    /// Probes all brokers concurrently.
+    pub(super) async fn probe(&mut self) -> ClusterLiveness {
+        self.unreached.clear();
+        if self.brokers.values().all(|known| known.problem.is_some()) {
+            // No broker is known yet, or all of them may have new addresses.
+            let tasks = self.connection.bootstrap_servers.iter().cloned().map(|server| {
+                let reply = fetch_metadata(self.connection.clone(), server.clone(), None);
+                async move { (server, reply.await) }
+            });
+            for (server, reply) in tasks.collect::<JoinSet<_>>().join_all().await {
+                match reply {
+                    Ok((response, _)) => self.update(&response),
+                    Err(reason) => self.unreached.push((server, reason)),
+                }
+            }
+        }
+        let (mut tasks, now) = (JoinSet::new(), Instant::now());
+        for (id, known) in &mut self.brokers {
+            if known.problem.is_none() {
+                known.since = now;
+            }
+            let (id, request) =
+                (*id, fetch_metadata(self.connection.clone(), known.address.clone(), known.link.take()));
+            tasks.spawn(async move { (id, request.await) });
+        }
+        let mut counted = BTreeSet::new();
+        for (id, reply) in tasks.join_all().await {
+            let problem = match reply {
+                Ok((response, link)) => {
+                    counted.extend(response.brokers.iter().map(|broker| broker.node_id));
+                    self.update(&response);
+                    self.brokers.entry(id).and_modify(|known| known.link = Some(link));
+                    None
+                }
+                Err(reason) => Some(reason),
+            };
+            self.brokers.entry(id).and_modify(|known| known.problem = problem);
+        }
+        self.brokers.retain(|id, known| {
+            known.problem.is_none()
+                || counted.is_empty()
+                || counted.contains(id)
+                || known.since.elapsed() < REMOVED_BROKER_RETENTION
+        });
+        self.liveness()
+    }
+
+    /// Updates the known brokers from a Metadata response.
+    fn update(&mut self, response: &MetadataResponse) {
+        self.controller = Some(response.controller_id).filter(|id| *id >= 0);
+        for broker in &response.brokers {
+            let host = if broker.host.contains(':') { format!("[{}]", broker.host) } else { broker.host.clone() };
+            let address = format!("{host}:{}", broker.port);
+            let new = || BrokerState { address: address.clone(), link: None, since: Instant::now(), problem: None };
+            let known = self.brokers.entry(broker.node_id).or_insert_with(new);
+            if known.address != address {
+                *known = new();
+            }
+        }
+    }
+
+    /// The brokers that did not respond to the last probe.
+    pub(super) fn silent(self) -> Vec<SilentBroker> {
+        let Self { brokers, controller, unreached, .. } = self;
+        if brokers.is_empty() {
+            let unknown = |(server, reason)| SilentBroker { id: None, server, is_controller: false, reason };
+            return unreached.into_iter().map(unknown).collect();
+        }
+        let silent = brokers.into_iter().filter_map(|(id, known)| {
+            let (is_controller, reason) = (controller == Some(id), known.problem?);
+            Some(SilentBroker { id: Some(id), server: known.address, is_controller, reason })
+        });
+        silent.collect()
+    }
+
+    fn liveness(&self) -> ClusterLiveness {
+        let brokers = self.brokers.iter().map(|(id, known)| BrokerLiveness {
+            id: *id,
+            address: known.address.clone(),
+            problem: known.problem.as_ref().map(Reason::to_string),
+            silent_ms: known
+                .problem
+                .as_ref()
+                .map_or(0, |_| u64::try_from(known.since.elapsed().as_millis()).unwrap_or(u64::MAX)),
+        });
+        ClusterLiveness { brokers: brokers.collect() }
+    }
+}
+
+/// Requests metadata from an address, and returns the response with the connection for reuse.
+async fn fetch_metadata(
+    connection: Connection,
+    address: String,
+    link: Option<BrokerConnection>,
+) -> Result<(MetadataResponse, BrokerConnection), Reason> {
+    let request = async {
+        if let Some(link) = link
+            && let Ok(response) = broker::metadata(&link, Vec::new()).await
+        {
+            return Ok((response, link));
+        }
+        // The broker may have restarted since the last poll.
+        let link = broker::connect(&address, &connection, RESPONSE_TIMEOUT).await?;
+        Ok((broker::metadata(&link, Vec::new()).await?, link))
+    };
+    match timeout(RESPONSE_TIMEOUT, Box::pin(request)).await {
+        Ok(reply) => reply.map_err(|error| reason(&error)),
+        Err(_) => Err(Reason::Timeout),
+    }
+}

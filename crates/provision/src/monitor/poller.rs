@@ -1,0 +1,131 @@
+//! Polls a cluster for consumer lag, resources and replica layout over a persistent connection.
+//!
+//! A connection caches the metadata of every topic, which takes megabytes for thousands of topics. All requests
+//! therefore share one connection.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use tokio::sync::Mutex;
+use topology::ir::Start;
+use topology::name::GroupId;
+
+use super::lag::GroupStatus;
+use super::lag::all_groups::MemberCache;
+use super::lag::subscription::Subscription;
+use super::layout::{Controllers, Layout};
+use super::status::with_lag_timeouts;
+use crate::client::cluster::Cluster;
+use crate::client::connection::Connection;
+use crate::engine::observe::{observe_connected, observe_registry};
+use crate::model::error::Error;
+use crate::resource::state::{Desired, Observed};
+use crate::resource::topic::model::ObservedTopic;
+
+/// Polls the resources of a cluster and the lag of its consumer groups.
+///
+/// It keeps its connection open, so all calls must come from the same tokio runtime.
+pub struct ClusterPoller {
+    connection: Connection,
+    /// `None` before the first request, and after a request to which no broker responded.
+    cluster: Mutex<Option<Arc<Cluster>>>,
+    members: Mutex<MemberCache>,
+}
+
+impl ClusterPoller {
+    /// Creates a poller for this cluster without connecting.
+    pub fn new(connection: &Connection) -> Self {
+        Self { connection: connection.clone(), cluster: Mutex::default(), members: Mutex::default() }
+    }
+
+    /// Returns the status of the groups in `first`, in order, followed by all other groups. For a group that starts at
+    /// the earliest offset, all records of a partition without a commit count as lag.
+    ///
+    /// A group that cannot be read is returned with a `problem`. An error means that no broker responds.
+    pub async fn look(&self, first: &[(GroupId, Start)]) -> Result<Vec<GroupStatus>, Error> {
+        let without_topics = |(group, start): &(GroupId, Start)| Subscription {
+            group: group.clone(),
+            start: *start,
+            topics: Vec::new(),
+        };
+        self.poll_groups(&first.iter().map(without_topics).collect::<Vec<_>>()).await
+    }
+
+    /// Like [`ClusterPoller::look`], but includes the subscribed partitions that have neither a member nor a committed offset.
+    pub async fn poll_groups(&self, first: &[Subscription]) -> Result<Vec<GroupStatus>, Error> {
+        let cluster = self.connected().await?;
+        let followed = cluster.poll_groups(first, &mut *self.members.lock().await).await;
+        if followed.is_err() {
+            self.cluster.lock().await.take();
+        }
+        let mut groups = followed?;
+        cluster.add_uncommitted_lag(&mut groups, first).await;
+        Ok(groups)
+    }
+
+    /// The number of records ever written to each of these topics. A topic is omitted unless all its leaders respond.
+    pub async fn written(&self, topics: &[String]) -> BTreeMap<String, i64> {
+        let cluster = self.cluster.lock().await.clone();
+        match cluster {
+            Some(cluster) => cluster.written(topics).await,
+            None => BTreeMap::new(),
+        }
+    }
+
+    /// Observes the declared resources. If the registry cannot be read, it is omitted and its error is returned too.
+    pub async fn observe(&self, desired: &Desired) -> Result<(Observed, Option<Error>), Error> {
+        let cluster = async { observe_connected(&*self.current().await?, desired).await };
+        let (cluster, registry) = tokio::join!(cluster, observe_registry(&self.connection, desired));
+        let (observed, _) = cluster?;
+        Ok(match registry {
+            Ok(registry) => (Observed { registry, ..observed }, None),
+            Err(error) => (observed, Some(error)),
+        })
+    }
+
+    /// Reads the brokers and their replicas. This queries every broker and every partition, so do not call it in a
+    /// loop.
+    pub async fn layout(&self) -> Result<Layout, Error> {
+        self.current().await?.layout().await
+    }
+
+    /// Fills in the configuration of a topic. [`ClusterPoller::observe`] does that only for declared topics.
+    pub async fn describe(&self, name: &str, topic: ObservedTopic) -> Result<ObservedTopic, Error> {
+        let mut topics = BTreeMap::from([(name.to_owned(), topic)]);
+        self.connected().await?.describe(&[name.to_owned()], &mut topics).await?;
+        Ok(topics.remove(name).unwrap_or_default())
+    }
+
+    /// The active controller and the quorum, or `None` if the cluster does not report them.
+    pub async fn controllers(&self) -> Option<Controllers> {
+        self.connected().await.ok()?.controllers().await
+    }
+
+    /// The shared connection, with refreshed metadata.
+    async fn current(&self) -> Result<Arc<Cluster>, Error> {
+        let known = self.cluster.lock().await.clone();
+        if let Some(cluster) = known {
+            if cluster.refresh().await {
+                return Ok(cluster);
+            }
+            self.cluster.lock().await.take();
+        }
+        self.connected().await
+    }
+
+    async fn connected(&self) -> Result<Arc<Cluster>, Error> {
+        let mut known = self.cluster.lock().await;
+        let cluster = match known.take() {
+            Some(cluster) => cluster,
+            None => Arc::new(Cluster::connect(&with_lag_timeouts(&self.connection)).await?),
+        };
+        Ok(Arc::clone(known.insert(cluster)))
+    }
+}
+
+impl fmt::Debug for ClusterPoller {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Follower").field("connection", &self.connection).finish_non_exhaustive()
+    }
+}

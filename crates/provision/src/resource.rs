@@ -1,0 +1,224 @@
+//! The kinds of resource that a manifest manages, with one folder for each kind.
+//!
+//! A folder has these files, where its kind needs them: `model` (the declared state, the observed state and the
+//! changes), `observe` (reads), `diff` (compares), `risk`, `apply` (writes), `revert` (the inverse of a change) and
+//! `render`. `diff`, `risk`, `revert` and `render` are pure. No kind decides when it runs;
+//! `engine::order` does.
+//!
+//! Four files list all kinds: this one identifies resources, `state` holds their states, `change` their changes, and
+//! `notice` their notices. The remaining files are what every kind uses.
+
+pub(crate) mod state;
+pub(crate) mod change;
+pub(crate) mod notice;
+pub(crate) mod step;
+pub(crate) mod risk;
+pub(crate) mod revert;
+pub(crate) mod journal;
+pub(crate) mod ownership;
+pub(crate) mod run;
+pub(crate) mod external;
+pub(crate) mod topic;
+pub(crate) mod replica;
+pub(crate) mod subject;
+pub(crate) mod acl;
+pub(crate) mod user;
+pub(crate) mod quota;
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use topology::access::Acl;
+use topology::ir::{Clients, Credentials, Limits};
+
+use self::notice::Notice;
+use self::ownership::Claim;
+use self::state::{Desired, Observed};
+use self::step::Step;
+use crate::model::reply::Reply;
+
+/// Identifies a resource that a manifest can own. Its serialized form is a record key, and must never change.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Claimed {
+    /// A topic, by its name.
+    Topic(String),
+    /// A subject of the registry, by its name.
+    Subject(String),
+    /// An ACL.
+    Right(Acl),
+    /// A user, by its name.
+    User(String),
+    /// A client quota.
+    Quota(Clients),
+}
+
+/// The settings of a resource as last applied. Topics store theirs in [`Claim::topic`]; subjects and ACLs have none.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Applied {
+    /// A user.
+    User {
+        /// Its SCRAM mechanisms and iterations.
+        credentials: Credentials,
+        /// The revision of its password, if the manifest declares one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        revision: Option<u32>,
+    },
+    /// A client quota.
+    Quota {
+        /// The limits.
+        limits: Limits,
+    },
+}
+
+impl Claimed {
+    /// Serializes the resource as a record key.
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("strings serialize")
+    }
+
+    /// The name of a topic or a subject.
+    pub(crate) fn name(&self) -> Option<&String> {
+        match self {
+            Self::Topic(name) | Self::Subject(name) => Some(name),
+            Self::Right(_) | Self::User(_) | Self::Quota(_) => None,
+        }
+    }
+
+    pub(crate) fn is_declared(&self, desired: &Desired) -> bool {
+        match self {
+            Self::Topic(name) => desired.topic(name).is_some(),
+            Self::Subject(name) => {
+                desired.subjects.contains_key(name.as_str()) || desired.partitioning.pins.contains_key(name.as_str())
+            }
+            Self::Right(acl) => desired.access.as_ref().is_some_and(|access| access.declares(acl)),
+            Self::User(_) | Self::Quota(_) => Applied::declared(self, desired).is_some(),
+        }
+    }
+
+    /// The declared resources whose ownership records store an [`Applied`] state.
+    pub(crate) fn with_applied_state(desired: &Desired) -> impl Iterator<Item = Self> {
+        let access = || desired.access.iter();
+        let users = access().flat_map(|access| access.users.keys()).map(|name| Self::User(name.to_string()));
+        users.chain(access().flat_map(|access| &access.quotas).map(|quota| Self::Quota(quota.clients.clone())))
+    }
+
+    /// Whether the resources of this kind could be listed. The engine has separate rules for topics, subjects and ACLs,
+    /// here and in the next two methods.
+    pub(crate) fn listing(&self, observed: &Observed) -> Reply<()> {
+        match self {
+            Self::Topic(_) | Self::Subject(_) | Self::Right(_) => Reply::Unasked,
+            Self::User(_) => observed.clients.users.status(),
+            Self::Quota(_) => observed.clients.quotas.status(),
+        }
+    }
+
+    /// The notice that the resources of this kind could not be listed.
+    pub(crate) fn not_compared(&self, why: String) -> Option<Notice> {
+        match self {
+            Self::Topic(_) | Self::Subject(_) | Self::Right(_) => None,
+            Self::User(_) => Some(Notice::UsersNotCompared { why }),
+            Self::Quota(_) => Some(Notice::QuotasNotCompared { why }),
+        }
+    }
+
+    /// The step that deletes the resource, if it exists.
+    pub(crate) fn removal(&self, observed: &Observed) -> Option<Step> {
+        match self {
+            Self::Topic(_) | Self::Subject(_) | Self::Right(_) => None,
+            Self::User(name) => user::diff::removal(name, observed),
+            Self::Quota(clients) => quota::diff::removal(clients, observed),
+        }
+    }
+}
+
+impl fmt::Display for Claimed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Topic(name) => write!(f, "topic {name}"),
+            Self::Subject(name) => write!(f, "subject {name}"),
+            Self::Right(acl) => write!(f, "{acl}"),
+            Self::User(name) => write!(f, "user {name}"),
+            Self::Quota(clients) => write!(f, "quota of {clients}"),
+        }
+    }
+}
+
+impl Applied {
+    /// The password revision in a user's ownership record.
+    fn revision_of(claim: &Claim) -> Option<u32> {
+        match &claim.applied {
+            Some(Self::User { revision, .. }) => *revision,
+            _ => None,
+        }
+    }
+
+    /// The declared state of a resource.
+    pub(crate) fn declared(claimed: &Claimed, desired: &Desired) -> Option<Self> {
+        let access = desired.access.as_ref()?;
+        match claimed {
+            Claimed::User(name) => {
+                let user = access.users.get(&name.parse().ok()?)?;
+                Some(Self::User { credentials: user.credentials.clone(), revision: user.revision })
+            }
+            Claimed::Quota(clients) => {
+                let quota = access.quotas.iter().find(|quota| quota.clients == *clients)?;
+                Some(Self::Quota { limits: quota.limits.clone() })
+            }
+            _ => None,
+        }
+    }
+
+    /// The current state of a resource; `None` if it does not exist or was not read.
+    pub(crate) fn seen(claimed: &Claimed, observed: &Observed) -> Option<Self> {
+        let clients = &observed.clients;
+        match claimed {
+            Claimed::User(name) => {
+                let credentials = clients.users.available()?.get(name)?.clone();
+                Some(Self::User { credentials, revision: None })
+            }
+            Claimed::Quota(wanted) => {
+                let quota = clients.quotas.available()?.iter().find(|quota| quota.clients == *wanted)?;
+                Some(Self::Quota { limits: quota.limits.clone() })
+            }
+            _ => None,
+        }
+    }
+
+    /// The settings that drift compares, as strings. Passwords cannot be read, so they are not included.
+    pub(crate) fn settings(&self) -> BTreeMap<String, String> {
+        match self {
+            Self::User { credentials, .. } => {
+                let describe = |iterations: &u32| format!("{iterations} iterations");
+                credentials.iter().map(|(mechanism, count)| (mechanism.as_str().to_owned(), describe(count))).collect()
+            }
+            Self::Quota { limits } => {
+                limits.iter().map(|(usage, limit)| (usage.as_str().to_owned(), limit.to_string())).collect()
+            }
+        }
+    }
+}
+
+/// The resource as a path, which starts the ids of its steps and problems.
+pub(crate) fn about(claimed: &Claimed) -> String {
+    match claimed {
+        Claimed::Topic(name) => format!("topic/{name}"),
+        Claimed::Subject(name) => format!("subject/{name}"),
+        Claimed::Right(acl) => format!("access/{acl}"),
+        Claimed::User(name) => format!("user/{name}"),
+        Claimed::Quota(clients) => format!("quota/{clients}"),
+    }
+}
+
+/// The resource as messages name it.
+pub(crate) fn quoted(claimed: &Claimed) -> String {
+    match claimed {
+        Claimed::Topic(name) => format!("topic `{name}`"),
+        Claimed::Subject(name) => format!("subject `{name}`"),
+        Claimed::Right(acl) => format!("`{acl}`"),
+        Claimed::User(name) => format!("user `{name}`"),
+        Claimed::Quota(clients) => format!("the quota of {clients}"),
+    }
+}

@@ -1,0 +1,71 @@
+//! Evaluates a set of ACLs as Kafka's authorizer does, without scanning all of them for each check.
+
+use std::collections::HashMap;
+
+use topology::access::{Acl, Pattern, Resource, Right};
+
+/// The wildcard for resource names and hosts.
+const WILDCARD: &str = "*";
+
+/// A principal at an address. The host `*` is an address that no ACL names.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Requester<'a> {
+    pub(crate) principal: &'a str,
+    pub(crate) host: &'a str,
+}
+
+/// ACLs by their resource pattern.
+#[derive(Clone, Debug)]
+pub(super) struct AclIndex<'a>(HashMap<(Resource, Pattern), HashMap<&'a str, Vec<&'a Acl>>>);
+
+impl<'a> AclIndex<'a> {
+    pub(crate) fn of(acls: impl IntoIterator<Item = &'a Acl>) -> Self {
+        let mut index = Self(HashMap::new());
+        acls.into_iter().for_each(|acl| index.insert(acl));
+        index
+    }
+
+    pub(crate) fn insert(&mut self, acl: &'a Acl) {
+        self.entry(acl).push(acl);
+    }
+
+    pub(crate) fn remove(&mut self, acl: &'a Acl) {
+        self.entry(acl).retain(|known| *known != acl);
+    }
+
+    /// Whether any ACL applies to every resource that `target` names, so that `allow.everyone.if.no.acl.found` does not.
+    pub(super) fn covers(&self, target: &Right) -> bool {
+        !self.matching(target).is_empty()
+    }
+
+    /// Whether the ACLs allow a client the operation `target`; `None` if no ACL covers the resource.
+    pub(super) fn allows(&self, client: Requester<'_>, target: &Right) -> Option<bool> {
+        let matching = self.matching(target);
+        let applies = |acl: &&&Acl| acl.is_about(client.principal) && (acl.host == WILDCARD || acl.host == client.host);
+        let applicable = || matching.iter().filter(applies);
+        let is_denied = applicable().any(|acl| acl.is_denial && acl.right.denies(target));
+        let is_allowed = applicable().any(|acl| !acl.is_denial && acl.right.allows(target));
+        (!matching.is_empty()).then_some(is_allowed && !is_denied)
+    }
+
+    /// Like [`Self::allows`], for a principal whose address is unknown.
+    pub(super) fn allows_from_some_host(&self, principal: &str, target: &Right) -> Option<bool> {
+        let allowed = |acl: &Acl| self.allows(Requester { principal, host: &acl.host }, target) == Some(true);
+        let matching = self.matching(target);
+        (!matching.is_empty()).then(|| matching.into_iter().filter(|acl| acl.is_about(principal)).any(allowed))
+    }
+
+    fn entry(&mut self, acl: &'a Acl) -> &mut Vec<&'a Acl> {
+        let Right { resource, pattern, name, .. } = &acl.right;
+        self.0.entry((*resource, *pattern)).or_default().entry(name).or_default()
+    }
+
+    fn matching(&self, target: &Right) -> Vec<&'a Acl> {
+        let name = target.name.as_str();
+        let exact = (target.pattern == Pattern::Literal && name != WILDCARD).then_some(name);
+        let literals = exact.into_iter().chain([WILDCARD]).map(|name| (Pattern::Literal, name));
+        let prefixes = (1..=name.len()).filter_map(|end| Some((Pattern::Prefixed, name.get(..end)?)));
+        let found = |(pattern, name): (Pattern, &str)| self.0.get(&(target.resource, pattern))?.get(name);
+        literals.chain(prefixes).filter_map(found).flatten().copied().collect()
+    }
+}

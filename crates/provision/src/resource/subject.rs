@@ -1,0 +1,13 @@
+//! The subjects of a schema registry: their schemas, compatibility levels, modes and other settings.
+
+pub(crate) mod model;
+mod observe;
+pub(crate) mod diff;
+pub(crate) mod contracts;
+pub(crate) mod differences;
+pub(crate) mod partitioning;
+pub(crate) mod external;
+pub(super) mod risk;
+pub(crate) mod apply;
+pub(super) mod revert;
+pub(super) mod render;

@@ -1,0 +1,163 @@
+//! Compares subjects: first their schemas, then their mode, compatibility level and other settings.
+
+mod schemas;
+
+use std::collections::BTreeMap;
+
+use schema::compatibility::{Level, Policy};
+use topology::ir::Mode;
+
+use super::contracts;
+use super::model::{
+    CompatibilityOrder, ConfigureSubject, DesiredSubject, ObservedRegistry, ObservedSubject, SetCompatibility, SetMode,
+    Subject,
+};
+use crate::model::config::Override;
+use crate::model::problem::Problem;
+use crate::resource::change::Change;
+use crate::resource::notice::Notice;
+use crate::resource::state::{Desired, Observed};
+use crate::resource::step::{Findings, Step};
+
+pub(crate) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
+    let Some(registry) = &observed.registry else {
+        if !desired.subjects.is_empty() {
+            findings.problems.push(no_registry(desired.subjects.len()));
+        }
+        return;
+    };
+    let reports = contracts::check(desired, observed);
+    let withheld = |name: &Subject| registry.subjects.get(name)?.withheld.as_ref();
+    if let Some(why) = desired.subjects.keys().find_map(withheld) {
+        let subjects = desired.subjects.keys().filter(|name| withheld(name).is_some()).map(ToString::to_string);
+        findings.notices.push(Notice::SubjectsNotCompared { subjects: subjects.collect(), why: why.clone() });
+    }
+    for (name, wanted) in desired.subjects.iter().filter(|(name, _)| withheld(name).is_none()) {
+        findings.notices.extend(alias(name, registry.subjects.get(name)));
+        findings.count_unchanged(|findings| {
+            schemas::compare(name, desired, registry, findings);
+            schemas::contract(name, reports.get(name), registry.subjects.get(name), findings);
+            compare_settings(name, wanted, registry, findings);
+        });
+    }
+}
+
+fn no_registry(subjects: usize) -> Problem {
+    Problem {
+        about: "registry".into(),
+        what: format!("the environment has no schema registry for the declared subjects ({subjects})"),
+        why: "Keys and values with a schema carry a schema id, which only a registry can assign.".into(),
+        help: "add a `registry` with a `url` to the environment".into(),
+        details: Vec::new(),
+    }
+}
+
+fn alias(name: &Subject, seen: Option<&ObservedSubject>) -> Option<Notice> {
+    let target = seen?.alias.clone()?;
+    Some(Notice::Alias { subject: name.clone(), target })
+}
+
+fn compare_settings(name: &Subject, desired: &DesiredSubject, registry: &ObservedRegistry, findings: &mut Findings) {
+    let seen = registry.subjects.get(name);
+    mode(name, desired, seen, findings);
+    compatibility(name, desired, registry, findings);
+    other_settings(name, desired, seen, findings);
+}
+
+/// Compares the settings other than the compatibility level and the mode.
+fn other_settings(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubject>, findings: &mut Findings) {
+    let pairs = [
+        ("compatibilityPolicy", seen.and_then(|seen| seen.policy).map(policy), desired.policy.map(policy)),
+        ("compatibilityGroup", seen.and_then(|seen| seen.group.clone()), desired.group.clone()),
+        (
+            "normalize",
+            seen.and_then(|seen| seen.normalize).map(|flag| flag.to_string()),
+            desired.normalize.map(|flag| flag.to_string()),
+        ),
+    ];
+    let changed = pairs.into_iter().filter(|(_, before, after)| before != after);
+    let config: BTreeMap<String, Override> =
+        changed.map(|(key, before, after)| (key.to_owned(), Override { before, after, default: None })).collect();
+    if config.is_empty() {
+        return;
+    }
+    findings.steps.push(Step::new(
+        format!("subject/{name}/config"),
+        "the declared settings differ",
+        Change::ConfigureSubject(ConfigureSubject { subject: name.clone(), config }),
+    ));
+}
+
+fn mode(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubject>, findings: &mut Findings) {
+    let before = seen.and_then(|seen| seen.mode.clone());
+    let Some(after) = desired.mode else { return };
+    if before.as_deref() == Some(after.as_str()) {
+        return;
+    }
+    findings.steps.push(Step {
+        risks: match after {
+            Mode::Import => vec!["Versions of a subject in mode IMPORT are not checked against each other.".into()],
+            _ => Vec::new(),
+        },
+        ..Step::new(
+            format!("subject/{name}/mode"),
+            format!("the mode {} is declared", after.as_str()),
+            Change::SetMode(SetMode { subject: name.clone(), before, after }),
+        )
+    });
+}
+
+fn compatibility(name: &Subject, desired: &DesiredSubject, registry: &ObservedRegistry, findings: &mut Findings) {
+    let before = registry.subjects.get(name).and_then(|observed| observed.compatibility);
+    // In Confluent's registry, a subject with any setting of its own falls back to the server's default level, not to
+    // the global level.
+    let implied = desired.has_settings().then_some(registry.compatibility);
+    let after = desired.compatibility.or(implied);
+    if before == after {
+        return;
+    }
+    let effective = |level: Option<Level>| level.unwrap_or(registry.compatibility);
+    let stricter = effective(before) != effective(after) && allows_all_of(effective(before), effective(after));
+    findings.steps.push(Step::new(
+        format!("subject/{name}/compatibility"),
+        match (desired.compatibility, implied) {
+            (Some(level), _) => format!("compatibility level {level} is declared"),
+            (None, Some(_)) => {
+                "a subject with other settings does not inherit the registry's compatibility level".to_owned()
+            }
+            (None, None) => "the manifest declares no compatibility level".to_owned(),
+        },
+        Change::SetCompatibility(SetCompatibility {
+            subject: name.clone(),
+            before,
+            after,
+            order: if stricter { CompatibilityOrder::AfterSchema } else { CompatibilityOrder::BeforeSchema },
+        }),
+    ));
+}
+
+/// Confluent's name of a compatibility policy.
+pub(crate) fn policy(policy: Policy) -> String {
+    match policy {
+        Policy::Strict => "STRICT".to_owned(),
+        Policy::Lenient => "LENIENT".to_owned(),
+    }
+}
+
+/// Whether `level` accepts every schema that `other` accepts.
+pub(crate) fn allows_all_of(level: Level, other: Level) -> bool {
+    strictness(level).iter().zip(strictness(other)).all(|(ours, theirs)| *ours <= theirs)
+}
+
+/// How many versions a level checks, backward and forward: 0 for none, 1 for the latest, 2 for all.
+fn strictness(level: Level) -> [u8; 2] {
+    match level {
+        Level::None => [0, 0],
+        Level::Backward => [1, 0],
+        Level::BackwardTransitive => [2, 0],
+        Level::Forward => [0, 1],
+        Level::ForwardTransitive => [0, 2],
+        Level::Full => [1, 1],
+        Level::FullTransitive => [2, 2],
+    }
+}

@@ -1,0 +1,335 @@
+//! Reads the registry state that `plan` needs.
+//!
+//! The latest versions are listed in pages if the registry supports that and most of its subjects are declared.
+//! Otherwise each subject is requested separately. Earlier versions are read only for changed subjects.
+
+mod versions;
+mod declared;
+mod external;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use schema::compatibility::{Level, Policy};
+
+use super::model::{DesiredSubject, ObservedRegistry, ObservedSubject, Registered, Subject};
+use crate::client::poll::Polling;
+use crate::client::registry::Client;
+use crate::client::registry::wire::{Config, Listing, NewSchema, Refusal, SchemaReference, SchemaVersion, Scope};
+use crate::model::error::{Error, Reason};
+use crate::resource::state::Desired;
+
+/// The number of concurrent read requests.
+const CONCURRENCY: usize = 8;
+
+/// The number of subjects that are queued at a time, each with a copy of its schema.
+const BATCH_SUBJECTS: usize = 500;
+
+/// How often a registry that is still starting is polled.
+const READY_POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Subjects are requested one by one if the registry has more than this many subjects per declared subject.
+const MAX_BULK_RATIO: usize = 8;
+
+/// The global settings of a registry.
+#[derive(Clone, Copy, Debug)]
+struct GlobalSettings {
+    level: Level,
+    policy: Policy,
+}
+
+/// The data that is read for all subjects at once.
+struct Overview {
+    defaults: GlobalSettings,
+    existing: BTreeSet<String>,
+    latest: BTreeMap<String, SchemaVersion>,
+}
+
+/// A subject to read.
+struct SubjectQuery {
+    subject: Subject,
+    wanted: DesiredSubject,
+    exists: bool,
+    latest: Option<SchemaVersion>,
+    /// The registered versions of the declared schema's references; `None` if one of them is not registered.
+    references: Option<Vec<SchemaReference>>,
+    defaults: GlobalSettings,
+}
+
+impl Client {
+    /// Reads the current state of these subjects.
+    ///
+    /// # Errors
+    ///
+    /// If the registry cannot be reached or refuses a request.
+    pub async fn observe(&self, desired: &BTreeMap<Subject, DesiredSubject>) -> Result<ObservedRegistry, Error> {
+        let observed = self.observe_after(desired, BTreeMap::new()).await?;
+        self.require_readable(&observed, desired)?;
+        Ok(observed)
+    }
+
+    /// Checks that this principal could read all of these subjects.
+    ///
+    /// # Errors
+    ///
+    /// The registry's authorization error for the first unreadable subject.
+    pub fn require_readable(
+        &self,
+        observed: &ObservedRegistry,
+        subjects: &BTreeMap<Subject, DesiredSubject>,
+    ) -> Result<(), Error> {
+        let withheld = subjects.keys().find_map(|name| Some((name, observed.subjects.get(name)?.withheld.clone()?)));
+        let Some((subject, why)) = withheld else { return Ok(()) };
+        let action = format!("describe subject `{subject}`");
+        Err(Error::Registry { url: self.url().to_owned(), action, reason: Reason::Authorization(why) })
+    }
+
+    /// Reads the managed and the external subjects of a manifest. Those that this principal may not see are `withheld`.
+    ///
+    /// # Errors
+    ///
+    /// If the registry cannot be reached or refuses a request for another reason than authorization.
+    pub async fn observe_declared(&self, desired: &Desired) -> Result<ObservedRegistry, Error> {
+        // Managed subjects can reference external ones, so those are read first.
+        self.observe_after(&desired.subjects, self.external_subjects(&desired.external).await?).await
+    }
+
+    async fn observe_after(
+        &self,
+        desired: &BTreeMap<Subject, DesiredSubject>,
+        mut found: BTreeMap<Subject, ObservedSubject>,
+    ) -> Result<ObservedRegistry, Error> {
+        let wanted = desired.len();
+        let overview = self.blocking(move |client| client.overview(wanted)).await;
+        let (defaults, subjects) = match overview {
+            Ok(overview) => (overview.defaults, self.each_subject(desired, overview, found).await?),
+            Err(Refusal { reason: Reason::Authorization(why), .. }) => {
+                let unknown = GlobalSettings { level: Level::Backward, policy: Policy::default() };
+                found.extend(desired.keys().map(|subject| (subject.clone(), withheld(why.clone()))));
+                (unknown, found)
+            }
+            Err(refusal) => return Err(self.error("list its subjects", refusal)),
+        };
+        let url = self.url().to_owned();
+        Ok(ObservedRegistry { url, compatibility: defaults.level, policy: defaults.policy, subjects })
+    }
+
+    fn overview(&self, wanted: usize) -> Result<Overview, Refusal> {
+        let defaults = self.defaults()?;
+        let existing = self.subject_names()?;
+        Ok(Overview { defaults, latest: self.bulk(existing.len(), wanted), existing })
+    }
+
+    async fn each_subject(
+        &self,
+        desired: &BTreeMap<Subject, DesiredSubject>,
+        Overview { defaults, existing, mut latest }: Overview,
+        mut found: BTreeMap<Subject, ObservedSubject>,
+    ) -> Result<BTreeMap<Subject, ObservedSubject>, Error> {
+        let waves = waves(desired);
+        let batches: Vec<&[_]> = waves.iter().flat_map(|wave| wave.chunks(BATCH_SUBJECTS)).collect();
+        for batch in batches {
+            let pending = batch.iter().map(|&(subject, wanted)| {
+                let query = SubjectQuery {
+                    subject: subject.clone(),
+                    wanted: wanted.clone(),
+                    exists: existing.contains(subject.as_str()),
+                    latest: latest.remove(subject.as_str()),
+                    references: registered_references(wanted, &found),
+                    defaults,
+                };
+                let hidden = wanted.references.iter().find_map(|to| found.get(&to.subject)?.withheld.clone());
+                move |client: &Self| {
+                    let observed = hidden.map_or_else(|| client.subject(&query), |why| Ok(withheld(why)));
+                    (query.subject, observed)
+                }
+            });
+            let responses = self.concurrently(CONCURRENCY, pending.collect::<Vec<_>>()).await;
+            for (subject, observed) in responses {
+                let observed = match observed {
+                    Ok(observed) => observed,
+                    Err(Refusal { reason: Reason::Authorization(why), .. }) => withheld(why),
+                    Err(refusal) => return Err(self.error(&format!("describe subject `{subject}`"), refusal)),
+                };
+                found.insert(subject, observed);
+            }
+        }
+        found.retain(|_, observed| *observed != ObservedSubject::default());
+        Ok(found)
+    }
+
+    /// Reads the settings and the latest version of these subjects, without comparing them with a declaration.
+    pub(crate) async fn present(&self, subjects: BTreeSet<Subject>) -> Result<ObservedRegistry, Error> {
+        let defaults = self.blocking(Self::defaults).await;
+        let defaults = defaults.map_err(|refusal| self.error("return its settings", refusal))?;
+        let pending = subjects.into_iter().map(|subject| {
+            move |client: &Self| {
+                let seen = client.present_subject(subject.as_str());
+                (subject, seen)
+            }
+        });
+        let mut found = BTreeMap::new();
+        for (subject, seen) in self.concurrently(CONCURRENCY, pending).await {
+            let seen = seen.map_err(|refusal| self.error(&format!("describe subject `{subject}`"), refusal))?;
+            found.insert(subject, seen);
+        }
+        let url = self.url().to_owned();
+        Ok(ObservedRegistry { url, compatibility: defaults.level, policy: defaults.policy, subjects: found })
+    }
+
+    fn present_subject(&self, name: &str) -> Result<ObservedSubject, Refusal> {
+        let config = self.config(Scope::Subject(name))?.unwrap_or_default();
+        Ok(ObservedSubject {
+            compatibility: config.compatibility,
+            policy: config.policy,
+            group: config.group,
+            normalize: config.normalize,
+            alias: config.alias,
+            mode: self.mode(Scope::Subject(name))?,
+            latest: self.latest(name)?.map(registered),
+            ..ObservedSubject::default()
+        })
+    }
+
+    /// The names of all subjects.
+    pub(crate) async fn existing(&self) -> Result<BTreeSet<String>, Error> {
+        self.blocking(Self::subject_names).await.map_err(|refusal| self.error("list its subjects", refusal))
+    }
+
+    fn subject_names(&self) -> Result<BTreeSet<String>, Refusal> {
+        Ok(self.subjects(Listing::default())?.into_iter().map(|subject| self.unqualified(subject)).collect())
+    }
+
+    /// Strips the context of the base URL from a subject. Under `/contexts/.staging`, registries still list qualified
+    /// names such as `:.staging:orders-value`.
+    fn unqualified(&self, subject: String) -> String {
+        let context = self.url().rsplit_once("/contexts/").map(|(_, context)| context.trim_matches([':', '/']));
+        let bare = context.and_then(|context| subject.strip_prefix(&format!(":{context}:")).map(str::to_owned));
+        bare.unwrap_or(subject)
+    }
+
+    /// Reads the global settings. This is the first request, so it waits for a starting registry to load its log.
+    fn defaults(&self) -> Result<GlobalSettings, Refusal> {
+        let mut polling = Polling::every(READY_POLL_INTERVAL).timeout(self.transport.timeout);
+        loop {
+            // If the base URL names a context, that context inherits the global settings unless it has its own.
+            match self.get::<Config>("/config?defaultToGlobal=true") {
+                Err(Refusal { reason: Reason::NotReady(_), .. }) if polling.wait_blocking() => {}
+                response => {
+                    let config = response?;
+                    let level = config.compatibility.unwrap_or(Level::Backward);
+                    return Ok(GlobalSettings { level, policy: config.policy.unwrap_or_default() });
+                }
+            }
+        }
+    }
+
+    /// The latest version of each subject, if a bulk listing pays off and the registry supports it.
+    fn bulk(&self, existing: usize, wanted: usize) -> BTreeMap<String, SchemaVersion> {
+        const FEW: usize = 16;
+        if wanted < FEW || existing > wanted.saturating_mul(MAX_BULK_RATIO) {
+            return BTreeMap::new();
+        }
+        // Missing subjects are requested one by one later, so an error can be ignored.
+        let listed = self.schemas(Listing { latest_only: true, ..Listing::default() }).unwrap_or_default();
+        let mut latest: BTreeMap<String, SchemaVersion> = BTreeMap::new();
+        for version in listed.into_iter().filter(|version| version.version > 0 && !version.schema.is_empty()) {
+            let subject = self.unqualified(version.subject.clone());
+            match latest.get(&subject) {
+                Some(known) if known.version > version.version => {}
+                _ => drop(latest.insert(subject, version)),
+            }
+        }
+        latest
+    }
+
+    fn subject(&self, query: &SubjectQuery) -> Result<ObservedSubject, Refusal> {
+        let (name, wanted) = (query.subject.as_str(), &query.wanted);
+        let config = self.config(Scope::Subject(name))?.unwrap_or_default();
+        let mut observed = ObservedSubject {
+            compatibility: config.compatibility,
+            policy: config.policy,
+            group: config.group,
+            normalize: config.normalize,
+            alias: config.alias,
+            ..Default::default()
+        };
+        if wanted.mode.is_some() {
+            observed.mode = self.mode(Scope::Subject(name))?;
+        }
+        if query.exists || observed.alias.is_some() {
+            self.versions_of(query, &mut observed)?;
+        }
+        if observed.declared_version.is_none() {
+            observed.effective_mode = self.effective_mode(name)?;
+        }
+        Ok(observed)
+    }
+}
+
+fn withheld(why: String) -> ObservedSubject {
+    ObservedSubject { withheld: Some(why), ..ObservedSubject::default() }
+}
+
+/// Groups subjects into waves, each subject after its references.
+fn waves(desired: &BTreeMap<Subject, DesiredSubject>) -> Vec<Vec<(&Subject, &DesiredSubject)>> {
+    let mut waves = Vec::new();
+    let mut done: BTreeSet<&Subject> = BTreeSet::new();
+    let mut remaining: Vec<_> = desired.iter().collect();
+    while !remaining.is_empty() {
+        let is_ready = |wanted: &DesiredSubject| {
+            wanted.references.iter().all(|to| done.contains(&to.subject) || !desired.contains_key(&to.subject))
+        };
+        let (ready, waiting): (Vec<_>, Vec<_>) = remaining.into_iter().partition(|(_, wanted)| is_ready(wanted));
+        if ready.is_empty() {
+            // The references form a cycle. Manifest resolution rejects cycles, so no saved plan has one.
+            waves.push(waiting);
+            return waves;
+        }
+        done.extend(ready.iter().map(|(subject, _)| *subject));
+        waves.push(ready);
+        remaining = waiting;
+    }
+    waves
+}
+
+fn registered_references(
+    wanted: &DesiredSubject,
+    found: &BTreeMap<Subject, ObservedSubject>,
+) -> Option<Vec<SchemaReference>> {
+    let references = wanted.references.iter().map(|to| {
+        let version = found.get(&to.subject)?.declared_version?;
+        let version = i32::try_from(version).ok()?;
+        Some(SchemaReference { name: to.name.clone(), subject: to.subject.as_str().to_owned(), version })
+    });
+    references.collect()
+}
+
+fn registered(version: SchemaVersion) -> Registered {
+    Registered {
+        id: version.id,
+        version: version.version,
+        metadata: typed(version.metadata.as_ref()),
+        rules: typed(version.rule_set.as_ref()),
+        schema: version.schema,
+    }
+}
+
+/// Deserializes a stored value; `None` if it is absent or has an unknown shape.
+fn typed<T: serde::de::DeserializeOwned>(value: Option<&serde_json::Value>) -> Option<T> {
+    value.filter(|value| !value.is_null()).and_then(|value| serde_json::from_value(value.clone()).ok())
+}
+
+/// A declared schema as a request.
+pub(crate) fn request(wanted: &DesiredSubject, references: Vec<SchemaReference>) -> NewSchema {
+    NewSchema {
+        references,
+        metadata: wanted.metadata.as_ref().filter(|metadata| !metadata.is_empty()).map(json),
+        rule_set: wanted.rules.as_ref().filter(|rules| !rules.is_empty()).map(json),
+        ..NewSchema::new(wanted.format, &wanted.schema)
+    }
+}
+
+fn json(value: &impl serde::Serialize) -> serde_json::Value {
+    serde_json::to_value(value).expect("maps with string keys serialize")
+}

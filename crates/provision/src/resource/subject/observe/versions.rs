@@ -1,0 +1,176 @@
+//! Reads the versions of a subject that a declared schema is compared with, and their references.
+
+use std::collections::BTreeSet;
+
+use schema::compatibility::{Level, Policy};
+use schema::{Document, Referenced, Source, Strictness};
+use topology::ir::{Metadata, RuleSet};
+
+use super::{SubjectQuery, registered, request, typed};
+use crate::client::registry::Client;
+use crate::client::registry::wire::{Against, NewSchema, Refusal, SchemaReference, SchemaVersion, Verdict};
+use crate::resource::subject::model::{Earlier, EarlierReference, ObservedSubject};
+
+/// The maximum number of direct and transitive references of one version.
+const MAX_REFERENCES: usize = 1000;
+
+enum Visit {
+    Read(SchemaReference),
+    Add(Referenced),
+}
+
+impl Client {
+    /// Reads the latest version, the version of the declared schema, and the versions that a changed schema must be
+    /// compatible with.
+    pub(super) fn versions_of(&self, query: &SubjectQuery, observed: &mut ObservedSubject) -> Result<(), Refusal> {
+        let (name, wanted) = (query.subject.as_str(), &query.wanted);
+        let latest = match &query.latest {
+            Some(latest) => Some(latest.clone()),
+            None => self.latest(name)?,
+        };
+        let Some(latest) = latest else { return Ok(()) };
+        let format = latest.format();
+        observed.declared_version = self.declared_version(query, &latest)?;
+        if format != Some(wanted.format) {
+            let foreign = || latest.schema_type.clone().unwrap_or_default();
+            observed.other_format = Some(format.map_or_else(foreign, |format| format.to_string()));
+        } else if observed.declared_version.is_none() {
+            self.read_compatibility(query, &latest, observed)?;
+        }
+        observed.latest = Some(registered(latest));
+        Ok(())
+    }
+
+    /// The version that matches the declared schema, by the registry's definition of equality.
+    pub(super) fn declared_version(
+        &self,
+        query: &SubjectQuery,
+        latest: &SchemaVersion,
+    ) -> Result<Option<u32>, Refusal> {
+        let wanted = &query.wanted;
+        let Some(references) = &query.references else { return Ok(None) };
+        let matches = |declared: bool, stored: bool| !declared || stored;
+        let has_same_contract =
+            matches(wanted.metadata.is_some(), typed::<Metadata>(latest.metadata.as_ref()) == wanted.metadata)
+                && matches(wanted.rules.is_some(), typed::<RuleSet>(latest.rule_set.as_ref()) == wanted.rules);
+        if has_same_contract && latest.schema == wanted.schema && latest.references == *references {
+            return Ok(Some(latest.version));
+        }
+        let request = request(wanted, references.clone());
+        let found = self.look_up(query.subject.as_str(), &request, wanted.normalize.unwrap_or(false))?;
+        if let Some(found) = found {
+            return Ok(Some(found.version));
+        }
+        // A lookup by schema alone does not find a version with metadata, although a registration would return that
+        // version.
+        let has_more = latest.metadata.is_some() || latest.rule_set.is_some();
+        if has_same_contract && has_more && latest.references == *references {
+            let texts = self.referenced(&latest.references)?;
+            let canonical = |text: &str| {
+                let source = Source { format: wanted.format, text: text.into(), references: texts.clone() };
+                Document::parse(&source, Strictness::Lenient).document.map(|document| document.canonical())
+            };
+            let is_same = canonical(&latest.schema).is_some_and(|stored| canonical(&wanted.schema) == Some(stored));
+            return Ok(is_same.then_some(latest.version));
+        }
+        Ok(None)
+    }
+
+    /// Reads the versions that a changed schema is compared with, and runs the registry's own compatibility check.
+    fn read_compatibility(
+        &self,
+        query: &SubjectQuery,
+        latest: &SchemaVersion,
+        observed: &mut ObservedSubject,
+    ) -> Result<(), Refusal> {
+        let (name, wanted) = (query.subject.as_str(), &query.wanted);
+        let level = wanted.compatibility.unwrap_or(query.defaults.level);
+        let versions = if level.is_transitive() || wanted.group.is_some() {
+            self.versions(name, false)?
+        } else {
+            vec![latest.version]
+        };
+        for version in versions {
+            let found =
+                if version == latest.version { Some(latest.clone()) } else { self.version(name, version, false)? };
+            let Some(found) = found else { continue };
+            observed.earlier.extend(self.earlier(found)?);
+        }
+        let policy = |policy: Option<Policy>| policy.unwrap_or(query.defaults.policy);
+        // The registry's check is meaningful only if the subject already has the declared compatibility settings.
+        let has_declared_settings = observed.compatibility.unwrap_or(query.defaults.level) == level
+            && policy(observed.policy) == policy(wanted.policy)
+            && observed.group == wanted.group;
+        if let (true, Some(references)) = (has_declared_settings && level != Level::None, &query.references) {
+            let request = request(wanted, references.clone());
+            observed.verdict = self.verdict(name, level, &request, wanted.normalize.unwrap_or(false))?;
+        }
+        Ok(())
+    }
+
+    fn verdict(
+        &self,
+        name: &str,
+        level: Level,
+        request: &NewSchema,
+        normalize: bool,
+    ) -> Result<Option<Verdict>, Refusal> {
+        let against = if level.is_transitive() { Against::Level } else { Against::Latest };
+        let response = match self.test(name, against, request, normalize) {
+            Ok(None) if against == Against::Level => self.test(name, Against::Latest, request, normalize),
+            response => response,
+        };
+        match response {
+            // The registry rejects the schema as invalid, which also counts as a verdict.
+            Err(refusal) if refusal.status == 422 => {
+                Ok(Some(Verdict { is_compatible: false, messages: vec![refusal.message] }))
+            }
+            response => response,
+        }
+    }
+
+    pub(crate) fn earlier(&self, version: SchemaVersion) -> Result<Option<Earlier>, Refusal> {
+        let Some(format) = version.format() else { return Ok(None) };
+        let references = self.referenced(&version.references)?;
+        let properties = typed::<Metadata>(version.metadata.as_ref()).unwrap_or_default().properties;
+        let references = references.into_iter().map(|text| EarlierReference {
+            name: text.name.to_string(),
+            subject: text.subject.to_string(),
+            version: text.version,
+            schema: text.text.to_string(),
+        });
+        let references = references.collect();
+        Ok(Some(Earlier { version: version.version, format, schema: version.schema, references, properties }))
+    }
+
+    /// Fetches the direct and transitive references, in dependency order.
+    pub fn referenced(&self, references: &[SchemaReference]) -> Result<Vec<Referenced>, Refusal> {
+        let mut found: Vec<Referenced> = Vec::new();
+        let mut seen: BTreeSet<SchemaReference> = BTreeSet::new();
+        let mut work: Vec<Visit> = references.iter().rev().cloned().map(Visit::Read).collect();
+        while let Some(step) = work.pop() {
+            match step {
+                Visit::Add(text) => found.push(text),
+                Visit::Read(reference) => {
+                    if seen.len() == MAX_REFERENCES || !seen.insert(reference.clone()) {
+                        continue;
+                    }
+                    let version = u32::try_from(reference.version).ok();
+                    let version = match version {
+                        Some(version) => self.version(&reference.subject, version, true)?,
+                        None => self.latest(&reference.subject)?,
+                    };
+                    let Some(version) = version else { continue };
+                    work.push(Visit::Add(Referenced {
+                        name: reference.name.into(),
+                        subject: reference.subject.into(),
+                        version: version.version,
+                        text: version.schema.into(),
+                    }));
+                    work.extend(version.references.into_iter().rev().map(Visit::Read));
+                }
+            }
+        }
+        Ok(found)
+    }
+}
