@@ -285,11 +285,11 @@ impl DesiredAccess {
         for Need { principal, right, reason, place, .. } in needs(topology) {
             reasons.entry((principal, right)).or_insert_with(|| with_line(&reason, place));
         }
-        let rights = reasons.into_iter().map(|((principal, right), reason)| DesiredAcl { principal, right, reason });
+        let acls = reasons.into_iter().map(|((principal, right), reason)| DesiredAcl { principal, right, reason });
         let users = access.users.iter().map(|user| (user.name.value.clone(), DesiredUser::of(user)));
         let quotas = access.quotas.iter().map(|quota| quota.value.clone());
         let mut desired =
-            Self { rights: rights.collect(), users: users.collect(), quotas: quotas.collect(), ..Self::default() };
+            Self { rights: acls.collect(), users: users.collect(), quotas: quotas.collect(), ..Self::default() };
         for DeclaredAcl { acl, reason, place } in listed(topology) {
             if !desired.declares(&acl) {
                 desired.acls.insert(acl, with_line(&reason, place));

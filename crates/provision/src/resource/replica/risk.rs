@@ -29,7 +29,7 @@ impl Assessor<'_> {
         risks
     }
 
-    /// A cancellation returns to the original replicas, whether or not they have caught up.
+    /// A cancellation is risky because it returns to the original replicas, whether or not they have caught up.
     pub(crate) fn cancellation(&self, change: &CancelReassignment) -> Vec<Risk> {
         let lagging = self.placed(&change.topic, &change.partitions).filter(|(planned, seen)| {
             seen.is_reassigning() && !planned.after.iter().any(|broker| seen.in_sync.contains(broker))

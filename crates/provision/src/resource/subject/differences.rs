@@ -23,7 +23,7 @@ pub enum Difference {
     Added(String),
     /// An element was removed.
     Removed(String),
-    /// An element was changed. The text has the old and the new value.
+    /// An element was changed. The description has the old and the new value.
     Changed(String),
 }
 

@@ -90,7 +90,8 @@ fn unusable(name: &Subject, subject: &ExternalSubject, seen: &ObservedSubject) -
     Some(problem(name, "does not have the declared schema", &why, help))
 }
 
-/// An unreadable latest version is a problem. Records of older versions may have expired, so those are a notice.
+/// Checks that the declared schema can read each registered version. Failing on the latest version is a problem, and on
+/// an older one only a notice, because its records may have expired.
 fn check_versions(
     (name, subject): (&Subject, &ExternalSubject),
     desired: &Desired,

@@ -16,7 +16,7 @@ use crate::model::error::Reason;
 
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// What OpenSSL reads and writes: the socket during the handshake, and then the buffers.
+/// The transport under OpenSSL: the socket during the handshake, and then the buffers.
 #[derive(Debug)]
 pub(super) struct Wire {
     socket: Option<TcpStream>,

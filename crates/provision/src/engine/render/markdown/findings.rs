@@ -57,7 +57,7 @@ impl Findings<'_> {
         line(text, 0, format!("\n{}", escape(&basis)));
     }
 
-    /// Drops the explanations before it drops a finding.
+    /// Appends one section. If space is short, explanations are omitted before findings are.
     fn section(self, text: &mut String, title: &str, findings: &[&Diagnostic], room: usize) {
         if findings.is_empty() {
             return;
