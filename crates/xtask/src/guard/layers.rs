@@ -1,6 +1,7 @@
 //! The layers of the large crates: each top-level module imports only lower layers, so a crate has no import cycle.
 
 mod broker;
+mod provision;
 mod runtime;
 mod topology;
 
@@ -9,12 +10,7 @@ use std::path::Path;
 
 use crate::shell;
 
-const CRATES: &[&Layered] = &[
-    // Each has its table in a module of its own.
-    &broker::CRATE,
-    &runtime::CRATE,
-    &topology::CRATE,
-];
+const CRATES: [&Layered; 4] = [&broker::CRATE, &provision::CRATE, &runtime::CRATE, &topology::CRATE];
 
 /// A crate whose top-level modules are ordered.
 struct Layered {
