@@ -14,6 +14,7 @@ pub(crate) mod batch;
 pub(crate) mod topics;
 pub(crate) mod validation;
 mod propagation;
+mod offset_metadata;
 pub(crate) mod offsets;
 pub(crate) mod ownership_log;
 

@@ -4,6 +4,8 @@
 //! run wrote after its last commit are detected by reading them, and are not written again. A batch ends at a group's
 //! committed offset, so the end offset of the new partition is the translated offset.
 
+use codec::offset_metadata::CHANGELOGS_LABEL;
+
 use super::records::{Destination, Fingerprints, Records};
 use super::{CopyRecords, ObservedRename, Stretch};
 use crate::client::cluster::Cluster;
@@ -149,7 +151,14 @@ impl PartitionCopy<'_> {
             // An offset in an earlier batch cannot be translated. Such a group restarts at offset 0, so that it misses
             // no record.
             let offset = if offset == checkpoint.old { checkpoint.new } else { 0 };
-            self.cluster.commit_offsets(group, self.number, &[(new, offset)]).await?;
+            // A processor records its stages there. The metadata of other consumers may refer to offsets of the old topic.
+            let metadata = self.cluster.offset_metadata_in(group, old).await?.remove(&self.number);
+            match metadata.filter(|metadata| metadata.contains(CHANGELOGS_LABEL)) {
+                Some(metadata) => {
+                    self.cluster.commit_with_metadata(group, (new, self.number), (offset, &metadata)).await?
+                }
+                None => self.cluster.commit_offsets(group, self.number, &[(new, offset)]).await?,
+            }
         }
         self.cluster
             .commit_offsets(self.checkpoint_group, self.number, &[(old, checkpoint.old), (new, checkpoint.new)])
