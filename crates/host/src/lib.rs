@@ -2,8 +2,10 @@
 //!
 //! [`Host`] has two implementations, and [`current`] selects one:
 //!
-//! * `linux`: reads `/proc`. It needs no other program, and stored process identities depend on its start times.
-//! * `portable`: uses the `sysinfo` crate, `lsof` and `sysctl`. With the feature `portable` it also runs on Linux, for tests.
+//! * `linux`: reads `/proc`, and needs no other program. Stored process identities contain start times in the format of
+//!   this implementation.
+//! * `portable`: uses the `sysinfo` crate, `lsof` and `sysctl`. With the feature `portable` it also runs on Linux, for
+//!   tests.
 
 #[cfg(target_os = "linux")]
 mod linux;

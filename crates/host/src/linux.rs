@@ -106,7 +106,8 @@ fn parse_stat(line: &str) -> Option<Process> {
     })
 }
 
-/// The socket of a row of `/proc/net/tcp` that listens on `port`, as [`open_files`] names it. Column 3 is the state.
+/// If a row of `/proc/net/tcp` describes a listener on `port`, returns the socket's name in the format of
+/// [`open_files`]. The column at index 3 is the TCP state, where `0A` means `LISTEN`.
 fn listening_socket(row: &str, port: u16) -> Option<PathBuf> {
     let columns: Vec<&str> = row.split_ascii_whitespace().collect();
     let ((_, local_port), inode) = (columns.get(1)?.rsplit_once(':')?, columns.get(9)?);

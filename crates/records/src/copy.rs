@@ -8,7 +8,8 @@ use crate::partitions::PartitionId;
 use crate::read::{Reader, Record};
 use crate::write::NewRecord;
 
-/// The limits of a batch. The last record may exceed the limit on the bytes of values.
+/// The maximum number of records in a batch, and the maximum total size of their values. The last record may take the
+/// batch over the size limit.
 const MAX_BATCH_RECORDS: usize = 500;
 const MAX_BATCH_BYTES: usize = 8 << 20;
 
@@ -34,7 +35,7 @@ pub struct Batch {
 pub struct Original {
     /// Its partition.
     pub partition: PartitionId,
-    /// Its offset, together with the preceding offsets that have no record.
+    /// The record's offset, extended backwards over any gap in the offsets before the record.
     pub offsets: Range<i64>,
 }
 

@@ -7,7 +7,7 @@
 //! * If that is long, `~` followed by a bit string in base64. It has the alternating lengths of unreplayed and replayed
 //!   ranges in Elias gamma code, which takes one bit for 1, and three bits for 2 and 3.
 //!
-//! Replaying the first unreplayed record never lengthens either encoding, so it is always possible.
+//! Replaying the first unreplayed record never lengthens either encoding, so the size limit never blocks that replay.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -16,7 +16,7 @@ use std::ops::Range;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD as BASE64;
 
-/// The length of the text encoding from which the bit string is used instead.
+/// If the text encoding has at least this many bytes, the bit string is used instead.
 const MAX_TEXT_BYTES: usize = 1024;
 /// The prefix of the bit string. The text encoding never starts with this character.
 const BITS_PREFIX: char = '~';

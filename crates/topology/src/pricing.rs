@@ -51,7 +51,7 @@ impl Provider {
     }
 }
 
-/// The region of prices that are the same everywhere.
+/// The pseudo-region for prices that apply in every region.
 pub const ANYWHERE: &str = "any";
 
 /// Every price item that an estimate uses, with its billing unit.

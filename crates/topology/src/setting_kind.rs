@@ -50,8 +50,8 @@ impl SettingKind {
 
 /// Whether a setting without `type` is inferred to be a duration: one number and one unit other than `w`.
 ///
-/// This is narrower than the grammar on purpose. `1w` and `1h30m` have always been inferred as strings, and the inferred type
-/// is that of a generated field.
+/// This is narrower than the duration grammar on purpose. `1w` and `1h30m` have always been inferred as strings, and
+/// inferring a duration now would change the type of a field in generated code.
 fn implies_duration(text: &str) -> bool {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     digits > 0 && matches!(&text[digits..], "ms" | "s" | "m" | "h" | "d") && text[..digits].parse::<u32>().is_ok()

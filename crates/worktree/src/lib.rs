@@ -51,8 +51,8 @@ impl<'p> Files<'p> {
         Self(Scope::Project(project))
     }
 
-    /// For paths that are written in `file`, which must be absolute. They must stay in that file's repository, if it is
-    /// in one.
+    /// For the paths that `file` refers to. They must resolve inside the repository that contains `file`, if there is
+    /// one. `file` must be an absolute path.
     pub fn around(file: &'p Path) -> Self {
         file.parent().and_then(|directory| resolve::boundary(directory, None)).map_or(Self::NAMED, Self::of)
     }

@@ -151,14 +151,14 @@ impl Files<'_> {
     }
 }
 
-/// Writes a temporary file in the same directory and renames it to `path`, so that neither a reader nor a crash can
-/// observe a partial write.
+/// Writes a temporary file in the same directory and renames it to `path`, so that readers never see a partial write,
+/// even if this process crashes.
 fn write_atomically(path: &Path, content: &[u8], permissions: Option<Permissions>) -> io::Result<()> {
     static WRITES: AtomicU64 = AtomicU64::new(0);
     let (temporary, mut file) = loop {
         let mut temporary = path.as_os_str().to_owned();
         temporary.push(format!(".{}-{}.tmp", std::process::id(), WRITES.fetch_add(1, Ordering::Relaxed)));
-        // The name is predictable, so a checkout may have a link with it. `create_new` does not follow links.
+        // The name is predictable, so a checkout may contain a link of that name. `create_new` does not follow links.
         match File::create_new(&temporary) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             created => break (temporary, created?),

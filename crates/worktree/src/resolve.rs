@@ -92,7 +92,8 @@ impl Walk<'_> {
             // This precedes the next arm, so that the error does not reveal which files exist outside.
             Some(Some(reason)) => Err(refuse(reason)),
             Some(None) if is_missing => Err(refuse(Reason::Dangling)),
-            // Only the kernel can follow a link such as `/dev/stdout` to a pipe.
+            // A link such as `/dev/stdout` may lead to a pipe, which has no path. Return the link itself for the kernel
+            // to follow.
             None if is_missing => Ok(link),
             _ => Ok(target),
         }

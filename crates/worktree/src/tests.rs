@@ -181,7 +181,8 @@ fn an_untracked_link_may_redirect_a_data_directory_or_a_named_path() {
 
 #[test]
 fn a_data_directory_stays_inside_if_its_link_can_come_from_a_branch() {
-    // An untracked project may be an unpacked archive.
+    // Two cases: Git tracks the link, or Git tracks nothing in the project. An untracked project may be an unpacked
+    // archive, so its links are not trusted either.
     for tracked in [["own", ".topology"], ["../shared", "../shared"]] {
         let (_home, project) = tracked_checkout();
         symlink("../../outside", project.join(".topology")).unwrap();

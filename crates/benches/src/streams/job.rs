@@ -1,4 +1,4 @@
-//! The jobs that both sides run.
+//! The benchmark jobs. Each runs both as a generated service and in Kafka Streams.
 
 /// A flow of `streams/topology.yaml`, and its equivalent in Kafka Streams.
 #[derive(Clone, Copy, Debug)]
@@ -7,12 +7,12 @@ pub(crate) struct Job {
     pub(crate) name: &'static str,
     /// The name of the job in `Jobs.java`.
     pub(crate) peer: &'static str,
-    /// The `processing.guarantee` values for Kafka Streams: that of the service, and for stateful jobs also the cheaper
-    /// `at_least_once`.
+    /// The `processing.guarantee` values to run Kafka Streams with: the service's own guarantee and, for stateful jobs,
+    /// also the cheaper `at_least_once`.
     pub(crate) guarantees: &'static [&'static str],
     pub(crate) inputs: &'static [&'static str],
     pub(crate) output: &'static str,
-    /// The number of records that throughput is based on, which are those of the first input.
+    /// The number of records in the first input. Throughput is computed from this number.
     pub(crate) records: u32,
     /// The total number of records in all inputs.
     pub(crate) input_records: u32,
@@ -21,7 +21,7 @@ pub(crate) struct Job {
     pub(crate) outcome: Outcome,
 }
 
-/// Which part of the output must be equal on both sides.
+/// Which part of the output must be the same for the generated service and for Kafka Streams.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
     /// Every record of the output.

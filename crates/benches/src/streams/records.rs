@@ -1,4 +1,5 @@
-//! Generates the input records, and reduces the output of each side to a comparable digest.
+//! Generates the input records, and reduces outputs to digests, so that the generated service can be compared with
+//! Kafka Streams.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};

@@ -79,7 +79,8 @@ pub(crate) struct Service {
     process: Process,
     metrics: String,
     meter: Meter,
-    /// Whether every record passes one repartition topic, whose count of produced records includes watermarks.
+    /// Whether the job sends every record through one repartition topic that also carries watermarks. The count of
+    /// produced records then includes the watermarks, so only the count of consumed records shows progress.
     has_watermarks: bool,
 }
 

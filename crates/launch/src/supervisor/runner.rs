@@ -94,7 +94,7 @@ enum Exit {
     Stopped { description: String },
 }
 
-/// Whether this is the first start, which decides whether a failed dependency blocks it.
+/// Whether the process starts for the first time or restarts. A failed dependency blocks only the first start.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Attempt {
     /// The process has never run. A failed dependency blocks it.

@@ -48,7 +48,8 @@ const FAST_OPEN_TIMEOUT: Duration = Duration::from_millis(120);
 /// The number of fast attempts. One final attempt then gets all the remaining time.
 const FAST_OPEN_ATTEMPTS: usize = 4;
 
-/// The poll interval while a reported delivery still counts as in flight, which lasts only a few instructions.
+/// The poll interval while waiting for the producer's in-flight count to reach zero. The count drops almost immediately
+/// after the last delivery report.
 const IN_FLIGHT_POLL_INTERVAL: Duration = Duration::from_micros(20);
 
 /// The maximum time that the thread of a session blocks in one poll.
@@ -138,8 +139,8 @@ impl Session {
         self.transact(messages, replica, deadline, |offset| replica.watch_offset(offset))
     }
 
-    /// Commits a leader claim. The watched offset of `replica` stays unchanged, because the claim may serve to
-    /// determine the outcome of that earlier transaction.
+    /// Commits a leader claim. Does not change the offset that `replica` watches: that offset belongs to an earlier
+    /// transaction, whose outcome the claim may help to determine.
     pub(crate) fn claim(&self, claim: Message, replica: &Replica, deadline: Instant) -> Result<i64, Unconfirmed> {
         self.transact(&[claim], replica, deadline, |_| ())
     }

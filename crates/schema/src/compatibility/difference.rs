@@ -30,7 +30,8 @@ pub struct Rule {
     pub why: &'static str,
     /// The fix if the new schema is the reader's, in the imperative.
     pub fix: &'static str,
-    /// The fix if the new schema is the writer's, where that differs. Only the new schema can still be changed.
+    /// The fix if the new schema is the writer's, or `None` if `fix` applies too. A fix always changes the new schema,
+    /// because the old schema is immutable.
     pub forward_fix: Option<&'static str>,
 }
 

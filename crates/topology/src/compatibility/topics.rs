@@ -55,7 +55,8 @@ pub(crate) const RULES: &[Rule] = &[FEWER, SHORTER, RENAMED];
 /// Kafka's default for `retention.ms`.
 const DEFAULT_RETENTION_MS: u64 = 7 * 86_400_000;
 
-/// One change of a topic. Topics that share it through a default are reported together.
+/// A reduction of a topic's partitions or retention. Topics that inherit the same reduction from a default are reported
+/// together.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Reduction {
     location: Location,
@@ -80,7 +81,8 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
         (vec![&now.name], found)
     });
     let found = merged(new, found);
-    // Only this topology relates the overrides of an untyped topic to the `allow` entries of its declaration.
+    // Apply the `allow` entries here: `new` includes the topics with unresolved types, so only `new` can link the
+    // overrides of such a topic to its declaration.
     if new.damage.is_empty() { found } else { remove_allowed(new, found, |_| false) }
 }
 
@@ -90,7 +92,8 @@ fn compared_environments<'t>(new: &'t Topology, old: &'t Topology) -> Vec<(&'t E
     if !new.damage.has_broken_environment && !old.damage.has_broken_environment {
         return pairs(new, old, Evidence::Cluster);
     }
-    // The implicit `local` then stands in for the omitted environments.
+    // Invalid environments are omitted, and the implicit `local` environment may replace them. Pair by name only, and
+    // skip the implicit `local`.
     pairs(new, old, Evidence::Name).into_iter().filter(|(now, _)| now.declared != new.name.location).collect()
 }
 
@@ -255,7 +258,8 @@ fn candidates(topology: &Topology, is_chosen: impl Fn(&Topic) -> bool) -> Vec<Ca
 }
 
 impl Candidate<'_> {
-    /// The number of common services; `None` if nothing but a primitive format is the same.
+    /// The number of services that use both topics, or `None` if this topic is not a likely rename of `old`. The types
+    /// must match. Topics without a value schema must also share a service, unless both are unused.
     fn resemblance(&self, old: &Candidate<'_>) -> Option<usize> {
         if self.types != old.types {
             return None;

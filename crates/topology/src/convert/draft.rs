@@ -32,8 +32,8 @@ pub(super) enum Slot {
     Field(String, &'static str),
     /// A Kafka setting of a topic.
     Setting(String, String),
-    /// No separate tag: lint rejects a topic name with a placeholder, and `defaults` marks the counts that are left to
-    /// the brokers.
+    /// The value needs no marker of its own: lint already rejects a topic name with a placeholder, and `defaults` marks
+    /// the partition and replica counts that use the broker default.
     Implicit,
     /// An entry of `access.acls`.
     Acl,
@@ -53,7 +53,7 @@ pub(super) struct Draft {
     pub(super) schemas: Vec<DeclaredSubject>,
     /// The topic names, by their form in metrics, where `.` becomes `_`.
     topics: BTreeMap<String, String>,
-    /// The clusters that resources are assigned to, by the key that assigns them.
+    /// For each key that assigns resources to a cluster, the cluster names seen so far.
     clusters: BTreeMap<&'static str, BTreeSet<String>>,
 }
 
@@ -78,7 +78,7 @@ pub(super) struct DeclaredSubject {
     pub(super) text: Text,
     /// The schema references: each name with its subject.
     pub(super) references: Vec<(String, String)>,
-    /// The settings, by the keys of a schema in the manifest.
+    /// The subject's settings, named by the keys that a schema declaration has in the manifest.
     pub(super) settings: Vec<(String, String)>,
 }
 

@@ -142,7 +142,7 @@ impl<'p> StageContext<'p> {
     }
 
     fn aggregate(&self, aggregate: &Aggregate, input: &UpdatingInput<'p>) -> Option<Diagnostic> {
-        // Other rules report these as errors.
+        // Aggregating a table is checked by other rules, which report errors.
         if input.updates.is_table {
             return None;
         }
@@ -225,7 +225,8 @@ impl<'p> StageContext<'p> {
         })
     }
 
-    /// Rows can share their new key, so none is deleted when it moves to another key.
+    /// Reports a `key_by` that leaves stale rows. Several rows can share a new key, so `key_by` emits no tombstone for
+    /// the previous key when a row moves.
     fn key_by(&self) -> Option<Diagnostic> {
         let input = self.first_input().filter(|_| self.retractions.stores_deletions(self.id))?;
         (input.updates.is_table || !self.stage.keeps_rows_of(input.origin)).then(|| {
@@ -238,7 +239,8 @@ impl<'p> StageContext<'p> {
         })
     }
 
-    /// Reports branches of one table that the merge can neither recompute together nor look up.
+    /// Reports a merge of two branches of one table, where one branch's tombstone can arrive after the other's new
+    /// value. This happens if the merge can neither recompute both branches together nor look up their rows.
     fn merge(&self) -> Option<Diagnostic> {
         let own = self.mode(self.id).updates().filter(|_| self.retractions.stores_deletions(self.id))?;
         let inputs: Vec<UpdatingInput<'_>> = self.updating_inputs().collect();

@@ -1,6 +1,6 @@
 //! Measures `plan` as a whole process, on a large system that is already applied.
 
-// Shared as source, so that this benchmark needs no build of the drivers.
+// Included as source, so that this benchmark does not have to build `crates/benches`.
 #[path = "../../../benches/src/provision/system.rs"]
 mod system;
 

@@ -52,7 +52,7 @@ impl SharedKafka {
 impl Drop for SharedKafka {
     fn drop(&mut self) {
         if let Some(Ok((child, _))) = self.started.get_mut() {
-            // `wait` closes its stdin.
+            // `Child::wait` first closes the child's stdin, which makes `shared-kafka` stop.
             drop(child.wait());
         }
     }

@@ -17,7 +17,8 @@ const INSTALL: &str = "install";
 /// The lock of the tests that run Cargo. They form the critical path, so all other jobs have a lower priority.
 pub(super) const CARGO: &str = "cargo";
 
-/// The variables with which tests try more seeds and kills in the soak tier.
+/// The environment variables that scale tests up in the soak tier: more random seeds, longer runs and more process
+/// kills.
 const SOAK: [(&str, &str); 6] = [
     ("TOPOLOGY_TEST_INPUTS", "100"),
     ("TOPOLOGY_SIMULATION", "0..500"),
@@ -37,7 +38,7 @@ enum Variant {
     Own,
     /// With the implementation of `host` that macOS uses.
     PortableHost,
-    /// With many seeds or kills.
+    /// With more random seeds or process kills, for the soak tier.
     Scaled,
 }
 
@@ -132,7 +133,7 @@ fn job(group: &str, tests: &[&Test<'_>], tier: Tier, variant: Variant) -> Job {
 fn environment(tier: Tier) -> Result<Environment, String> {
     let mut environment = programs::environment(tier)?;
     environment.extend(with_overrides(&SOAK).into_iter().filter(|_| tier == Tier::Soak));
-    // Tests that share a project build it once in each run.
+    // The run id lets tests that share a project build that project only once per run.
     environment.push(("TOPOLOGY_TEST_RUN", super::run_id().into()));
     Ok(environment)
 }

@@ -30,8 +30,8 @@ pub(super) struct Timing {
 /// The results of a test run. Its clock starts before the build.
 pub(super) struct Report {
     started: Instant,
-    /// The children's CPU time at the start. It is not always zero, because a process inherits it from a shell that
-    /// `exec`s it.
+    /// The CPU time of child processes at the start of the run. It can be non-zero: if a shell `exec`s this program,
+    /// the time of the shell's children carries over.
     cpu_before: Duration,
     budget: Option<Duration>,
     timings: Vec<Timing>,

@@ -20,7 +20,7 @@ pub(crate) enum Tier {
 }
 
 impl Tier {
-    /// The tier of a command-line argument or of an option in the file.
+    /// Parses a tier name from the command line or from `tests/tiers.txt`.
     pub(crate) fn parse(word: &str) -> Option<Self> {
         match word {
             "default" => Some(Self::Default),

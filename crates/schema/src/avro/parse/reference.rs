@@ -46,9 +46,9 @@ impl Parser<'_> {
         Type::Null
     }
 
-    /// Falls back to the null namespace, as Java does when the enclosing namespace lacks a simple name. Since Avro 1.12
-    /// the definition must end before the reference, but earlier versions may have registered schemas in which it does
-    /// not.
+    /// Falls back to the null namespace, as Java does when the enclosing namespace lacks a simple name. Since Avro
+    /// 1.12, the definition must end before the reference. Stored schemas are exempt, because earlier Avro versions did
+    /// not require this.
     fn without_namespace(&self, name: &FullName, written: &str, at: Place) -> Option<TypeId> {
         if !self.validation.is_registry() || written.contains('.') || self.is_idl[at.file] {
             return None;

@@ -84,7 +84,7 @@ fn each(nodes: Vec<Node>, draft: &mut Draft, mut read: impl FnMut(&mut Section, 
     }
 }
 
-/// Allows the topics that an application lists under `topics`.
+/// Grants an application read or write access to the topics that it lists under `topics`.
 fn listed_topics(application: &mut Section, grantee: &Grantee, draft: &mut Draft) {
     let mut topics = application.inner("topics", draft);
     for operation in [Read, Write] {
@@ -95,7 +95,8 @@ fn listed_topics(application: &mut Section, grantee: &Grantee, draft: &mut Draft
     topics.end(UNKNOWN, draft);
 }
 
-/// The entries of `connectors` or `ksql`: a list, or `access_control` beside artefacts.
+/// The entries of `connectors` or `ksql`. The value is either a list of entries, or a mapping that has the list under
+/// `access_control`.
 fn access_control(project: &mut Section, key: &str, draft: &mut Draft) -> Vec<Node> {
     let Some(node) = project.take(key) else { return Vec::new() };
     if !["access_control", "artefacts", "artifacts"].iter().any(|key| node.get(key).is_some()) {

@@ -1,7 +1,9 @@
-//! A random edit of a random flow between two runs: the results equal a fresh computation, or the edit is refused.
+//! Property test: after a random flow is edited between two runs, either the edit is refused or the results equal those
+//! of a fresh computation.
 //!
-//! The runtime's simulation has no manifest to edit. So a model of the engine runs the flow here: it retracts a row by evaluating the
-//! current stages, stores accumulators by position, and hashes values with their types. `TOPOLOGY_EDITS=0..5000` selects the seeds.
+//! The runtime's simulation has no manifest to edit, so this test runs the flow on a model of the engine. The model
+//! retracts a row by evaluating the current stages, stores accumulators by position, and hashes values with their
+//! types. `TOPOLOGY_EDITS=0..5000` selects the seeds.
 
 use std::fmt::Write as _;
 
@@ -28,7 +30,8 @@ struct Flow {
     factor: i64,
     is_wide: bool,
     has_counter: bool,
-    /// Changes the names of stateless stages, comments, spaces, and unrelated stages and functions.
+    /// Varies only what cannot affect the results: comments, whitespace, the names of stateless stages, and unrelated
+    /// stages and functions.
     style: i64,
 }
 
@@ -150,7 +153,8 @@ processors:
         })
     }
 
-    /// `order` has the field of this flow at each position of a stored accumulator.
+    /// Applies the records to the state. `order[i]` is the index in `self.sums` of the field that is stored at position
+    /// `i` of an accumulator.
     fn run(&self, state: &mut State, records: &[(i64, Option<i64>)], order: &[usize]) {
         for &(key, row) in records {
             let old = state.table.remove(&key);
