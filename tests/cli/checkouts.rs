@@ -1,4 +1,4 @@
-//! Two checkouts of one project that share a directory of cargo never get each other's code.
+//! Checks that two checkouts of one project never get each other's code, even if they share a Cargo directory.
 #![cfg(test)]
 
 use std::fs;
@@ -23,24 +23,24 @@ fn checkout(text: &str) -> tempfile::TempDir {
     checkout
 }
 
-fn each_builds_its_own_code(variable: &str, words: &[&str]) {
+fn assert_each_checkout_builds_its_own_code(variable: &str, args: &[&str]) {
     let (shared, checkouts) = (tempfile::tempdir().unwrap(), ["one", "other"].map(|text| (checkout(text), text)));
     for (checkout, text) in checkouts.iter().chain(&checkouts) {
         let own = checkout.path().join("target");
         let variables = [("CARGO_TARGET_DIR", own.as_path()), (variable, shared.path())];
         let variables = variables.map(|(name, path)| (name, path.to_str().unwrap()));
-        let built = binary::run_with(checkout.path(), words, &variables).expect_code(0);
+        let built = binary::run_with(checkout.path(), args, &variables).expect_code(0);
         let program = Path::new(built.stdout.trim().strip_prefix("writer\t").unwrap());
         assert_eq!(String::from_utf8(Command::new(program).output().unwrap().stdout).unwrap(), *text);
     }
 }
 
 #[test]
-fn a_release_build_takes_nothing_from_a_shared_target_directory() {
-    each_builds_its_own_code("CARGO_TARGET_DIR", &["build", "--release"]);
+fn release_builds_do_not_reuse_a_shared_target_directory() {
+    assert_each_checkout_builds_its_own_code("CARGO_TARGET_DIR", &["build", "--release"]);
 }
 
 #[test]
-fn a_build_takes_nothing_from_a_shared_build_directory() {
-    each_builds_its_own_code("CARGO_BUILD_BUILD_DIR", &["build"]);
+fn builds_do_not_reuse_a_shared_build_directory() {
+    assert_each_checkout_builds_its_own_code("CARGO_BUILD_BUILD_DIR", &["build"]);
 }

@@ -11,19 +11,19 @@ use serde_json::Value;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
 
-/// A user who has no cluster yet; whatever was started for them ends with this value.
+/// A user with an empty home directory. Dropping it stops the user's cluster.
 struct User {
     home: TempDir,
 }
 
 impl User {
     fn new() -> Self {
-        Self { home: tempfile::tempdir().expect("a temporary folder can be made") }
+        Self { home: tempfile::tempdir().expect("a temporary directory") }
     }
 
-    fn run(&self, words: &[&str]) -> Outcome {
+    fn run(&self, args: &[&str]) -> Outcome {
         let home = self.home.path().to_string_lossy().into_owned();
-        binary::run_with(self.home.path(), &[&["cluster"], words].concat(), &[("XDG_STATE_HOME", &home)])
+        binary::run_with(self.home.path(), &[&["cluster"], args].concat(), &[("XDG_STATE_HOME", &home)])
     }
 
     fn folder(&self) -> PathBuf {
@@ -43,11 +43,11 @@ impl Drop for User {
 }
 
 #[test]
-fn a_cluster_behind_the_terminal_is_seen_and_stopped_and_keeps_its_data() {
+fn a_detached_cluster_reports_its_status_stops_and_retains_its_data() {
     let user = User::new();
     assert_eq!(user.status()["running"], false);
     let up = user.run(&["up", "--detach", "--port", "0"]).expect_code(0);
-    assert_eq!(up.stdout.trim().split(',').count(), 3, "stdout has the bootstrap servers alone: {}", up.transcript());
+    assert_eq!(up.stdout.trim().split(',').count(), 3, "stdout has only the bootstrap servers: {}", up.transcript());
     assert!(up.stderr.contains("never for production"), "{}", up.transcript());
 
     let status = user.status();
@@ -61,11 +61,11 @@ fn a_cluster_behind_the_terminal_is_seen_and_stopped_and_keeps_its_data() {
     let second = user.run(&["up", "--detach", "--port", "0"]).expect_code(0);
     assert_eq!(user.status()["cluster"]["cluster_id"], status["cluster"]["cluster_id"], "{}", second.transcript());
     user.run(&["down", "--purge"]).expect_code(0);
-    assert!(!user.folder().exists(), "the data is gone");
+    assert!(!user.folder().exists(), "the data is deleted");
 }
 
 #[test]
-fn an_ephemeral_cluster_is_another_one_each_time() {
+fn an_ephemeral_cluster_gets_a_new_id_at_each_start() {
     let user = User::new();
     let start = || {
         user.run(&["up", "--detach", "--port", "0", "--ephemeral", "--brokers", "1"]).expect_code(0);
@@ -74,7 +74,7 @@ fn an_ephemeral_cluster_is_another_one_each_time() {
         id
     };
     assert_ne!(start(), start());
-    assert!(!user.folder().join("ports.json").exists(), "nothing of it is on disk");
+    assert!(!user.folder().join("ports.json").exists(), "an ephemeral cluster stores nothing on disk");
 }
 
 #[test]
@@ -99,10 +99,10 @@ fn a_broker_is_stopped_and_started_on_demand() {
 }
 
 #[test]
-fn a_port_that_is_taken_is_told_with_its_owner() {
+fn a_port_in_use_is_reported_with_its_owner() {
     let user = User::new();
     let taken = TcpListener::bind("127.0.0.1:0").expect("a port is free");
-    let port = taken.local_addr().expect("it is bound").port().to_string();
+    let port = taken.local_addr().expect("the listener is bound").port().to_string();
     let outcome = user.run(&["up", "--brokers", "1", "--port", &port]).expect_code(3);
     for expected in [&port, &std::process::id().to_string(), "--port"] {
         assert!(outcome.stderr.contains(expected), "{expected}: {}", outcome.transcript());
@@ -110,11 +110,11 @@ fn a_port_that_is_taken_is_told_with_its_owner() {
 }
 
 #[test]
-fn a_folder_of_somebody_else_is_neither_used_nor_removed() {
+fn an_unrelated_directory_is_neither_used_nor_removed() {
     let user = User::new();
     let folder = user.home.path().join("photos");
-    fs::create_dir(&folder).expect("the folder is writable");
-    fs::write(folder.join("precious"), "").expect("the folder is writable");
+    fs::create_dir(&folder).expect("the directory is writable");
+    fs::write(folder.join("precious"), "").expect("the directory is writable");
     user.run(&["up", "--port", "0", "--data", "photos"]).expect_code(2);
     user.run(&["down", "--purge", "--data", "photos"]).expect_code(2);
     assert!(folder.join("precious").exists());
@@ -123,16 +123,16 @@ fn a_folder_of_somebody_else_is_neither_used_nor_removed() {
 }
 
 #[test]
-fn a_config_that_kafka_would_not_take_is_told_and_nothing_runs() {
+fn an_invalid_broker_config_is_reported_and_nothing_starts() {
     let user = User::new();
-    for (config, why) in [
+    for (config, reason) in [
         ("num.partitions=x", "Invalid value x for configuration num.partitions: Not a number of type INT"),
         ("num.partition=6", "`num.partition` is not a broker config of Kafka 4.3"),
     ] {
         for detach in [&[][..], &["--detach"]] {
             let arguments = [&["up", "--port", "0", "--config", config], detach].concat();
             let outcome = user.run(&arguments).expect_code(3);
-            for expected in [why, "fix or remove this `--config`"] {
+            for expected in [reason, "fix or remove this `--config`"] {
                 assert!(outcome.stderr.contains(expected), "{expected}: {}", outcome.transcript());
             }
         }
@@ -141,7 +141,7 @@ fn a_config_that_kafka_would_not_take_is_told_and_nothing_runs() {
 }
 
 #[test]
-fn a_cluster_of_no_brokers_or_of_very_many_is_refused() {
+fn broker_counts_and_ports_out_of_range_are_rejected() {
     let user = User::new();
     for brokers in ["0", "101", "-1"] {
         user.run(&["up", "--brokers", brokers]).expect_code(2);
@@ -150,32 +150,34 @@ fn a_cluster_of_no_brokers_or_of_very_many_is_refused() {
 }
 
 #[test]
-fn ctrl_c_ends_a_cluster_in_the_foreground() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+fn ctrl_c_stops_a_foreground_cluster() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let mut command = binary::command();
-    command.args(["cluster", "up", "--ephemeral", "--port", "0", "--data"]).arg(path(folder.path()));
+    command.args(["cluster", "up", "--ephemeral", "--port", "0", "--data"]).arg(data_directory(folder.path()));
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary starts");
     let mut servers = String::new();
-    BufReader::new(child.stdout.take().expect("stdout is piped")).read_line(&mut servers).expect("it says where it is");
+    BufReader::new(child.stdout.take().expect("stdout is piped"))
+        .read_line(&mut servers)
+        .expect("the cluster prints its addresses");
     assert_eq!(servers.trim().split(',').count(), 3, "{servers}");
-    kill_process(Pid::from_child(&child), Signal::INT).expect("it runs");
-    let output = child.wait_with_output().expect("it ends");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && said.contains("its in-memory data is discarded"), "{said}");
+    kill_process(Pid::from_child(&child), Signal::INT).expect("the process is running");
+    let output = child.wait_with_output().expect("the process exits");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && stderr.contains("its in-memory data is discarded"), "{stderr}");
 }
 
-fn path(folder: &Path) -> PathBuf {
+fn data_directory(folder: &Path) -> PathBuf {
     folder.join("cluster")
 }
 
 #[test]
-fn a_plan_waits_for_a_broker_that_does_not_know_a_new_topic_yet() {
+fn plan_waits_for_the_metadata_of_a_new_topic_to_propagate() {
     let user = User::new();
     user.run(&["up", "--detach", "--port", "0", "--ephemeral"]).expect_code(0);
-    let servers = user.status()["bootstrap_servers"].as_str().expect("it has an address").to_owned();
+    let servers = user.status()["bootstrap_servers"].as_str().expect("the status has an address").to_owned();
     let manifest = "topology: shop\nversion: 1\ntopics: { orders: { key: string, value: string } }\n";
     fs::write(user.home.path().join("topology.yaml"), manifest).expect("the directory is writable");
-    let run = |words: &[&str]| binary::run(user.home.path(), &[words, &["--bootstrap-servers", &servers]].concat());
+    let run = |args: &[&str]| binary::run(user.home.path(), &[args, &["--bootstrap-servers", &servers]].concat());
     run(&["apply", "--yes"]).expect_code(0);
     user.run(&["fault", "fail", "UNKNOWN_TOPIC_OR_PARTITION", "--api", "DescribeConfigs", "--times", "5"])
         .expect_code(0);

@@ -1,4 +1,4 @@
-//! The other commands that need no cluster, and the exit codes of all.
+//! Tests commands that need no cluster and have no module of their own, and the exit codes that all commands share.
 
 use std::fs;
 
@@ -9,42 +9,42 @@ use crate::transcript;
 
 #[test]
 fn a_new_project_has_no_findings_and_fresh_code() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     binary::run(folder.path(), &["new", "shop2"]).expect_code(0);
     let shop = folder.path().join("shop2");
     binary::run(&shop, &["lint"]).expect_code(0);
     binary::run(&shop, &["generate"]).expect_code(0);
     binary::run(&shop, &["generate", "--check"]).expect_code(0);
-    assert!(shop.join("generated/runtime/Cargo.toml").exists(), "a project made anywhere carries its runtime");
+    assert!(shop.join("generated/runtime/Cargo.toml").exists(), "the runtime is vendored");
     for file in ["generated/runtime/src/service/settings.rs", "generated/codec/src/lib.rs"] {
-        let text = fs::read_to_string(shop.join(file)).expect("the runtime is there");
+        let text = fs::read_to_string(shop.join(file)).expect("the runtime is vendored");
         assert!(!text.contains("mod tests;"), "{file} declares tests that stay in this repository");
     }
 }
 
 #[test]
-fn new_never_writes_over_what_is_there() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    fs::create_dir(folder.path().join("shop2")).expect("the folder is writable");
-    fs::write(folder.path().join("shop2/precious"), "").expect("the folder is writable");
+fn new_never_overwrites_existing_files() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    fs::create_dir(folder.path().join("shop2")).expect("the directory is writable");
+    fs::write(folder.path().join("shop2/precious"), "").expect("the directory is writable");
     insta::assert_snapshot!(transcript(folder.path(), &["new", "shop2"]));
 }
 
 #[test]
-fn new_refuses_a_name_that_no_crate_can_have() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+fn new_rejects_an_invalid_crate_name() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     insta::assert_snapshot!(transcript(folder.path(), &["new", "My Shop"]));
 }
 
 #[test]
-fn explain_tells_what_why_an_example_and_the_fix() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+fn explain_prints_the_description_reason_example_and_fix() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     insta::assert_snapshot!(transcript(folder.path(), &["explain", "topic::too-many-replicas"]));
 }
 
 #[test]
 fn explain_suggests_the_nearest_code() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     insta::assert_snapshot!(transcript(folder.path(), &["explain", "topic::too-many-replica"]));
 }
 
@@ -56,8 +56,8 @@ fn the_graph_shows_the_whole_system() {
 }
 
 #[test]
-fn usage_errors_end_with_2() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+fn usage_errors_exit_with_2() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     binary::run(folder.path(), &["frobnicate"]).expect_code(2);
     binary::run(folder.path(), &["lint", "--format", "xml"]).expect_code(2);
     insta::assert_snapshot!(transcript(folder.path(), &["lint"]));
@@ -66,7 +66,7 @@ fn usage_errors_end_with_2() {
 }
 
 #[test]
-fn up_names_every_variable_that_settings_need_before_anything_is_built() {
+fn up_lists_all_missing_variables_before_it_builds() {
     let folder = project::manifest(
         "topology: shop
 version: 1
@@ -83,9 +83,9 @@ consumers: { log: { topics: [clicks], settings: { key: { type: secret }, address
     insta::assert_snapshot!(outcome.transcript());
 }
 
-/// As `import` makes them.
+/// `import` creates such projects.
 #[test]
-fn a_project_without_services_runs_all_the_same() {
+fn a_project_without_services_still_runs() {
     let folder = project::manifest(
         "topology: shop
 version: 1
@@ -103,7 +103,7 @@ topics: { orders: { key: string, value: string } }
 }
 
 #[test]
-fn a_test_that_is_not_there_is_a_usage_error_before_anything_is_built() {
+fn an_unknown_test_name_is_a_usage_error_before_the_build() {
     let shop = binary::repository().join("examples/shop");
     let outcome = binary::run(&shop, &["test", "reprt"]).expect_code(2);
     assert!(outcome.stderr.contains("did you mean `report`?"), "{}", outcome.transcript());
@@ -112,17 +112,17 @@ fn a_test_that_is_not_there_is_a_usage_error_before_anything_is_built() {
 }
 
 #[test]
-fn a_world_that_fails_ends_with_3() {
+fn environment_errors_exit_with_3() {
     let shop = binary::repository().join("examples/shop");
-    // Port 1 on this machine: nobody listens there.
-    let words = ["plan", "--bootstrap-servers", "127.0.0.1:1", "--registry-url", "http://127.0.0.1:1"];
-    let outcome = binary::run(&shop, &words).expect_code(3);
+    // Nothing listens on port 1 of this machine.
+    let args = ["plan", "--bootstrap-servers", "127.0.0.1:1", "--registry-url", "http://127.0.0.1:1"];
+    let outcome = binary::run(&shop, &args).expect_code(3);
     assert!(outcome.stderr.contains("127.0.0.1:1"), "{}", outcome.transcript());
 }
 
 #[test]
 fn completions_are_written_for_every_shell() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let outcome = binary::run(folder.path(), &["completions", shell]).expect_code(0);
         assert!(outcome.stdout.contains("topology"), "{shell}");
@@ -130,7 +130,7 @@ fn completions_are_written_for_every_shell() {
 }
 
 #[test]
-fn a_processor_that_cannot_be_asked_says_why() {
+fn query_explains_why_a_processor_cannot_be_queried() {
     let folder = project::manifest(
         "topology: shop
 version: 1
@@ -141,6 +141,6 @@ processors:
   copier: { flow: { clicks: { source: clicks }, long: { from: clicks, filter: event.len() > 9 }, out: { from: long, sink: clicks } } }
 ",
     );
-    let asked = [&["query", "countre"][..], &["query", "copier", "long"], &["query", "counter", "count", "home"]];
-    insta::assert_snapshot!(asked.map(|words| transcript(folder.path(), words)).join("\n"));
+    let queries = [&["query", "countre"][..], &["query", "copier", "long"], &["query", "counter", "count", "home"]];
+    insta::assert_snapshot!(queries.map(|args| transcript(folder.path(), args)).join("\n"));
 }

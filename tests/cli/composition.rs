@@ -1,12 +1,11 @@
-//! A manifest in several files, with environments and policies, through the binary.
+//! Tests manifests that span several files, with environments and policies.
 
 use std::fs;
-use std::path::Path;
-use std::process::Command;
 
 use serde_json::{Value, json};
 use topology_tests::{binary, project};
 
+use crate::folder::{commit_all, write};
 use crate::transcript;
 
 const ROOT: &str = r#"topology: shop
@@ -48,22 +47,6 @@ fn company() -> tempfile::TempDir {
     folder
 }
 
-fn write(root: &Path, path: &str, text: &str) {
-    let path = root.join(path);
-    fs::create_dir_all(path.parent().expect("it is in a directory")).expect("the directory is writable");
-    fs::write(path, text).expect("the directory is writable");
-}
-
-fn commit(root: &Path) {
-    for words in [
-        &["init", "-q"][..],
-        &["add", "."],
-        &["-c", "user.name=t", "-c", "user.email=t@example.com", "commit", "-qm", "t"],
-    ] {
-        assert!(Command::new("git").args(words).current_dir(root).status().expect("git runs").success());
-    }
-}
-
 #[test]
 fn resolved_values_name_their_origin_and_hide_secrets() {
     let folder = company();
@@ -71,7 +54,7 @@ fn resolved_values_name_their_origin_and_hide_secrets() {
     assert!(!yaml.contains("hunter2"));
     insta::assert_snapshot!(yaml);
     let local = binary::run(folder.path(), &["lint", "--emit", "resolved", "--format", "json"]).expect_code(0);
-    let local: Value = serde_json::from_str(&local.stdout).expect("it is JSON");
+    let local: Value = serde_json::from_str(&local.stdout).expect("valid JSON");
     let partitions = json!({ "key": "partitions", "value": 3, "layer": "defaults", "location": "topology.yaml:11" });
     assert_eq!(local["topics"][0]["values"][0], partitions);
 }
@@ -81,16 +64,16 @@ fn against_compares_across_files_and_environments() {
     let folder = company();
     let root = folder.path();
     write(root, "topology.yaml", &ROOT.replace("hunter2", "\"${TOKEN}\""));
-    commit(root);
+    commit_all(root);
     fs::rename(root.join("teams/sales"), root.join("teams/orders")).expect("the directory is writable");
     let against = || binary::run(root, &["lint", "--against", "HEAD"]);
     assert_eq!(against().expect_code(0).stderr.trim(), "no findings", "moving a file changes nothing");
 
     write(root, "teams/orders/order.avsc", &ORDER.replace("string", "long"));
     write(root, "teams/orders/team.yaml", &SALES.replace("48", "96"));
-    let found = against().expect_code(1).stderr.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(found.contains("HEAD:teams/sales/order.avsc"), "{found}");
-    assert!(found.contains("teams/orders/team.yaml:6") && found.contains("`prod`"), "{found}");
+    let output = against().expect_code(1).stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(output.contains("HEAD:teams/sales/order.avsc"), "{output}");
+    assert!(output.contains("teams/orders/team.yaml:6") && output.contains("`prod`"), "{output}");
 }
 
 #[test]
@@ -98,23 +81,23 @@ fn findings_name_files_from_the_working_directory() {
     let folder = company();
     write(folder.path(), "teams/risk/team.yaml", "topics: { orders: { value: string } }\n");
     std::os::unix::fs::symlink("..", folder.path().join("teams/loop")).expect("the directory is writable");
-    let words = ["lint", "--format", "github", "--manifest", "../topology.yaml"];
-    let found = binary::run(&folder.path().join("teams"), &words).expect_code(1).stdout;
-    assert!(found.contains("file=../teams/sales/team.yaml,line=3") && found.contains("declared twice"), "{found}");
+    let args = ["lint", "--format", "github", "--manifest", "../topology.yaml"];
+    let output = binary::run(&folder.path().join("teams"), &args).expect_code(1).stdout;
+    assert!(output.contains("file=../teams/sales/team.yaml,line=3") && output.contains("declared twice"), "{output}");
     write(folder.path(), "teams/sales/order.avsc", &ORDER.replace("string", "strnig"));
-    let found = binary::run(&folder.path().join("teams"), &words).expect_code(1).stdout;
-    assert!(found.contains("file=../teams/sales/order.avsc,line=1"), "{found}");
-    let found = binary::run_with(&folder.path().join("teams"), &words, &[("GITHUB_WORKSPACE", "..")]).stdout;
-    assert!(found.contains("file=teams/sales/order.avsc,line=1"), "{found}");
+    let output = binary::run(&folder.path().join("teams"), &args).expect_code(1).stdout;
+    assert!(output.contains("file=../teams/sales/order.avsc,line=1"), "{output}");
+    let output = binary::run_with(&folder.path().join("teams"), &args, &[("GITHUB_WORKSPACE", "..")]).stdout;
+    assert!(output.contains("file=teams/sales/order.avsc,line=1"), "{output}");
 }
 
 #[test]
 fn against_finds_a_changed_primitive_format() {
     let folder = project::manifest("topology: shop\nversion: 1\ntopics: { notes: { key: string, value: string } }\n");
-    commit(folder.path());
+    commit_all(folder.path());
     project::edit(&folder.path().join("topology.yaml"), "key: string, value: string", "key: long, value: bytes");
-    let found = binary::run(folder.path(), &["lint", "--against", "HEAD"]).expect_code(1).transcript();
-    assert!(found.contains("the key format of topic `notes`") && !found.contains("the value format"), "{found}");
+    let output = binary::run(folder.path(), &["lint", "--against", "HEAD"]).expect_code(1).transcript();
+    assert!(output.contains("the key format of topic `notes`") && !output.contains("the value format"), "{output}");
     project::edit(
         &folder.path().join("topology.yaml"),
         "bytes",
@@ -132,9 +115,9 @@ fn an_expired_exemption_stops_deployments_but_not_other_commands() {
     topics: { matching: orders, require: [owner] }
     exemptions: [{ topic: orders, reason: The team is being formed., until: 2020-01-01 }]\n";
     write(folder.path(), "teams/platform/team.yaml", policy);
-    for words in [&["lint"][..], &["plan"], &["apply", "--yes"], &["export", "kubernetes"]] {
-        let found = binary::run(folder.path(), words).expect_code(1).stderr;
-        assert!(found.contains("On-call needs a contact.") && found.contains("2020-01-01"), "{found}");
+    for args in [&["lint"][..], &["plan"], &["apply", "--yes"], &["export", "kubernetes"]] {
+        let output = binary::run(folder.path(), args).expect_code(1).stderr;
+        assert!(output.contains("On-call needs a contact.") && output.contains("2020-01-01"), "{output}");
     }
     binary::run(folder.path(), &["graph"]).expect_code(0);
 }
@@ -145,17 +128,17 @@ fn against_follows_links_submodules_and_a_renamed_environment() {
         let folder = company();
         let root = folder.path();
         if is_submodule {
-            commit(&root.join("teams/sales"));
+            commit_all(&root.join("teams/sales"));
         } else {
             fs::rename(root.join("teams/sales"), root.join("sales")).expect("the directory is writable");
             std::os::unix::fs::symlink("../sales", root.join("teams/sales")).expect("the directory is writable");
         }
-        commit(root);
+        commit_all(root);
         write(root, "topology.yaml", &ROOT.replace("prod:", "production:"));
         write(root, "teams/sales/team.yaml", &SALES.replace("prod:", "production:").replace("48", "96"));
         write(root, "teams/sales/order.avsc", &ORDER.replace("string", "long"));
-        let found = binary::run(root, &["lint", "--against", "HEAD"]).expect_code(1).stderr;
-        assert!(found.contains("HEAD:teams/sales/order.avsc") && found.contains("`production`"), "{found}");
+        let output = binary::run(root, &["lint", "--against", "HEAD"]).expect_code(1).stderr;
+        assert!(output.contains("HEAD:teams/sales/order.avsc") && output.contains("`production`"), "{output}");
     }
 }
 

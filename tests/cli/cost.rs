@@ -1,10 +1,10 @@
-//! What people see of `topology cost`. That its sums are right is a claim of the crate `topology`.
-
-use std::process::Command;
+//! Tests the output of `topology cost`. The unit tests of the crate `topology` check the calculations.
 
 use serde_json::{Value, json};
 use topology_tests::binary::{repository, run};
 use topology_tests::project::{edit, manifest};
+
+use crate::folder::commit_all;
 
 const MANIFEST: &str = "\
 topology: shop
@@ -24,23 +24,23 @@ fn the_shop_has_a_price_at_each_provider() {
 }
 
 #[test]
-fn what_cannot_be_estimated_is_told() {
+fn impossible_estimates_are_explained() {
     let (shop, bank) = (repository().join("examples/shop"), repository().join("examples/bank"));
-    let told = [
+    let outcomes = [
         run(&bank, &["cost"]),
         run(&shop, &["cost", "--provider", "aws"]),
         run(&shop, &["cost", "--region", "atlantis"]),
     ];
-    insta::assert_snapshot!("cost_refused", told.map(|outcome| outcome.transcript()).join("\n"));
+    insta::assert_snapshot!("cost_refused", outcomes.map(|outcome| outcome.transcript()).join("\n"));
 }
 
-fn document(folder: &std::path::Path, words: &[&str]) -> Value {
-    let outcome = run(folder, &[&["cost", "--provider", "aws-msk", "--format", "json"], words].concat()).expect_code(0);
-    serde_json::from_str(&outcome.stdout).expect("it is JSON")
+fn document(folder: &std::path::Path, args: &[&str]) -> Value {
+    let outcome = run(folder, &[&["cost", "--provider", "aws-msk", "--format", "json"], args].concat()).expect_code(0);
+    serde_json::from_str(&outcome.stdout).expect("valid JSON")
 }
 
 fn total(document: &Value) -> f64 {
-    document["estimates"][0]["total"]["least"].as_f64().expect("it has a total")
+    document["estimates"][0]["total"]["least"].as_f64().expect("the estimate has a total")
 }
 
 #[test]
@@ -54,11 +54,11 @@ fn the_document_has_assumptions_and_owners() {
 }
 
 #[test]
-fn prices_of_a_file_replace_the_published_ones() {
+fn a_price_file_overrides_the_published_prices() {
     let folder = manifest(MANIFEST);
     let file = folder.path().join("prices.yaml");
     let prices = "version: 1\nprices:\n  us-east-1:\n    aws.msk.m7g.large: { price: 0.1, date: 2026-12-01, source: our contract }\n";
-    std::fs::write(&file, prices).expect("the folder is writable");
+    std::fs::write(&file, prices).expect("the directory is writable");
     let own = document(folder.path(), &["--prices", "prices.yaml"]);
     assert_eq!(own["estimates"][0]["lines"][0]["price"]["source"], "our contract");
     assert!(total(&own) < total(&document(folder.path(), &[])));
@@ -68,12 +68,9 @@ fn prices_of_a_file_replace_the_published_ones() {
 }
 
 #[test]
-fn a_change_has_a_price_beside_a_revision() {
+fn diff_compares_the_cost_with_a_git_revision() {
     let folder = manifest(MANIFEST);
-    for words in ["init --quiet", "add .", "-c user.name=a -c user.email=a@example.com commit --quiet -m first"] {
-        let status = Command::new("git").args(words.split(' ')).current_dir(folder.path()).status();
-        assert!(status.expect("git is installed").success(), "{words}");
-    }
+    commit_all(folder.path());
     let before = total(&document(folder.path(), &[]));
     edit(&folder.path().join("topology.yaml"), "500/s", "5000/s");
     let after = document(folder.path(), &["--diff", "HEAD"]);
@@ -83,10 +80,10 @@ fn a_change_has_a_price_beside_a_revision() {
 }
 
 #[test]
-fn the_help_for_missing_traffic_names_an_own_topic_and_its_file() {
+fn the_help_for_missing_traffic_names_an_owned_topic_and_its_file() {
     let team = "topics:\n  contracts: { external: true, value: string }\n  readings: { value: string }\n";
     let manifest = "topology: costs\nversion: 1\ninclude: [team.yaml]\n";
     let project = crate::folder::folder(&[("topology.yaml", manifest), ("team.yaml", team)]);
-    let said = crate::transcript(project.path(), &["cost"]);
-    assert!(said.contains("`readings` on line 3 of team.yaml"), "{said}");
+    let output = crate::transcript(project.path(), &["cost"]);
+    assert!(output.contains("`readings` on line 3 of team.yaml"), "{output}");
 }

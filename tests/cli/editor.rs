@@ -1,4 +1,4 @@
-//! The language server in a real editor, and `lint --fix`.
+//! Tests the language server in a real editor, and `lint --fix`.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -14,13 +14,13 @@ const TEAM: &str = "consumers:\n  billing: { doc: é𝄞, topics: [orders], inst
 
 fn project(root: &str, team: &str) -> tempfile::TempDir {
     let folder = project::manifest(root);
-    fs::create_dir(folder.path().join("teams")).expect("the folder is writable");
-    fs::write(folder.path().join("teams/billing.yaml"), team).expect("the folder is writable");
+    fs::create_dir(folder.path().join("teams")).expect("the directory is writable");
+    fs::write(folder.path().join("teams/billing.yaml"), team).expect("the directory is writable");
     folder
 }
 
 #[test]
-fn the_configuration_of_the_manual_works_in_neovim() {
+fn the_documented_configuration_works_in_neovim() {
     let (folder, home) = (project(ROOT, TEAM), tempfile::tempdir().unwrap());
     let blocks = Page::read("docs/guides/editors.md").blocks;
     let configuration = &blocks.iter().find(|block| block.language == "lua").unwrap().text;
@@ -48,9 +48,9 @@ fn lint_fix_changes_only_the_mistakes_and_reports_the_rest() {
     let folder = project(&ROOT.replace("include", "inclde"), &team);
     let file = folder.path().join("teams/billing.yaml");
     fs::set_permissions(&file, Permissions::from_mode(0o640)).unwrap();
-    let said = binary::run(folder.path(), &["lint", "--fix"]).expect_code(1).stderr;
-    assert!(said.contains("teams/billing.yaml:2: replaced `instanses` with `instances`"), "{said}");
-    assert!(!said.contains("hunter2") && !said.contains("unknown-key"), "{said}");
+    let stderr = binary::run(folder.path(), &["lint", "--fix"]).expect_code(1).stderr;
+    assert!(stderr.contains("teams/billing.yaml:2: replaced `instanses` with `instances`"), "{stderr}");
+    assert!(!stderr.contains("hunter2") && !stderr.contains("unknown-key"), "{stderr}");
     assert_eq!(fs::read_to_string(folder.path().join("topology.yaml")).unwrap(), ROOT);
     assert_eq!(fs::read_to_string(&file).unwrap(), team.replace("instanses", "instances"));
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o640);

@@ -1,4 +1,4 @@
-//! What `topology export` writes for those who run a system elsewhere.
+//! Tests the deployment files that `topology export` writes.
 
 mod api_server;
 mod console;
@@ -19,9 +19,9 @@ use topology_tests::binary::{repository, run};
 use topology_tests::jars;
 use topology_tests::project::manifest;
 
-use super::stable;
+use super::normalized;
 
-/// A secured cluster of Strimzi's, names that Kubernetes does not take, secrets, and texts that could end one too early.
+/// A manifest with a secured Strimzi cluster, secrets, names that Kubernetes rejects, and strings that need escaping.
 const SECURED: &str = r#"
 topology: shop
 version: 1
@@ -64,20 +64,20 @@ const LOGINS: [&str; 5] = ["strimzi-tls", "strimzi-token", "oidc", "command", "m
 
 /// A project with ports, resources and every kind of login.
 fn fixture() -> PathBuf {
-    repository().join("tests/fixtures/exports").canonicalize().expect("the repository has it")
+    repository().join("tests/fixtures/exports").canonicalize().expect("the fixture exists")
 }
 
-fn kubernetes(folder: &Path, words: &[&str]) -> Vec<serde_json::Value> {
-    let all = exported(folder, &[&["kubernetes"], words].concat());
-    all.split("\n---\n").skip(1).map(|document| serde_yaml::from_str(document).expect("it is YAML")).collect()
+fn kubernetes(folder: &Path, args: &[&str]) -> Vec<serde_json::Value> {
+    let all = exported(folder, &[&["kubernetes"], args].concat());
+    all.split("\n---\n").skip(1).map(|document| serde_yaml::from_str(document).expect("valid YAML")).collect()
 }
 
-fn exported(folder: &Path, words: &[&str]) -> String {
-    run(folder, &[&["export"], words].concat()).expect_code(0).stdout
+fn exported(folder: &Path, args: &[&str]) -> String {
+    run(folder, &[&["export"], args].concat()).expect_code(0).stdout
 }
 
 #[test]
-fn a_system_is_written_for_each_place_that_it_can_run_in() {
+fn each_deployment_target_has_an_export() {
     let folder = manifest(SECURED);
     insta::assert_snapshot!("export_kubernetes", exported(folder.path(), &["kubernetes", "--namespace", "shop"]));
     insta::assert_snapshot!("export_systemd", exported(folder.path(), &["systemd"]));
@@ -87,7 +87,7 @@ fn a_system_is_written_for_each_place_that_it_can_run_in() {
 }
 
 #[test]
-fn no_secret_is_written() {
+fn exports_contain_no_secrets() {
     let folder = manifest(SECURED);
     for format in ["kubernetes", "compose", "systemd", "asyncapi", "dockerfile"] {
         let text = exported(folder.path(), &[format, "--env", "elsewhere"]);
@@ -96,19 +96,19 @@ fn no_secret_is_written() {
 }
 
 #[test]
-fn what_cannot_be_exported_is_told() {
+fn unsupported_exports_are_reported() {
     let strimzi = |old: &str, new: &str| {
         let folder = manifest(&SECURED.replace(old, new));
-        stable(folder.path(), &run(folder.path(), &["export", "kubernetes"]))
+        normalized(folder.path(), &run(folder.path(), &["export", "kubernetes"]))
     };
     let folder = manifest(SECURED);
-    let told = [
+    let reports = [
         strimzi("mechanism: scram-sha-512", "mechanism: plain"),
         strimzi("User:analytics", "User:Analytics_EU"),
-        stable(folder.path(), &run(folder.path(), &["export", "kubernetes", "--image", "shop:1"])),
-        stable(folder.path(), &run(folder.path(), &["export", "compose", "--env", "nowhere"])),
+        normalized(folder.path(), &run(folder.path(), &["export", "kubernetes", "--image", "shop:1"])),
+        normalized(folder.path(), &run(folder.path(), &["export", "compose", "--env", "nowhere"])),
     ];
-    insta::assert_snapshot!("export_refused", told.join("\n"));
+    insta::assert_snapshot!("export_refused", reports.join("\n"));
     let nothing = manifest("topology: empty\nversion: 1\n");
     for format in ["kubernetes", "compose", "systemd", "asyncapi", "dockerfile"] {
         run(nothing.path(), &["export", format]).expect_code(0);
@@ -116,14 +116,14 @@ fn what_cannot_be_exported_is_told() {
 }
 
 #[test]
-fn what_strimzi_cannot_say_of_access_is_told() {
-    let told = |text: &str| run(manifest(text).path(), &["export", "kubernetes"]).expect_code(0).stderr;
+fn access_rules_that_strimzi_cannot_express_are_reported() {
+    let stderr_of = |text: &str| run(manifest(text).path(), &["export", "kubernetes"]).expect_code(0).stderr;
     let login =
         r#"protocol: sasl_ssl, mechanism: scram-sha-512, username: "${KAFKA_USERNAME}", password: "${KAFKA_PASSWORD}""#;
-    let said = told(&SECURED.replace(login, "protocol: ssl"));
-    assert!(said.contains("skipped: all of `access`"), "{said}");
-    let said = told(&format!("{SECURED}{QUOTAS}"));
-    assert!(said.contains("skipped: the quota of client id batch") && !said.contains("user analytics"), "{said}");
+    let output = stderr_of(&SECURED.replace(login, "protocol: ssl"));
+    assert!(output.contains("skipped: all of `access`"), "{output}");
+    let output = stderr_of(&format!("{SECURED}{QUOTAS}"));
+    assert!(output.contains("skipped: the quota of client id batch") && !output.contains("user analytics"), "{output}");
 }
 
 const QUOTAS: &str = "  quotas:
@@ -131,9 +131,9 @@ const QUOTAS: &str = "  quotas:
     - { client_id: batch, producer_byte_rate: 1MiB }
 ";
 
-/// What a program that ends well has printed, and what it has complained about.
-fn printed(command: &mut Command) -> (String, String) {
-    let output = command.output().expect("the program is there");
+/// Runs a command, asserts that it succeeds, and returns its stdout and stderr.
+fn output_of(command: &mut Command) -> (String, String) {
+    let output = command.output().expect("the program starts");
     let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     assert!(output.status.success(), "{command:?}: {stdout}{stderr}");
     (stdout, stderr)
@@ -146,27 +146,28 @@ fn node_modules() -> PathBuf {
 
 /// `cargo xtask test interop` fetches the schemas of Kubernetes, Compose and KEDA.
 #[test]
-fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
+fn kubernetes_compose_keda_and_strimzi_schemas_accept_the_exports() {
     let python = std::env::var("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets TOPOLOGY_TEST_PYTHON");
-    let (secured, written) = (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("it can be made"));
+    let (secured, exports) =
+        (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("a temporary directory"));
     let [shop, bank] = ["examples/shop", "examples/bank"].map(|example| repository().join(example));
     let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka"), (&*bank, "local")];
     let logins = fixture();
     for (folder, environment) in systems.into_iter().chain([(&*logins, "strimzi-tls")]) {
-        let to = written.path().join(environment);
+        let to = exports.path().join(environment);
         for format in [&["kubernetes", "--namespace", "shop", "--allow-from", "monitoring"][..], &["compose"]] {
             exported(folder, &[format, &["--env", environment, "-o", &to.to_string_lossy()]].concat());
         }
     }
     let tests = repository().join("tests/peers");
-    let (others, checked) = printed(Command::new(python).arg(tests.join("python/exports.py")).arg(written.path()));
-    let list = written.path().join("others.json");
-    fs::write(&list, others).expect("a temporary folder is writable");
+    let (others, checked) = output_of(Command::new(python).arg(tests.join("python/exports.py")).arg(exports.path()));
+    let list = exports.path().join("others.json");
+    fs::write(&list, others).expect("the directory is writable");
     let (keda, _) =
-        printed(Command::new("node").arg(tests.join("node/keda.cjs")).arg(&list).env("NODE_PATH", node_modules()));
+        output_of(Command::new("node").arg(tests.join("node/keda.cjs")).arg(&list).env("NODE_PATH", node_modules()));
     let mut java = Command::new("java");
     java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::strimzi().join("*"));
-    let (strimzi, _) = printed(java.arg(tests.join("java/strimzi/Resources.java")).arg(&list));
+    let (strimzi, _) = output_of(java.arg(tests.join("java/strimzi/Resources.java")).arg(&list));
     let kinds = [
         (
             checked,
@@ -175,43 +176,44 @@ fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
         (keda, &["ScaledObject", "TriggerAuthentication"]),
         (strimzi, &["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser"]),
     ];
-    for (said, kinds) in kinds {
-        assert!(kinds.iter().all(|kind| said.split_whitespace().any(|word| word == *kind)), "{kinds:?}: {said}");
+    for (output, kinds) in kinds {
+        assert!(kinds.iter().all(|kind| output.split_whitespace().any(|word| word == *kind)), "{kinds:?}: {output}");
     }
 }
 
 #[test]
-fn systemd_finds_nothing_against_the_units() {
+fn systemd_finds_no_problem_in_the_units() {
     let with_outbox = SECURED.replace(
         "instances: 2",
         "instances: 2, outbox: sqlite, resources: { requests: &r { cpu: 1, memory: 1Gi }, limits: *r }",
     );
     let with_outbox = with_outbox.replace("sasl_ssl,", "sasl_ssl, cert_file: a.crt, key_file: a.key,");
-    let (folder, units) = (manifest(&with_outbox), tempfile::tempdir().expect("it can be made"));
+    let (folder, units) = (manifest(&with_outbox), tempfile::tempdir().expect("a temporary directory"));
     exported(folder.path(), &["systemd", "--console", "-o", &units.path().to_string_lossy()]);
-    let files: Vec<_> = fs::read_dir(units.path()).expect("it is there").flatten().map(|file| file.path()).collect();
+    let files: Vec<_> =
+        fs::read_dir(units.path()).expect("the export exists").flatten().map(|file| file.path()).collect();
     for file in &files {
-        // It looks whether the program is installed.
-        let text = fs::read_to_string(file).expect("it was written");
+        // `systemd-analyze` checks that the program is installed.
+        let text = fs::read_to_string(file).expect("the file was written");
         let line = |line: &str| {
             if line.starts_with("ExecStart=/") { "ExecStart=/bin/true\n".to_owned() } else { format!("{line}\n") }
         };
-        fs::write(file, text.lines().map(line).collect::<String>()).expect("a temporary folder is writable");
+        fs::write(file, text.lines().map(line).collect::<String>()).expect("the directory is writable");
     }
-    let (_, complaints) = printed(Command::new("systemd-analyze").args(["verify", "--man=no"]).args(&files));
-    assert!(files.len() == 6 && !complaints.contains("shop"), "{files:?}: {complaints}");
+    let (_, warnings) = output_of(Command::new("systemd-analyze").args(["verify", "--man=no"]).args(&files));
+    assert!(files.len() == 6 && !warnings.contains("shop"), "{files:?}: {warnings}");
 }
 
 /// The AsyncAPI documents of the examples, each with the name of its example.
 fn asyncapi_documents() -> [(&'static str, serde_json::Value); 5] {
     ["shop", "parcels", "warehouse", "bank", "../tests/fixtures/exports"].map(|example| {
         let text = exported(&repository().join("examples").join(example), &["asyncapi", "--format", "json"]);
-        (example, serde_json::from_str(&text).expect("it is JSON"))
+        (example, serde_json::from_str(&text).expect("valid JSON"))
     })
 }
 
 #[test]
-fn an_asyncapi_document_is_one() {
+fn asyncapi_exports_declare_their_version() {
     for (example, document) in asyncapi_documents() {
         assert!(document["asyncapi"].is_string(), "{example}: {document}");
     }
@@ -223,7 +225,7 @@ fn an_asyncapi_document_is_one() {
 fn asyncapi_documents_match_the_published_schema() {
     let text = fs::read(node_modules().join("@asyncapi/specs/schemas/3.0.0.json")).expect("the package is installed");
     let specification =
-        jsonschema::validator_for(&serde_json::from_slice(&text).expect("it is JSON")).expect("it is a schema");
+        jsonschema::validator_for(&serde_json::from_slice(&text).expect("valid JSON")).expect("a valid schema");
     for (example, document) in asyncapi_documents() {
         let errors = specification.iter_errors(&document);
         let errors: Vec<String> = errors.map(|error| format!("{}: {error}", error.instance_path())).collect();

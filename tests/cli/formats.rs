@@ -1,4 +1,4 @@
-//! `lint --format`: what programs read.
+//! Tests the machine-readable formats of `lint --format`.
 
 use std::fs;
 
@@ -9,11 +9,11 @@ use topology_tests::project;
 const MANIFEST: &str = "topology: shop\nversion: 1\ntopics:\n  orders: { value: ordr }\n";
 
 #[test]
-fn json_gives_places_in_lines_columns_and_bytes() {
+fn json_gives_locations_in_lines_columns_and_bytes() {
     let folder = project::manifest(MANIFEST);
     let outcome = binary::run(folder.path(), &["lint", "--format", "json"]).expect_code(1);
     insta::assert_snapshot!(outcome.stdout);
-    assert_eq!(outcome.stderr, "", "a machine-readable run says nothing else");
+    assert_eq!(outcome.stderr, "", "a machine-readable format prints nothing to stderr");
 }
 
 #[test]
@@ -29,16 +29,16 @@ fn sarif_names_the_rule_and_the_region() {
 }
 
 #[test]
-fn github_gives_one_annotation_a_finding() {
+fn github_gives_one_annotation_per_finding() {
     let folder = project::manifest(MANIFEST);
     let outcome = binary::run(folder.path(), &["lint", "--format", "github"]).expect_code(1);
     insta::assert_snapshot!(outcome.stdout);
 }
 
 #[test]
-fn warnings_alone_leave_the_exit_code_0() {
+fn warnings_alone_exit_with_0() {
     let folder = project::manifest("topology: shop\nversion: 1\ntopics:\n  orders: { value: string }\n");
-    fs::write(folder.path().join("unused"), "").expect("a temporary folder is writable");
+    fs::write(folder.path().join("unused"), "").expect("the directory is writable");
     let outcome = binary::run(folder.path(), &["lint", "--format", "json"]).expect_code(0);
     let report: Value = serde_json::from_str(&outcome.stdout).expect("the report is JSON");
     assert_eq!(report["summary"]["errors"], 0);

@@ -1,56 +1,53 @@
-//! `import --from`: what files of other tools become, and what is said of the rest.
+//! Tests `import --from`: the manifests that it creates from other tools' files, and its report of skipped resources.
 
 mod exact;
 mod terraform;
 
 use std::fs;
-use std::path::Path;
 
 use tempfile::TempDir;
 use topology_tests::binary;
 
+use crate::folder::write;
 use crate::transcript;
 
-/// A folder `shop` with input files of other tools.
+/// A directory `shop` with these files of `tests/fixtures/import`.
 fn folder(files: &[&str]) -> (TempDir, std::path::PathBuf) {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let shop = folder.path().join("shop");
-    fs::create_dir_all(shop.join("schemas")).expect("the folder is writable");
+    fs::create_dir_all(shop.join("schemas")).expect("the directory is writable");
     for file in files {
         let from = binary::repository().join("tests/fixtures/import").join(file);
-        fs::copy(from, shop.join(file)).expect("the folder is writable");
+        fs::copy(from, shop.join(file)).expect("the directory is writable");
     }
     (folder, shop)
 }
 
-/// What is said, and the manifest. Lint agrees with the import on whether it has errors.
+/// The output of an import and the manifest that it wrote. Asserts that `lint` agrees with the import on whether the
+/// manifest has errors.
 fn imported(tool: &str, files: &[&str]) -> String {
-    let (_kept, shop) = folder(files);
+    let (_guard, shop) = folder(files);
     let files = files.iter().filter(|file| !file.starts_with("schemas/"));
-    let words: Vec<&str> = ["import", "--from", tool].into_iter().chain(files.copied()).collect();
-    let told = transcript(&shop, &words);
-    binary::run(&shop, &["lint"]).expect_code(told.contains("fix the errors").into());
+    let args: Vec<&str> = ["import", "--from", tool].into_iter().chain(files.copied()).collect();
+    let output = transcript(&shop, &args);
+    binary::run(&shop, &["lint"]).expect_code(output.contains("fix the errors").into());
     let manifest = fs::read_to_string(shop.join("topology.yaml")).expect("a manifest was written");
-    format!("{told}\n=== topology.yaml\n{manifest}")
-}
-
-fn write(folder: &Path, name: &str, text: &str) {
-    fs::write(folder.join(name), text).expect("the folder is writable");
+    format!("{output}\n=== topology.yaml\n{manifest}")
 }
 
 #[test]
-fn resources_of_strimzi_become_a_manifest() {
+fn strimzi_resources_become_a_manifest() {
     insta::assert_snapshot!(imported("strimzi", &["strimzi.yaml"]));
 }
 
 #[test]
-fn descriptors_of_julie_become_a_manifest_with_their_plans_and_schemas() {
+fn julie_descriptors_become_a_manifest_with_their_plans_and_schemas() {
     insta::assert_snapshot!(imported("julie", &["julie.yaml", "julie-plans.yaml", "schemas/order.avsc"]));
 }
 
 #[test]
-fn topics_of_julie_are_named_as_its_properties_say() {
-    let (_kept, shop) = folder(&["julie.yaml", "julie-plans.yaml"]);
+fn julie_topic_names_follow_its_properties() {
+    let (_guard, shop) = folder(&["julie.yaml", "julie-plans.yaml"]);
     write(&shop, "julie.properties", "# ours\r\ntopology.topic.prefix.format={{ context }}-{{project}}-{{topic}}\r\n");
     binary::run(&shop, &["import", "--from", "julie", "julie.yaml", "julie.properties"]).expect_code(1);
     let manifest = fs::read_to_string(shop.join("topology.yaml")).expect("a manifest was written");
@@ -58,36 +55,36 @@ fn topics_of_julie_are_named_as_its_properties_say() {
 }
 
 #[test]
-fn a_configuration_of_terraform_becomes_a_manifest() {
+fn a_terraform_configuration_becomes_a_manifest() {
     insta::assert_snapshot!(imported("terraform", &["terraform.tf", "schemas/order.avsc"]));
 }
 
 #[test]
-fn a_state_of_kafka_gitops_becomes_a_manifest() {
+fn a_kafka_gitops_state_becomes_a_manifest() {
     insta::assert_snapshot!(imported("kafka-gitops", &["kafka-gitops.yaml"]));
 }
 
 #[test]
-fn resources_of_jikkou_become_a_manifest() {
+fn jikkou_resources_become_a_manifest() {
     insta::assert_snapshot!(imported("jikkou", &["jikkou.yaml"]));
 }
 
 #[test]
-fn documents_of_both_versions_of_asyncapi_become_manifests() {
+fn asyncapi_2_and_3_documents_become_manifests() {
     insta::assert_snapshot!("asyncapi_2", imported("asyncapi", &["asyncapi-2.yaml"]));
     insta::assert_snapshot!("asyncapi_3", imported("asyncapi", &["asyncapi-3.yaml"]));
 }
 
 #[test]
-fn what_is_left_out_is_one_document_for_programs() {
-    let (_kept, shop) = folder(&["strimzi.yaml"]);
-    let words = ["import", "--from", "strimzi", "strimzi.yaml", "--format", "json", "--quiet"];
-    insta::assert_snapshot!(transcript(&shop, &words));
+fn skipped_resources_are_reported_in_one_json_document() {
+    let (_guard, shop) = folder(&["strimzi.yaml"]);
+    let args = ["import", "--from", "strimzi", "strimzi.yaml", "--format", "json", "--quiet"];
+    insta::assert_snapshot!(transcript(&shop, &args));
 }
 
 #[test]
-fn files_that_cannot_be_read_are_refused_and_nothing_is_written() {
-    let (_kept, shop) = folder(&["kafka-gitops.yaml"]);
+fn unreadable_files_are_rejected_and_nothing_is_written() {
+    let (_guard, shop) = folder(&["kafka-gitops.yaml"]);
     write(&shop, "empty.yaml", "\u{feff}\r\n");
     write(&shop, "broken.yaml", "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nmetadata: { name: orders\n");
     write(&shop, "broken.tf", "resource \"kafka_topic\" \"orders\" {\n  name = \n}\n");
@@ -105,14 +102,14 @@ fn files_that_cannot_be_read_are_refused_and_nothing_is_written() {
         ("jikkou", "template.yaml"),
         ("chef", "broken.yaml"),
     ];
-    let told = runs.map(|(tool, file)| transcript(&shop, &["import", "--from", tool, file]));
-    insta::assert_snapshot!(told.join("\n"));
+    let output = runs.map(|(tool, file)| transcript(&shop, &["import", "--from", tool, file]));
+    insta::assert_snapshot!(output.join("\n"));
     assert!(!shop.join("topology.yaml").exists(), "nothing was written");
 }
 
 #[test]
-fn files_from_windows_are_read_and_a_manifest_is_never_written_over() {
-    let (_kept, shop) = folder(&[]);
+fn windows_files_are_read_and_a_manifest_is_never_overwritten() {
+    let (_guard, shop) = folder(&[]);
     let topic = "\u{feff}apiVersion: kafka.strimzi.io/v1\r\nkind: KafkaTopic\r\nmetadata:\r\n  name: orders\r\nspec:\r\n  partitions: 3\r\n  replicas: 3\r\n";
     write(&shop, "topic.yaml", topic);
     write(
@@ -125,5 +122,5 @@ fn files_from_windows_are_read_and_a_manifest_is_never_written_over() {
     binary::run(&shop, &["import", "--from", "terraform", "topic.tf", "--to", "other"]).expect_code(0);
     let [first, second] = ["topology.yaml", "other/topology.yaml"]
         .map(|path| fs::read_to_string(shop.join(path)).expect("a manifest was written"));
-    assert_eq!(first.replace("shop", "other"), second, "both tools say the same");
+    assert_eq!(first.replace("shop", "other"), second, "both imports give the same manifest");
 }

@@ -11,19 +11,19 @@ use topology_tests::{poll, project};
 
 const UP: [&str; 5] = ["up", "--detach", "--wait", "--timeout", "2m"];
 
-/// A project without cargo. Dropping it stops its environment.
+/// A project that needs no Cargo. Dropping it stops its environment.
 struct Detached(tempfile::TempDir);
 
 impl Detached {
     fn fraud() -> Self {
-        let folder = tempfile::tempdir().expect("a temporary directory can be created");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         project::copy(&binary::repository().join("examples/fraud"), folder.path());
         Self(folder)
     }
 
-    fn run(&self, words: &[&str]) -> Outcome {
+    fn run(&self, args: &[&str]) -> Outcome {
         let python = python();
-        let directory = Path::new(&python).parent().expect("it is a path").display();
+        let directory = Path::new(&python).parent().expect("a path").display();
         let path = format!("{directory}:{}", std::env::var("PATH").unwrap_or_default());
         let variables = [
             ("PATH", path.as_str()),
@@ -32,22 +32,22 @@ impl Detached {
             ("KAFKA_BROKERS", "127.0.0.1:1"),
             ("KAFKA_PASSWORD", "never-printed"),
         ];
-        binary::run_with(self.0.path(), words, &variables)
+        binary::run_with(self.0.path(), args, &variables)
     }
 
-    fn stdout(&self, words: &[&str]) -> String {
-        self.run(words).expect_code(0).stdout
+    fn stdout(&self, args: &[&str]) -> String {
+        self.run(args).expect_code(0).stdout
     }
 
-    fn json(&self, words: &[&str]) -> Value {
-        serde_json::from_str(&self.stdout(&[words, &["--format", "json"]].concat())).expect("it is JSON")
+    fn json(&self, args: &[&str]) -> Value {
+        serde_json::from_str(&self.stdout(&[args, &["--format", "json"]].concat())).expect("valid JSON")
     }
 
     fn records(&self, topic: &str, count: usize) -> Vec<Value> {
         poll::until("the records arrive", 60, || {
             let text = self.stdout(&["topic", "tail", topic, "--from", "earliest", "--until-end", "--format", "json"]);
             let records: Vec<Value> =
-                text.lines().map(|line| serde_json::from_str(line).expect("it is JSON")).collect();
+                text.lines().map(|line| serde_json::from_str(line).expect("valid JSON")).collect();
             if records.len() >= count { Ok(records) } else { Err(text) }
         })
     }
@@ -80,7 +80,7 @@ fn python_services_run_and_partition_keys_like_every_other_client() {
 
     fraud.records("verdicts", 20);
     let again = (1..=20).map(|card| format!("{{\"key\": \"card-{card}\", \"value\": \"1\"}}\n"));
-    fs::write(fraud.0.path().join("again.json"), again.collect::<Vec<_>>().concat()).expect("it is writable");
+    fs::write(fraud.0.path().join("again.json"), again.collect::<Vec<_>>().concat()).expect("the file is writable");
     fraud.stdout(&["topic", "produce", "payments", "--records", "--file", "again.json"]);
     let mut partitions = BTreeMap::new();
     for record in [fraud.records("payments", 40), fraud.records("verdicts", 40)].concat() {
@@ -89,7 +89,7 @@ fn python_services_run_and_partition_keys_like_every_other_client() {
     }
     assert_eq!(partitions.len(), 20);
 
-    poll::until("the lag shows", 30, || {
+    poll::until("`status` reports the lag", 30, || {
         let status = fraud.json(&["status"]);
         let groups = status["groups"].as_array().expect("the groups are known");
         let group = |name: &str| groups.iter().find(|group| group["group"] == name);
@@ -108,7 +108,7 @@ fn python_services_run_and_partition_keys_like_every_other_client() {
     assert_eq!(fraud.json(&["status"])["running"], false);
 }
 
-/// Creates a producer and a consumer from properties. librdkafka refuses unknown names and values.
+/// Creates a producer and a consumer from properties. librdkafka rejects unknown names and invalid values.
 fn assert_librdkafka_accepts(properties: &str) {
     let script = "import sys, confluent_kafka as kafka\n\
                   config = dict(line.split('=', 1) for line in sys.argv[1].splitlines() if line[0] != '#')\n\
@@ -120,7 +120,7 @@ fn assert_librdkafka_accepts(properties: &str) {
 }
 
 #[test]
-fn waiting_fails_with_the_reason() {
+fn up_wait_fails_with_the_cause() {
     let manifest = |consumer: &str| {
         Detached(project::manifest(&format!(
             "topology: desk\nversion: 1\n\

@@ -1,4 +1,5 @@
-//! The makefile that builds librdkafka for a profile and caches it, on a source tree of the same shape with one function.
+//! Tests the makefile that builds and caches librdkafka for a profile. A source tree with the same layout and a single
+//! function stands in for librdkafka.
 #![cfg(test)]
 
 use std::fs;
@@ -15,7 +16,7 @@ const SOURCE: &str = "#include \"rdkafka_int.h\"\n\
                       #ifdef __OPTIMIZE__\n#define LEVEL \"optimised\"\n#else\n#define LEVEL \"unoptimised\"\n#endif\n\
                       const char *version(void) { return \"<\" VERSION \" \" FEATURES \" \" LEVEL \">\"; }\n";
 
-/// What differs between builds.
+/// The parameters of a build.
 #[derive(Clone, Copy)]
 struct Build {
     package: &'static str,
@@ -28,7 +29,8 @@ struct Build {
 const PLAIN: Build = Build { package: "rdkafka-sys", version: "2.16", features: "plain", level: "0", compiler: "cc" };
 
 impl Build {
-    /// Runs `make` as the build script does, in a new directory. Returns what the library was built as, and whether it was compiled.
+    /// Runs `make` as the build script does, in a new directory. Returns the description that is compiled into the
+    /// library, and whether the library was compiled rather than cached.
     fn run(self, cache: &Path) -> (String, bool) {
         self.run_in(tempfile::tempdir().unwrap().path(), cache)
     }

@@ -1,4 +1,4 @@
-//! Findings as people see them, one snapshot for each kind of mistake.
+//! Snapshots the diagnostics that `lint` prints, with one snapshot for each kind of mistake.
 
 use std::fs;
 
@@ -15,10 +15,10 @@ const ORDER: &str = r#"{"type": "record", "name": "Order", "namespace": "shop", 
 ]}
 "#;
 
-/// The transcript of `lint` on a manifest below [`HEAD`], with the order schema beside it.
+/// The transcript of `lint` on [`HEAD`] followed by `rest`, in a project that has the order schema.
 fn lint(rest: &str) -> String {
     let folder = project::manifest(&format!("{HEAD}{rest}"));
-    fs::write(folder.path().join("order.avsc"), ORDER).expect("a temporary folder is writable");
+    fs::write(folder.path().join("order.avsc"), ORDER).expect("the directory is writable");
     transcript(folder.path(), &["lint"])
 }
 
@@ -30,7 +30,7 @@ fn the_example_has_no_findings() {
 }
 
 #[test]
-fn what_a_platform_cannot_do_is_found_where_it_is_asked_for() {
+fn unsupported_platform_features_are_reported_where_they_are_used() {
     insta::assert_snapshot!(lint(
         "environments:
   prod:
@@ -60,7 +60,7 @@ colour: red
 }
 
 #[test]
-fn an_aggregate_may_ask_for_the_snapshots_that_it_has_anyway() {
+fn a_redundant_snapshot_key_on_an_aggregate_is_reported_but_accepted() {
     let folder = project::manifest(
         "topology: bank
 version: 1
@@ -79,15 +79,15 @@ consumers: { audit: { topics: [events] } }
 ",
     );
     let rules = "impl crate::Aggregate for crate::Account {}";
-    fs::write(folder.path().join("account.rs"), rules).expect("a temporary folder is writable");
-    let told = binary::run(folder.path(), &["lint"]).expect_code(0).stderr;
+    fs::write(folder.path().join("account.rs"), rules).expect("the directory is writable");
+    let stderr = binary::run(folder.path(), &["lint"]).expect_code(0).stderr;
     for part in ["manifest::needless-key", "aggregate `account` does not need `snapshot`", "topology.yaml:12:5"] {
-        assert!(told.contains(part), "{told}");
+        assert!(stderr.contains(part), "{stderr}");
     }
 }
 
 #[test]
-fn a_misspelt_operation_of_a_stage_is_told_once() {
+fn a_misspelt_stage_operation_is_reported_once() {
     insta::assert_snapshot!(lint(
         "topics:
   orders: { key: string, value: order }
@@ -106,7 +106,7 @@ consumers:
 }
 
 #[test]
-fn replicas_that_no_topic_asks_for_are_told_once() {
+fn an_excessive_default_replication_factor_is_reported_once() {
     insta::assert_snapshot!(lint(
         "environments:
   local: { cluster: { provider: embedded, brokers: 1 } }
@@ -123,7 +123,7 @@ consumers:
 }
 
 #[test]
-fn settings_that_share_a_variable_are_found_at_their_line() {
+fn settings_that_share_a_variable_are_reported_at_their_line() {
     insta::assert_snapshot!(lint(
         "topics:
   orders: { key: string, value: order }
@@ -140,7 +140,7 @@ consumers:
 }
 
 #[test]
-fn a_consumer_of_an_undeclared_topic_is_told_the_nearest_name() {
+fn an_undeclared_topic_gets_a_suggestion() {
     insta::assert_snapshot!(lint(
         "topics:
   orders: { key: string, value: order }
@@ -153,19 +153,19 @@ consumers:
 }
 
 #[test]
-fn broken_yaml_is_shown_where_it_breaks() {
+fn a_yaml_syntax_error_is_reported_at_its_location() {
     insta::assert_snapshot!(lint(
         "topics:\n  orders: { key: string, value: order\nconsumers:\n  billing: { topics: [orders] }\n"
     ));
 }
 
 #[test]
-fn an_expression_that_does_not_parse_is_shown_at_its_bytes() {
+fn a_syntax_error_in_an_expression_is_reported_at_its_span() {
     insta::assert_snapshot!(lint(&processor("status == == Status::Paid")));
 }
 
 #[test]
-fn an_unknown_field_in_an_expression_is_told_the_nearest_one() {
+fn an_unknown_field_in_an_expression_gets_a_suggestion() {
     insta::assert_snapshot!(lint(&processor("amonut > 1.0")));
 }
 
@@ -175,7 +175,7 @@ fn a_filter_that_is_not_a_bool_is_found_before_rustc_runs() {
 }
 
 #[test]
-fn replication_that_the_cluster_cannot_hold_is_found() {
+fn replication_beyond_the_broker_count_is_reported() {
     insta::assert_snapshot!(lint(
         "environments:
   small: { cluster: { provider: kafka, version: \"4.3.1\", brokers: 1 } }
@@ -190,7 +190,7 @@ consumers:
 }
 
 #[test]
-fn processors_that_feed_each_other_in_a_circle_are_found() {
+fn a_cycle_of_processors_is_reported() {
     insta::assert_snapshot!(lint(
         "topics:
   a: { key: string, value: order }
@@ -222,7 +222,7 @@ processors:
 }
 
 #[test]
-fn values_of_tests_that_have_no_bytes_are_shown_at_their_places() {
+fn test_values_that_cannot_be_encoded_are_reported_at_their_locations() {
     insta::assert_snapshot!(lint(
         "topics:
   orders: { key: string, value: order }
@@ -248,7 +248,7 @@ consumers: { billing: { topics: [paid] } }
 }
 
 #[test]
-fn what_a_cogroup_cannot_put_together_is_named() {
+fn invalid_cogroups_are_reported() {
     insta::assert_snapshot!(lint(
         "topics:
   orders: { key: string, value: order }
@@ -277,7 +277,7 @@ processors:
 }
 
 #[test]
-fn sinks_that_write_where_nobody_looks_are_found() {
+fn invalid_sink_routing_is_reported() {
     insta::assert_snapshot!(lint(
         "topics:
   orders: { key: string, value: order }
@@ -299,7 +299,7 @@ consumers: { billing: { topics: [small, large, counts] } }
 }
 
 #[test]
-fn topics_that_forget_sooner_than_a_reader_is_back_are_found() {
+fn a_retention_shorter_than_the_downtime_of_a_consumer_is_reported() {
     insta::assert_snapshot!(lint(
         "topics:
   orders: { key: string, value: order, retention: 2d }

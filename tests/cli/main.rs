@@ -1,6 +1,6 @@
-//! The binary without services: what it finds, writes and refuses, and its cluster by itself.
+//! Tests the commands of the binary: their diagnostics, the files that they write, provisioning and the local cluster.
 //!
-//! Snapshots hold whole runs: exit code, stdout, stderr. Temporary paths are filtered.
+//! Snapshots record whole runs: exit code, stdout and stderr. Temporary paths are filtered out.
 
 mod abandoned_offsets;
 mod checkouts;
@@ -39,14 +39,14 @@ use std::path::Path;
 
 use topology_tests::binary::{self, Outcome};
 
-/// Runs `topology WORDS` in `folder` and gives the transcript with the folder's path taken out.
-fn transcript(folder: &Path, words: &[&str]) -> String {
-    stable(folder, &binary::run(folder, words))
+/// Runs `topology ARGS` in `folder`, and returns the normalized transcript.
+fn transcript(folder: &Path, args: &[&str]) -> String {
+    normalized(folder, &binary::run(folder, args))
 }
 
-/// An outcome's transcript without what differs between machines.
-fn stable(folder: &Path, outcome: &Outcome) -> String {
-    let canonical = folder.canonicalize().expect("the folder exists");
+/// The transcript of an outcome, with `[PROJECT]` in place of the path of `folder`, which differs between runs.
+fn normalized(folder: &Path, outcome: &Outcome) -> String {
+    let canonical = folder.canonicalize().expect("the directory exists");
     let text = outcome.transcript().replace(&*canonical.to_string_lossy(), "[PROJECT]");
     text.replace(&*folder.to_string_lossy(), "[PROJECT]")
 }

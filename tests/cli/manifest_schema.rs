@@ -1,4 +1,4 @@
-//! Checks that the JSON Schema of the manifest agrees with the resolver, and that projects have the current one.
+//! Checks that the JSON Schema of the manifest agrees with the resolver, and that projects get the current schema.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,12 +9,12 @@ use topology_tests::binary;
 
 use crate::docs::manual;
 
-fn printed() -> String {
+fn schema_text() -> String {
     binary::run(&binary::repository(), &["manifest-schema"]).expect_code(0).stdout
 }
 
 fn validator() -> jsonschema::Validator {
-    jsonschema::draft7::new(&serde_json::from_str(&printed()).expect("it is JSON")).expect("it is a schema")
+    jsonschema::draft7::new(&serde_json::from_str(&schema_text()).expect("valid JSON")).expect("a valid schema")
 }
 
 fn parsed(text: &str) -> Value {
@@ -78,7 +78,7 @@ fn the_schema_accepts_every_manifest_and_rejects_the_keys_that_the_resolver_reje
 }
 
 #[test]
-fn the_schema_accepts_included_files_and_what_the_resolver_tolerates() {
+fn the_schema_accepts_included_files_and_forms_that_the_resolver_tolerates() {
     let validator = validator();
     for (text, is_valid) in [
         ("topics:\nproducers: { p: }", true),
@@ -102,7 +102,7 @@ fn new_writes_the_schema_and_generate_updates_it() {
     assert!(validator().is_valid(&parsed(&manifest)));
     fs::write(&schema, fs::read_to_string(&schema).unwrap().replace("partitions", "outdated")).unwrap();
     binary::run(&shop, &["generate"]).expect_code(0);
-    assert_eq!(fs::read_to_string(&schema).unwrap(), printed());
+    assert_eq!(fs::read_to_string(&schema).unwrap(), schema_text());
     fs::write(&schema, "{}").unwrap();
     binary::run(&shop, &["generate", "--check"]).expect_code(0);
 }

@@ -1,12 +1,13 @@
-//! Mermaid itself draws what `topology graph` writes, with every text as it was meant.
+//! Checks that Mermaid renders the output of `topology graph`, with every label intact.
 
 use serde_json::{Value, json};
 use topology_tests::binary::{repository, run};
 use topology_tests::browser::{Browser, package};
 use topology_tests::project::manifest;
 
-/// Names that are words of Mermaid, or that it would read as arrows, shapes and emphasis. `graph` asks no cluster.
-const ODD: &str = r#"
+/// A manifest with names that are Mermaid keywords, or that Mermaid would read as arrows, shapes and emphasis. `graph`
+/// does not connect to the cluster.
+const SPECIAL_NAMES: &str = r#"
 topology: end
 version: 1
 environments: { graph: { cluster: { provider: external, bootstrap_servers: "[::1]:1" } } }
@@ -21,10 +22,10 @@ consumers: { call: { topics: [a--b.o_x, __a__, class] } }
 "#;
 
 #[test]
-fn mermaid_draws_every_view_in_a_browser() {
+fn mermaid_renders_every_view_in_a_browser() {
     let mut browser = Browser::start();
     browser.evaluate(&package("mermaid/dist/mermaid.min.js"));
-    let (shop, odd) = (repository().join("examples/shop"), manifest(ODD));
+    let (shop, special) = (repository().join("examples/shop"), manifest(SPECIAL_NAMES));
     let views: [&[&str]; 5] = [
         &[],
         &["--view", "system"],
@@ -32,20 +33,20 @@ fn mermaid_draws_every_view_in_a_browser() {
         &["--view", "lineage", "orders"],
         &["--view", "impact", "orders"],
     ];
-    for (folder, view) in views.map(|view| (shop.as_path(), view)).into_iter().chain([(odd.path(), views[0])]) {
+    for (folder, view) in views.map(|view| (shop.as_path(), view)).into_iter().chain([(special.path(), views[0])]) {
         let graph = |format| run(folder, &[&["graph", "--format", format], view].concat()).expect_code(0).stdout;
-        let drawn = texts(&mut browser, &graph("mermaid"));
-        let meant: Value = serde_json::from_str(&graph("json")).expect("it is JSON");
-        let nodes = meant["nodes"].as_array().expect("it has nodes");
+        let rendered = rendered_text(&mut browser, &graph("mermaid"));
+        let expected: Value = serde_json::from_str(&graph("json")).expect("valid JSON");
+        let nodes = expected["nodes"].as_array().expect("the graph has nodes");
         for text in nodes.iter().flat_map(|node| [&node["name"], &node["about"]]) {
-            assert!(drawn.contains(text.as_str().expect("it is a text")), "{view:?}: {text} is not in: {drawn}");
+            assert!(rendered.contains(text.as_str().expect("a string")), "{view:?}: {text} is not in: {rendered}");
         }
     }
 }
 
-/// All that can be read in the picture that Mermaid makes of a text.
-fn texts(browser: &mut Browser, mermaid: &str) -> String {
+/// Renders a Mermaid diagram, and returns the text of its nodes.
+fn rendered_text(browser: &mut Browser, mermaid: &str) -> String {
     let read = "({ svg }) => new DOMParser().parseFromString(svg, 'text/html').querySelector('.nodes').textContent";
-    let drawn = browser.evaluate(&format!("mermaid.render('picture', {}).then({read})", json!(mermaid)));
-    drawn.as_str().expect("it is a text").to_owned()
+    let rendered = browser.evaluate(&format!("mermaid.render('picture', {}).then({read})", json!(mermaid)));
+    rendered.as_str().expect("a string").to_owned()
 }

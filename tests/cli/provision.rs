@@ -13,3 +13,35 @@ mod sequences;
 mod target;
 mod throttles;
 mod users;
+
+use broker::Cluster;
+use provision::{Connection, Parallelism, Plan, Report};
+use topology_tests::binary;
+use topology_tests::team::Team;
+
+/// Starts a cluster of one broker with an authorizer. Clients without a login are super users.
+pub(crate) fn cluster_with_authorizer() -> Cluster {
+    let builder = Cluster::builder().brokers(1).config("super.users", "User:ANONYMOUS");
+    let builder = builder.config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    builder.start().expect("a cluster starts")
+}
+
+/// Applies a plan without planning again, as `apply` does after its confirmation prompt.
+fn apply_unchanged(plan: &Plan, servers: &str) -> Report {
+    let connection = Connection::local(vec![servers.to_owned()], None);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
+    runtime.block_on(provision::apply(&connection, plan, Parallelism::default(), |_| {})).expect("the cluster responds")
+}
+
+/// Like [`apply_unchanged`] for a plan that a team has saved. Returns the report as text.
+fn apply_saved(team: &Team<'_>, servers: &str, file: &str) -> String {
+    let plan = std::fs::read_to_string(team.folder().join(file)).expect("the plan was saved");
+    apply_unchanged(&Plan::from_json(&plan).expect("a valid plan"), servers).to_text(false)
+}
+
+/// The id of the newest run.
+fn last_run(team: &Team<'_>) -> String {
+    let runs = binary::run(team.folder(), &["runs", "--format", "json"]).expect_code(0).stdout;
+    let runs: serde_json::Value = serde_json::from_str(&runs).expect("valid JSON");
+    runs["runs"][0]["id"].as_str().expect("runs have ids").to_owned()
+}

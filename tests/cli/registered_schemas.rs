@@ -1,12 +1,12 @@
-//! Schemas against what a registry has, where the registry answers from a script.
+//! Tests `schema check --against registry` with a mock registry.
 
 use std::collections::BTreeMap;
-use std::fs;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use topology_tests::mock_server::{MockServer, Response};
 
+use crate::folder::folder;
 use crate::transcript;
 
 const ORDER: &str = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}"#;
@@ -20,7 +20,7 @@ consumers: { billing: { topics: [orders] } }
 
 /// Starts a mock registry that has these versions of `orders-value`, and returns its URL.
 fn registry(versions: &[Value]) -> String {
-    let mut answers = BTreeMap::from([
+    let mut responses = BTreeMap::from([
         ("GET /subjects".to_owned(), json!(["orders-value"])),
         ("GET /config".to_owned(), json!({"compatibilityLevel": "BACKWARD"})),
         ("GET /config/orders-value".to_owned(), json!({"compatibilityLevel": "BACKWARD"})),
@@ -32,12 +32,12 @@ fn registry(versions: &[Value]) -> String {
         for (key, value) in [("subject", json!("orders-value")), ("version", json!(number)), ("id", json!(number))] {
             version[key] = value;
         }
-        answers.insert("GET /subjects/orders-value/versions/latest".to_owned(), version.clone());
-        answers.insert(format!("GET /subjects/orders-value/versions/{number}"), version);
+        responses.insert("GET /subjects/orders-value/versions/latest".to_owned(), version.clone());
+        responses.insert(format!("GET /subjects/orders-value/versions/{number}"), version);
     }
     let server = MockServer::start(move |request| {
-        Some(match answers.get(&request.route()) {
-            Some(answer) => Response::new(200, answer.to_string()),
+        Some(match responses.get(&request.route()) {
+            Some(response) => Response::new(200, response.to_string()),
             None => Response::new(404, json!({"error_code": 40403, "message": "not found"}).to_string()),
         })
     });
@@ -45,40 +45,37 @@ fn registry(versions: &[Value]) -> String {
 }
 
 fn project() -> TempDir {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    fs::write(folder.path().join("topology.yaml"), MANIFEST).expect("the folder is writable");
     let order = ORDER.replace("]}", r#",{"name":"total","type":"int"}]}"#);
-    fs::write(folder.path().join("order.avsc"), order).expect("the folder is writable");
-    folder
+    folder(&[("topology.yaml", MANIFEST), ("order.avsc", &order)])
 }
 
-fn check(versions: &[Value], words: &[&str]) -> String {
+fn check(versions: &[Value], args: &[&str]) -> String {
     let url = registry(versions);
     let fixed = ["schema", "check", "--against", "registry", "--registry-url", &url];
-    transcript(project().path(), &[&fixed, words].concat())
+    transcript(project().path(), &[&fixed, args].concat())
 }
 
-const OF_FILE: [&str; 3] = ["--subject", "orders-value", "order.avsc"];
+const FILE_ARGS: [&str; 3] = ["--subject", "orders-value", "order.avsc"];
 
-/// Version 1 would break, and is not the latest: nothing takes the place of a version that cannot be read.
+/// Version 1 is incompatible but is not the latest, so it must not be compared in place of the unreadable version 2.
 #[test]
-fn a_version_that_cannot_be_read_is_said_not_to_be_compared() {
+fn an_unreadable_version_is_reported_as_not_compared() {
     let versions = [json!({"schema": ORDER}), json!({"schema": "\"NoSuchType\""})];
-    insta::assert_snapshot!("unreadable_file", check(&versions, &OF_FILE));
+    insta::assert_snapshot!("unreadable_file", check(&versions, &FILE_ARGS));
     insta::assert_snapshot!("unreadable_project", check(&versions, &[]));
 }
 
 #[test]
-fn the_others_are_compared_all_the_same() {
+fn a_transitive_check_still_compares_the_readable_versions() {
     let versions = [json!({"schema": ORDER}), json!({"schema": "\"NoSuchType\""})];
     let transitive = ["--level", "BACKWARD_TRANSITIVE"];
-    insta::assert_snapshot!("transitive_file", check(&versions, &[&OF_FILE[..], &transitive].concat()));
+    insta::assert_snapshot!("transitive_file", check(&versions, &[&FILE_ARGS[..], &transitive].concat()));
     insta::assert_snapshot!("transitive_project", check(&versions, &transitive));
 }
 
 #[test]
-fn a_subject_of_another_format_is_no_clean_bill() {
+fn a_subject_of_another_format_is_not_reported_as_compatible() {
     let versions = [json!({"schema": "{}", "schemaType": "JSON"})];
-    insta::assert_snapshot!("other_format_file", check(&versions, &OF_FILE));
+    insta::assert_snapshot!("other_format_file", check(&versions, &FILE_ARGS));
     insta::assert_snapshot!("other_format_project", check(&versions, &[]));
 }

@@ -1,4 +1,4 @@
-//! Services with another name in the manifest, and the code that a person wrote for them.
+//! Tests what happens to the hand-written code of a service when the manifest renames the service.
 
 use std::fs;
 use std::path::Path;
@@ -21,7 +21,7 @@ fn read(folder: &Path, path: &str) -> String {
 }
 
 #[test]
-fn code_without_a_service_is_asked_about_before_anything_is_written() {
+fn code_without_a_service_is_reported_before_anything_is_written() {
     let shop = renamed("it-rename-asks", "");
     let before = read(&shop, "generated/topology.lock");
     for command in ["generate", "build", "up"] {
@@ -33,23 +33,23 @@ fn code_without_a_service_is_asked_about_before_anything_is_written() {
     assert_eq!(read(&shop, "generated/topology.lock"), before);
     assert!(!shop.join("services/invoicing").exists() && shop.join(HANDLER).exists());
 
-    fs::rename(shop.join("services/billing"), shop.join("services/invoicing")).expect("the folder can be moved");
+    fs::rename(shop.join("services/billing"), shop.join("services/invoicing")).expect("the directory can be moved");
     let outcome = binary::run(&shop, &["generate"]).expect_code(1);
     assert!(
         outcome.stderr.contains("has the code of `billing`"),
-        "its progress is asked about: {}",
+        "a moved directory still needs `was`: {}",
         outcome.transcript()
     );
     edit(&shop.join("topology.yaml"), "  invoicing: { ", "  invoicing: { was: billing, ");
     binary::run(&shop, &["generate"]).expect_code(0);
     let code = read(&shop, "services/invoicing/src/main.rs");
-    assert!(code.contains("use shop_invoicing::{Invoicing as Billing, "), "moved by hand is moved:\n{code}");
+    assert!(code.contains("use shop_invoicing::{Invoicing as Billing, "), "moved code is updated:\n{code}");
 }
 
 #[test]
-fn a_service_that_was_another_takes_its_code_along() {
+fn a_service_renamed_with_was_keeps_its_code() {
     let shop = renamed("it-rename-was", "was: billing, ");
-    fs::write(shop.join("services/billing/notes.txt"), "not committed").expect("the folder is writable");
+    fs::write(shop.join("services/billing/notes.txt"), "not committed").expect("the directory is writable");
     let before = read(&shop, HANDLER);
     let outcome = binary::run(&shop, &["generate"]).expect_code(0);
     assert!(outcome.stderr.contains("services/billing to services/invoicing"), "{}", outcome.transcript());
@@ -66,8 +66,8 @@ fn a_service_that_was_another_takes_its_code_along() {
 }
 
 #[test]
-fn a_stub_that_nobody_has_touched_goes_with_its_service() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+fn an_unmodified_stub_is_deleted_with_its_service() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     binary::run(folder.path(), &["new", "shop2"]).expect_code(0);
     let shop = folder.path().join("shop2");
     binary::run(&shop, &["generate"]).expect_code(0);
@@ -77,9 +77,9 @@ fn a_stub_that_nobody_has_touched_goes_with_its_service() {
 }
 
 #[test]
-fn no_stub_comes_to_code_that_is_arranged_in_another_way() {
+fn no_stub_is_added_to_a_service_with_another_layout() {
     let shop = project::shop("it-rename-arranged");
-    fs::create_dir(shop.join("services/billing/src/bin")).expect("the folder is writable");
+    fs::create_dir(shop.join("services/billing/src/bin")).expect("the directory is writable");
     fs::rename(shop.join(HANDLER), shop.join("services/billing/src/bin/billing.rs")).expect("the file can be moved");
     binary::run(&shop, &["generate"]).expect_code(0);
     assert!(!shop.join(HANDLER).exists());

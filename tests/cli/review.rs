@@ -1,4 +1,5 @@
-//! What a review sees: `lint --against` in hooks and after moves, SARIF, and the findings in the Markdown plan.
+//! Tests the output for code reviews: `lint --against` in Git hooks and after moves, SARIF, and the findings in the
+//! Markdown plan.
 
 use std::fs;
 use std::path::Path;
@@ -9,7 +10,8 @@ use tempfile::TempDir;
 use topology_tests::team::Team;
 use topology_tests::{binary, project};
 
-use crate::folder::{committed, folder, git, write};
+use crate::folder::{commit_all, folder, git, write};
+use crate::provision::cluster_with_authorizer;
 
 const MANIFEST: &str = "\
 topology: meters
@@ -31,7 +33,7 @@ const NONE: [&str; 0] = [];
 /// A repository whose project is in the directory `kafka`.
 fn repository() -> TempDir {
     let repository = folder(&[("kafka/topology.yaml", MANIFEST), ("kafka/reading.avsc", READING)]);
-    committed(repository.path());
+    commit_all(repository.path());
     repository
 }
 
@@ -39,7 +41,7 @@ fn repository() -> TempDir {
 fn findings(project: &Path, field: &str, variables: &[(&str, &str)]) -> Vec<String> {
     let outcome = binary::run_with(project, &AGAINST, variables);
     let report: Value = serde_json::from_str(&outcome.stdout).unwrap_or_else(|_| panic!("{}", outcome.transcript()));
-    let findings = report["diagnostics"].as_array().expect("it lists findings").iter();
+    let findings = report["diagnostics"].as_array().expect("an array of findings").iter();
     let mut texts: Vec<String> = findings.map(|finding| finding[field].as_str().unwrap_or_default().into()).collect();
     texts.sort();
     texts
@@ -59,7 +61,7 @@ fn against_works_with_the_variables_of_a_git_hook() {
     git(repository.path(), &["worktree", "add", "--quiet", "linked"]);
     let linked = repository.path().join(".git/worktrees/linked");
     let hooks = [
-        ("linked/kafka", vec![("GIT_DIR", linked.to_str().expect("it is UTF-8"))]),
+        ("linked/kafka", vec![("GIT_DIR", linked.to_str().expect("valid UTF-8"))]),
         ("kafka", vec![("GIT_DIR", ".git"), ("GIT_WORK_TREE", "."), ("GIT_INDEX_FILE", ".git/index")]),
     ];
     for (directory, variables) in hooks {
@@ -77,9 +79,9 @@ fn against_follows_a_project_that_has_moved() {
     fs::rename(repository.path().join("kafka"), &project).expect("the directory is writable");
     assert_eq!(codes(&project), NONE);
     write(&project, "topology.yaml", &format!("{}{PREFIXED}", MANIFEST.replace("meters", "grid")));
-    assert!(codes(&project).contains(&"environment::prefix-changed".to_owned()), "topics count without their prefix");
+    assert!(codes(&project).contains(&"environment::prefix-changed".to_owned()), "topics match without a prefix");
     write(&project, "topology.yaml", &MANIFEST.replace("meters", "grid").replace("partitions: 4", "partitions: 2"));
-    assert!(codes(&project).contains(&"topic::fewer-partitions".to_owned()), "it is found by its topics");
+    assert!(codes(&project).contains(&"topic::fewer-partitions".to_owned()), "the project is identified by its topics");
     fs::rename(project.join("topology.yaml"), project.join("grid.yml")).expect("the directory is writable");
     break_schema(&project);
     let found = binary::run(&project, &["lint", "--manifest", "grid.yml", "--against", "HEAD"]).expect_code(1).stderr;
@@ -93,13 +95,13 @@ fn against_accepts_a_new_project_and_a_first_commit() {
     for project in [repository.path().join("copy"), empty.path().to_owned()] {
         write(&project, "topology.yaml", MANIFEST);
         break_schema(&project);
-        let said = binary::run(&project, &["lint", "--against", "HEAD"]).expect_code(0).stderr;
-        assert!(said.contains("the project is new since revision `HEAD`"), "{said}");
+        let output = binary::run(&project, &["lint", "--against", "HEAD"]).expect_code(0).stderr;
+        assert!(output.contains("the project is new since revision `HEAD`"), "{output}");
     }
 }
 
 #[test]
-fn an_error_hides_no_finding_of_the_comparison() {
+fn an_error_does_not_hide_the_findings_of_the_comparison() {
     let repository = repository();
     let project = repository.path().join("kafka");
     break_schema(&project);
@@ -115,8 +117,8 @@ fn many_warnings_do_not_displace_an_error() {
     let topics: Vec<String> = (0..120).map(|number| format!("unused-{number}: {{ value: string }}")).collect();
     let folder =
         project::manifest(&format!("topology: shop\nversion: 1\ntopics: {{ {} }}\ncolour: blue\n", topics.join(", ")));
-    let said = binary::run(folder.path(), &["lint"]).expect_code(1).stderr;
-    assert!(said.contains("manifest::unknown-key") && said.contains("21 more"), "{said}");
+    let output = binary::run(folder.path(), &["lint"]).expect_code(1).stderr;
+    assert!(output.contains("manifest::unknown-key") && output.contains("21 more"), "{output}");
 }
 
 #[test]
@@ -124,13 +126,13 @@ fn a_syntax_error_is_not_reported_as_a_missing_environment() {
     let folder =
         project::manifest("topology: shop\nversion: 1\nenvironments:\n  prod:\n\tcluster: { provider: embedded }\n");
     for command in [&["lint"][..], &["plan"], &["topic", "tail", "orders"]] {
-        let said = binary::run(folder.path(), &[command, &["--env", "prod"]].concat()).expect_code(1).stderr;
-        assert!(said.contains("yaml::syntax") && !said.contains("no environment"), "{said}");
+        let output = binary::run(folder.path(), &[command, &["--env", "prod"]].concat()).expect_code(1).stderr;
+        assert!(output.contains("yaml::syntax") && !output.contains("no environment"), "{output}");
     }
 }
 
 #[test]
-fn a_renamed_field_gets_one_piece_of_advice_and_an_order() {
+fn a_renamed_field_gets_one_finding_and_a_deployment_order() {
     let repository = repository();
     let project = repository.path().join("kafka");
     let moved = r#"{"type": "record", "name": "Reading", "fields": [{"name": "voltages", "type": "double", "default": 230.0},
@@ -151,16 +153,16 @@ fn a_renamed_field_gets_one_piece_of_advice_and_an_order() {
 fn every_sarif_result_is_in_a_file_of_the_checkout() {
     let repository =
         folder(&[("kafka/topology.yaml", &format!("{MANIFEST}typo: 1\n")), ("kafka/reading.avsc", READING)]);
-    committed(repository.path());
+    commit_all(repository.path());
     let project = repository.path().join("kafka");
     write(&project, "topology.yaml", MANIFEST);
     break_schema(&project);
     for (command, workspace) in [("lint --against HEAD", ".."), ("schema check --against git:HEAD", "missing")] {
-        let words: Vec<&str> = command.split(' ').chain(["--format", "sarif"]).collect();
-        let sarif = binary::run_with(&project, &words, &[("GITHUB_WORKSPACE", workspace)]).expect_code(1).stdout;
+        let args: Vec<&str> = command.split(' ').chain(["--format", "sarif"]).collect();
+        let sarif = binary::run_with(&project, &args, &[("GITHUB_WORKSPACE", workspace)]).expect_code(1).stdout;
         assert!(!sarif.contains("HEAD%3A"), "{sarif}");
         let sarif: Value = serde_json::from_str(&sarif).expect("SARIF is JSON");
-        let results = sarif["runs"][0]["results"].as_array().expect("it lists results").iter();
+        let results = sarif["runs"][0]["results"].as_array().expect("an array of results").iter();
         let mut files: Vec<_> =
             results.map(|result| &result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]).collect();
         files.dedup();
@@ -180,7 +182,7 @@ fn the_markdown_plan_of_an_environment_with_a_prefix_has_each_finding_once() {
 
 fn assert_markdown_plan(manifest: &str) {
     let repository = folder(&[("kafka/topology.yaml", manifest), ("kafka/reading.avsc", READING)]);
-    committed(repository.path());
+    commit_all(repository.path());
     let project = repository.path().join("kafka");
     let up = binary::run(&project, &["up", "--detach", "--wait", "--any-port", "--no-console"]);
     write(&project, "reading.avsc", &READING.replace("\"voltage\"", ALIASED));
@@ -227,19 +229,19 @@ fn the_markdown_plan_shows_an_allowed_change_with_its_reason() {
     let declared = "topics: { notes: { value: string, retention: 9d } }\n";
     let servers = cluster.bootstrap_servers();
     let team = Team::new("desk", &servers, declared);
-    committed(team.folder());
+    commit_all(team.folder());
     team.declare(&declared.replace("9d", "1h, allow: { topic::shorter-retention: it is unused }"));
     team.expect(&["plan", "--format", "markdown", "--against", "HEAD"], 0, &["from 9d to 1h; allowed: it is unused"]);
 }
 
 #[test]
-fn plan_against_fails_like_lint_and_counts_services_and_principals_apart() {
+fn plan_against_fails_like_lint_and_counts_services_and_principals_separately() {
     let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
     let servers = cluster.bootstrap_servers();
     let declared = "topics: { notes: { value: string } }\nproducers: { web: { topics: [notes] } }\n\
                     access: { grants: [{ principal: \"User:audit\", read: [notes] }] }\n";
     let team = Team::new("desk", &servers, declared);
-    committed(team.folder());
+    commit_all(team.folder());
     team.declare(&declared.replace("string", "long"));
     let parts = ["topic::format-changed", "Affected services (1)", "Affected principals ("];
     team.expect(&["plan", "--format", "markdown", "--against", "HEAD"], 1, &parts);
@@ -251,18 +253,18 @@ fn the_workflow_of_a_new_project_runs_the_tests_of_the_manifest() {
     binary::run(directory.path(), &["new", "shop"]).expect_code(0);
     let project = directory.path().join("shop");
     let workflow = fs::read_to_string(project.join(".github/workflows/ci.yml")).expect("the workflow exists");
-    let step =
-        workflow.lines().find_map(|line| line.trim().strip_prefix("run: topology test")).expect("it has the step");
+    let step = workflow
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("run: topology test"))
+        .expect("the workflow has the step");
     // The new project has no tests yet, and its workflow must pass.
     binary::run(&project, &["test"].into_iter().chain(step.split_whitespace()).collect::<Vec<_>>()).expect_code(0);
     binary::run(&project, &["test"]).expect_code(2);
 }
 
 #[test]
-fn a_plan_that_creates_acls_on_strimzi_says_that_they_do_not_last() {
-    let builder = Cluster::builder().brokers(1).config("super.users", "User:ANONYMOUS");
-    let builder = builder.config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
-    let cluster = builder.start().expect("a cluster starts");
+fn a_plan_warns_that_strimzi_deletes_the_acls_that_it_creates() {
+    let cluster = cluster_with_authorizer();
     let servers = cluster.bootstrap_servers();
     let team =
         Team::new("desk", &servers, "access: { acls: [{ principal: \"User:audit\", allow: read, topic: notes }] }\n");

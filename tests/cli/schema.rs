@@ -1,11 +1,11 @@
-//! Schemas as files, in git and on standard input: compared, printed, laid out, explained.
+//! Tests `topology schema`, which compares, prints, formats and explains schemas in files and in Git.
 
 use std::fs;
 
 use tempfile::TempDir;
 use topology_tests::binary;
 
-use crate::folder::{committed, folder, git, write};
+use crate::folder::{commit_all, folder, git, write};
 use crate::transcript;
 
 const ORDER: &str = r#"{"type": "record", "name": "Order", "namespace": "shop", "fields": [
@@ -30,11 +30,11 @@ fn a_field_without_a_default_is_shown_in_both_schemas() {
 }
 
 #[test]
-fn a_check_for_programs_has_a_verdict_and_places() {
+fn the_json_of_a_check_has_the_result_and_the_locations() {
     let folder = folder(&[("old.avsc", ORDER), ("new.avsc", ORDER_WITH_REGION)]);
-    let words = ["schema", "check", "old.avsc", "new.avsc", "--format", "json"];
-    let outcome = binary::run(folder.path(), &words).expect_code(1);
-    let document: serde_json::Value = serde_json::from_str(&outcome.stdout).expect("it is JSON");
+    let args = ["schema", "check", "old.avsc", "new.avsc", "--format", "json"];
+    let outcome = binary::run(folder.path(), &args).expect_code(1);
+    let document: serde_json::Value = serde_json::from_str(&outcome.stdout).expect("valid JSON");
     assert_eq!(document["compatible"], false);
     assert_eq!(document["level"], "BACKWARD");
     let finding = &document["diagnostics"][0];
@@ -69,14 +69,15 @@ fn protobuf_files_find_their_imports() {
 }
 
 #[test]
-fn a_difference_is_told_from_both_sides() {
+fn diff_reports_both_directions() {
     let folder = folder(&[("old.avsc", ORDER), ("new.avsc", ORDER_WITH_REGION)]);
     insta::assert_snapshot!(transcript(folder.path(), &["schema", "diff", "old.avsc", "new.avsc"]));
 }
 
-/// The old schema reads, and cannot be changed any more: what is suggested is a change of the new one.
+/// Under forward compatibility the old schema is the reader. It can no longer change, so the help suggests a change to
+/// the new schema.
 #[test]
-fn where_the_old_schema_reads_the_new_one_is_to_be_changed() {
+fn forward_checks_suggest_changes_to_the_new_schema() {
     let proto = |package: &str, kind: &str| {
         format!("syntax = \"proto3\";\npackage {package};\nmessage Order {{\n  {kind} total = 1;\n}}\n")
     };
@@ -96,10 +97,10 @@ fn where_the_old_schema_reads_the_new_one_is_to_be_changed() {
     ]);
     for format in ["avsc", "proto", "json"] {
         let [old, new] = ["old", "new"].map(|name| format!("{name}.{format}"));
-        let words = ["schema", "check", &old, &new, "--level", "FORWARD"];
-        insta::assert_snapshot!(format!("forward_{format}"), transcript(folder.path(), &words));
+        let args = ["schema", "check", &old, &new, "--level", "FORWARD"];
+        insta::assert_snapshot!(format!("forward_{format}"), transcript(folder.path(), &args));
     }
-    // What is the same whoever reads is one finding, and one row.
+    // A difference that affects both directions gives one finding, and one row of the diff.
     let full = ["schema", "check", "old.proto", "new.proto", "--level", "FULL"];
     insta::assert_snapshot!("full_proto", transcript(folder.path(), &full));
     insta::assert_snapshot!("diff_proto", transcript(folder.path(), &["schema", "diff", "old.proto", "new.proto"]));
@@ -114,18 +115,18 @@ fn canonical_text_and_fingerprints_are_printed() {
 }
 
 #[test]
-fn layout_changes_white_space_and_is_stable() {
+fn fmt_changes_white_space_and_is_idempotent() {
     let folder =
         folder(&[("order.avsc", ORDER), ("c.proto", "syntax = \"proto3\";\nmessage C { // a\nint32 a = 1;\n}\n")]);
     let check = ["schema", "fmt", "--check", "order.avsc", "c.proto"];
     insta::assert_snapshot!(transcript(folder.path(), &check));
     binary::run(folder.path(), &["schema", "fmt", "order.avsc", "c.proto"]).expect_code(0);
     binary::run(folder.path(), &check).expect_code(0);
-    insta::assert_snapshot!(fs::read_to_string(folder.path().join("order.avsc")).expect("it is there"));
+    insta::assert_snapshot!(fs::read_to_string(folder.path().join("order.avsc")).expect("the file exists"));
 }
 
 #[test]
-fn a_protocol_in_json_is_a_schema_file_as_well() {
+fn an_avro_protocol_is_accepted_as_a_schema_file() {
     let protocol = |schema: &str| format!("{{\"protocol\": \"P\", \"types\": [{}]}}\n", schema.trim());
     let folder = folder(&[("old.avpr", &protocol(ORDER)), ("new.avpr", &protocol(ORDER_WITH_REGION))]);
     let outcome = binary::run(folder.path(), &["schema", "check", "old.avpr", "new.avpr"]).expect_code(1);
@@ -135,21 +136,21 @@ fn a_protocol_in_json_is_a_schema_file_as_well() {
 }
 
 #[test]
-fn layout_keeps_links_and_permissions() {
+fn fmt_preserves_links_and_permissions() {
     use std::os::unix::fs::{PermissionsExt as _, symlink};
 
     let folder = folder(&[("order.avsc", ORDER)]);
     let (file, link) = (folder.path().join("order.avsc"), folder.path().join("link.avsc"));
-    fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).expect("it is ours");
-    symlink("order.avsc", &link).expect("links can be made");
+    fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).expect("permissions can be set");
+    symlink("order.avsc", &link).expect("a link can be created");
     binary::run(folder.path(), &["schema", "fmt", "link.avsc"]).expect_code(0);
-    assert!(fs::symlink_metadata(&link).expect("it is there").is_symlink());
-    assert_eq!(fs::metadata(&file).expect("it is there").permissions().mode() & 0o777, 0o640);
-    assert_ne!(fs::read_to_string(&file).expect("it is there"), ORDER);
+    assert!(fs::symlink_metadata(&link).expect("the file exists").is_symlink());
+    assert_eq!(fs::metadata(&file).expect("the file exists").permissions().mode() & 0o777, 0o640);
+    assert_ne!(fs::read_to_string(&file).expect("the file exists"), ORDER);
 }
 
 #[test]
-fn rules_are_explained_and_misspelt_ones_are_guessed() {
+fn rules_are_explained_and_misspelt_names_get_a_suggestion() {
     let folder = folder(&[]);
     insta::assert_snapshot!(transcript(folder.path(), &["schema", "explain", "missing_enum_symbols"]));
     insta::assert_snapshot!(transcript(folder.path(), &["schema", "explain", "MISSING_ENUM_SYMBOL"]));
@@ -158,7 +159,7 @@ fn rules_are_explained_and_misspelt_ones_are_guessed() {
 }
 
 #[test]
-fn what_cannot_be_compared_says_why() {
+fn inputs_that_cannot_be_compared_are_reported_with_the_cause() {
     let folder = folder(&[
         ("a.avsc", "\"int\""),
         ("a.proto", "syntax = \"proto3\";"),
@@ -185,10 +186,10 @@ producers: { checkout: { topics: [orders] } }
 consumers: { billing: { topics: [orders] } }
 ";
 
-/// A project in a repository of its own, whose order has one field of this type.
+/// A project in its own Git repository, whose order schema has one field of this type.
 fn shop(kind: &str) -> TempDir {
     let folder = folder(&[("topology.yaml", MANIFEST), ("schemas/order.avsc", &order_of(kind))]);
-    committed(folder.path());
+    commit_all(folder.path());
     folder
 }
 
@@ -199,24 +200,24 @@ fn order_of(kind: &str) -> String {
 }
 
 #[test]
-fn nothing_changed_since_a_revision_is_nothing_found() {
+fn an_unchanged_project_has_no_findings_against_its_revision() {
     let shop = shop("int");
     let outcome = binary::run(shop.path(), &["schema", "check", "--against", "git:HEAD"]).expect_code(0);
     assert_eq!(outcome.stderr.trim(), "compatible; no findings");
 }
 
 #[test]
-fn a_contract_that_breaks_names_the_services_and_the_places() {
+fn an_incompatible_change_names_the_services_and_the_locations() {
     let shop = shop("int");
     write(shop.path(), "schemas/order.avsc", &order_of("string"));
     insta::assert_snapshot!(transcript(shop.path(), &["schema", "check", "--against", "git:HEAD"]));
     binary::run(shop.path(), &["lint", "--against", "HEAD"]).expect_code(1);
-    let asked = ["schema", "check", "--against", "git:HEAD", "--level", "none"];
-    binary::run(shop.path(), &asked).expect_code(0);
+    let unchecked = ["schema", "check", "--against", "git:HEAD", "--level", "none"];
+    binary::run(shop.path(), &unchecked).expect_code(0);
 }
 
 #[test]
-fn a_revision_that_cannot_be_read_is_no_clean_bill() {
+fn an_unreadable_revision_is_not_reported_as_compatible() {
     let shop = shop("int");
     write(shop.path(), "schemas/order.avsc", "{");
     git(shop.path(), &["commit", "--quiet", "--all", "--message", "broken"]);
@@ -225,13 +226,13 @@ fn a_revision_that_cannot_be_read_is_no_clean_bill() {
 }
 
 #[test]
-fn versions_of_two_groups_are_not_compared() {
+fn versions_in_different_compatibility_groups_are_not_compared() {
     let manifest = |major: &str| {
         let settings = format!("compatibility_group: major, metadata: {{ properties: {{ major: \"{major}\" }} }}");
         MANIFEST.replace("order: schemas/order.avsc", &format!("order: {{ file: schemas/order.avsc, {settings} }}"))
     };
     let folder = folder(&[("topology.yaml", &manifest("1")), ("schemas/order.avsc", &order_of("int"))]);
-    committed(folder.path());
+    commit_all(folder.path());
     write(folder.path(), "schemas/order.avsc", &order_of("string"));
     binary::run(folder.path(), &["lint", "--against", "HEAD"]).expect_code(1);
     write(folder.path(), "topology.yaml", &manifest("2"));
@@ -239,7 +240,7 @@ fn versions_of_two_groups_are_not_compared() {
 }
 
 #[test]
-fn a_file_that_is_only_imported_is_a_contract_too() {
+fn imported_files_are_checked_for_compatibility_too() {
     let order = "syntax = \"proto3\";\nimport \"money.proto\";\nmessage Order { Money price = 1; }\n";
     let money = "syntax = \"proto3\";\nmessage Money { int64 cents = 1; }\n";
     let folder = folder(&[
@@ -247,16 +248,16 @@ fn a_file_that_is_only_imported_is_a_contract_too() {
         ("schemas/order.proto", order),
         ("schemas/money.proto", &format!("{money}message Rate {{ double value = 1; }}\n")),
     ]);
-    committed(folder.path());
+    commit_all(folder.path());
     write(folder.path(), "schemas/money.proto", money);
     insta::assert_snapshot!(transcript(folder.path(), &["lint", "--against", "HEAD"]));
 }
 
 #[test]
-fn what_a_schema_of_a_revision_refers_to_is_of_that_revision() {
+fn references_of_a_schema_are_read_from_the_same_revision() {
     let outer = r#"{"type": "record", "name": "Outer", "fields": [{"name": "inner", "type": "Order"}]}"#;
     let folder = folder(&[("outer.avsc", outer), ("inner.avsc", &order_of("int"))]);
-    committed(folder.path());
+    commit_all(folder.path());
     write(folder.path(), "inner.avsc", &order_of("string"));
     let check = ["schema", "check", "--against", "git:HEAD", "outer.avsc"];
     let outcome = binary::run(folder.path(), &check).expect_code(1);
@@ -267,23 +268,23 @@ fn what_a_schema_of_a_revision_refers_to_is_of_that_revision() {
 }
 
 #[test]
-fn no_revision_is_an_option_of_git() {
+fn a_revision_cannot_inject_a_git_option() {
     let shop = shop("int");
-    let place = format!("git:--output={}/:order.avsc", shop.path().display());
-    let outcome = binary::run(shop.path(), &["schema", "canonical", &place]).expect_code(2);
+    let source = format!("git:--output={}/:order.avsc", shop.path().display());
+    let outcome = binary::run(shop.path(), &["schema", "canonical", &source]).expect_code(2);
     assert!(outcome.stderr.contains("does not name a file in a git revision"), "{}", outcome.stderr);
 }
 
 #[test]
-fn a_change_that_is_allowed_says_who_goes_first() {
+fn a_compatible_change_reports_the_deployment_order() {
     let shop = shop("int");
-    // Readers of a long take an int; readers of an int do not take a long.
+    // A `long` reader can read an `int`, but an `int` reader cannot read a `long`.
     write(shop.path(), "schemas/order.avsc", &order_of("long"));
     insta::assert_snapshot!(transcript(shop.path(), &["lint", "--against", "HEAD"]));
 }
 
 #[test]
-fn a_revision_that_is_not_there_is_a_usage_error() {
+fn an_unknown_revision_is_a_usage_error() {
     let shop = shop("int");
     insta::assert_snapshot!(transcript(shop.path(), &["lint", "--against", "nope"]));
     let outside = folder(&[("topology.yaml", "topology: x\nversion: 1\n")]);

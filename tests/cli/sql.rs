@@ -1,4 +1,4 @@
-//! Flows give the results that SQL gives: over nulls, schema keys, sums beyond their range and local days.
+//! Checks that flows agree with SQL on nulls, keys with a schema, overflowing sums and days in local time.
 
 use topology_tests::{binary, project};
 

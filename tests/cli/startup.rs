@@ -1,4 +1,4 @@
-//! What `up` checks before it builds, and how it treats services with `command`.
+//! Tests the checks that `up` makes before it builds, and how it runs services that have a `command`.
 
 use topology_tests::up::Up;
 use topology_tests::{binary, project};
@@ -12,7 +12,7 @@ defaults: { topics: { replication_factor: 1 } }
 ";
 
 #[test]
-fn missing_and_malformed_settings_are_refused_before_anything_is_written() {
+fn missing_and_malformed_settings_are_rejected_before_anything_is_written() {
     let folder = project::manifest(&format!(
         "{HEAD}topics: {{ notes: {{ value: string }} }}
 consumers: {{ log: {{ topics: [notes], settings: {{ limit: {{ type: int }}, key: {{ type: secret }}, pause: 1s }} }} }}\n"
@@ -20,13 +20,13 @@ consumers: {{ log: {{ topics: [notes], settings: {{ limit: {{ type: int }}, key:
     let up = |variables: &[(&str, &str)]| {
         binary::run_with(folder.path(), &["up", "--any-port"], &[variables, &[("CARGO", "false")]].concat())
     };
-    let said = up(&[("TOPOLOGY_SETTING_KEY", ""), ("TOPOLOGY_SETTING_PAUSE", "soon")]).expect_code(2).stderr;
+    let output = up(&[("TOPOLOGY_SETTING_KEY", ""), ("TOPOLOGY_SETTING_PAUSE", "soon")]).expect_code(2).stderr;
     for problem in ["`limit` of `log` has no value", "`key` of `log` has no value", "`pause` of `log` is not of type"] {
-        assert!(said.contains(problem), "{said}");
+        assert!(output.contains(problem), "{output}");
     }
     assert!(!folder.path().join("generated").exists() && !folder.path().join(".topology").exists());
-    let said = up(&[("TOPOLOGY_SETTING_LIMIT", "5"), ("TOPOLOGY_SETTING_KEY_FILE", "key")]).expect_code(1).stderr;
-    assert!(said.contains("could not be built"), "{said}");
+    let output = up(&[("TOPOLOGY_SETTING_LIMIT", "5"), ("TOPOLOGY_SETTING_KEY_FILE", "key")]).expect_code(1).stderr;
+    assert!(output.contains("could not be built"), "{output}");
 }
 
 #[test]
@@ -40,16 +40,16 @@ consumers:
     );
     let schema = |fields: &str| format!(r#"{{"type": "record", "name": "Note", "fields": [{fields}]}}"#);
     let folder = folder(&[("topology.yaml", &manifest), ("note.avsc", &schema(""))]);
-    let run = |words: &[&str]| binary::run(folder.path(), words);
+    let run = |args: &[&str]| binary::run(folder.path(), args);
     let up = || run(&["up", "--detach", "--wait", "--any-port"]);
     let first = up();
     write(folder.path(), "note.avsc", &schema(r#"{"name": "text", "type": "string", "default": ""}"#));
     let (second, dlq, down) = (up(), run(&["dlq", "list", "reader"]), run(&["down", "--purge"]));
     first.expect_code(0);
-    let said = second.expect_code(0).stderr;
-    assert!(said.contains("Restarted reader\n"), "{said}");
-    let said = dlq.expect_code(2).stderr;
-    assert!(said.contains("`command`") && !said.contains("on_error"), "{said}");
+    let output = second.expect_code(0).stderr;
+    assert!(output.contains("Restarted reader\n"), "{output}");
+    let output = dlq.expect_code(2).stderr;
+    assert!(output.contains("`command`") && !output.contains("on_error"), "{output}");
     assert!(!down.expect_code(0).stderr.contains("preserved"));
 }
 
@@ -61,8 +61,8 @@ fn the_error_of_a_crash_loop_is_shown_once() {
     let folder = folder(&[("topology.yaml", &manifest), ("fail.sh", "echo no such table; exit 1\n")]);
     let up = binary::run(folder.path(), &["up", "--detach", "--wait", "--any-port"]);
     binary::run(folder.path(), &["down"]).expect_code(0);
-    let said = up.expect_code(3).stderr;
-    assert_eq!(said.matches("no such table").count(), 1, "{said}");
+    let output = up.expect_code(3).stderr;
+    assert_eq!(output.matches("no such table").count(), 1, "{output}");
 }
 
 #[test]

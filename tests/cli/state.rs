@@ -1,8 +1,8 @@
-//! Flows that were changed: what is said of the state that they have.
+//! Checks what `lint --against` reports about the existing state of a changed flow.
 
 use topology_tests::binary;
 
-use crate::folder::{committed, folder, write};
+use crate::folder::{commit_all, folder, write};
 use crate::transcript;
 
 const AGAINST: [&str; 3] = ["lint", "--against", "HEAD"];
@@ -27,9 +27,9 @@ processors:
 const USER: &str = r#"{"type": "record", "name": "User", "fields": [{"name": "name", "type": "string"}]}"#;
 
 #[test]
-fn a_stage_is_told_what_becomes_of_its_state() {
+fn the_effect_of_a_change_on_the_state_of_each_stage_is_reported() {
     let project = folder(&[("topology.yaml", MANIFEST), ("user.avsc", USER)]);
-    committed(project.path());
+    commit_all(project.path());
     write(
         project.path(),
         "topology.yaml",
@@ -53,12 +53,12 @@ fn evolution(stages: &str, (file, old, new): (&str, &str, &str)) -> Vec<String> 
     let manifest = format!("{manifest}      carts: {{ table: carts }}\n      towns: {{ table: towns }}\n{stages}");
     let project =
         folder(&[("topology.yaml", &manifest), ("user.avsc", RECORD), ("cart.proto", MESSAGE), ("town.json", TOWN)]);
-    committed(project.path());
+    commit_all(project.path());
     binary::run(project.path(), &["lint"]).expect_code(0);
     topology_tests::project::edit(&project.path().join(file), old, new);
     let report = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]).stdout;
-    let report: serde_json::Value = serde_json::from_str(&report).expect("it is JSON");
-    let findings = report["diagnostics"].as_array().expect("it lists findings").iter();
+    let report: serde_json::Value = serde_json::from_str(&report).expect("valid JSON");
+    let findings = report["diagnostics"].as_array().expect("an array of findings").iter();
     let text = |finding: &serde_json::Value| {
         ["severity", "message"].map(|field| finding[field].as_str().unwrap_or_default()).join(": ")
     };
@@ -85,7 +85,7 @@ fn only_an_incompatible_change_of_a_stored_schema_is_an_error() {
         ("town.json", r#""land": {"type": "string"}"#, r#""land": {"type": "integer"}"#),
     ];
     for change in incompatible {
-        let stage = change.0.split('.').next().expect("it has a name");
+        let stage = change.0.split('.').next().expect("a name");
         assert_eq!(
             evolution("", change),
             [format!("error: stage `{stage}s` of `report` cannot read its existing state")]
@@ -103,7 +103,7 @@ fn only_an_incompatible_change_of_a_stored_schema_is_an_error() {
 }
 
 #[test]
-fn an_aggregation_follows_a_schema_unless_it_has_hashed_ranked_or_must_retract_what_changes() {
+fn an_aggregation_accepts_schema_changes_except_in_hashed_ranked_or_retracted_values() {
     let optional = ("user.avsc", "[", r#"[{"name": "town", "type": "string", "default": ""}, "#);
     let (long, double) = (("user.avsc", r#""int""#, r#""long""#), ("user.avsc", r#""int""#, r#""double""#));
     let (scale, inserted) =
@@ -171,7 +171,7 @@ fn a_renamed_record_needs_an_alias() {
 }
 
 #[test]
-fn the_previous_version_follows_a_renamed_field_unless_its_type_has_changed() {
+fn the_previous_version_reads_a_renamed_field_unless_its_type_has_changed() {
     let renamed = |old, new| evolution("", ("user.avsc", old, new));
     assert!(renamed(r#""since""#, r#""joined", "aliases": ["since"]"#).is_empty());
     assert_eq!(
@@ -181,36 +181,36 @@ fn the_previous_version_follows_a_renamed_field_unless_its_type_has_changed() {
 }
 
 #[test]
-fn a_stage_that_says_what_it_was_and_keeps_the_same_has_no_finding() {
+fn a_stage_renamed_with_was_and_otherwise_unchanged_has_no_finding() {
     let project = folder(&[("topology.yaml", MANIFEST), ("user.avsc", USER)]);
-    committed(project.path());
+    commit_all(project.path());
     let changed = MANIFEST.replace("sum(event)", "sum( event )").replace("orders: {", "count: { was: orders,");
     write(project.path(), "topology.yaml", &changed);
-    let said = binary::run(project.path(), &AGAINST).expect_code(0).stderr;
-    assert!(!said.contains("flow::state"), "{said}");
+    let output = binary::run(project.path(), &AGAINST).expect_code(0).stderr;
+    assert!(!output.contains("flow::state"), "{output}");
 }
 
 #[test]
-fn a_stage_is_not_removed_together_with_the_upgrade() {
+fn removing_a_stage_during_the_upgrade_from_0_1_is_an_error() {
     for (generator, code) in [("0.1.0", 1), ("0.2.0", 0)] {
         let lock = format!(r#"{{"version": 1, "generator": "{generator}"}}"#);
         let project = folder(&[("topology.yaml", MANIFEST), ("user.avsc", USER), ("generated/topology.lock", &lock)]);
-        committed(project.path());
+        commit_all(project.path());
         write(project.path(), "topology.yaml", &MANIFEST.replace("orders:", "count:"));
-        let said = binary::run(project.path(), &AGAINST).expect_code(code).stderr;
-        assert_eq!(said.contains("the state store of stage `orders` is removed"), code == 1, "{said}");
+        let output = binary::run(project.path(), &AGAINST).expect_code(code).stderr;
+        assert_eq!(output.contains("the state store of stage `orders` is removed"), code == 1, "{output}");
     }
 }
 
 #[test]
-fn another_schema_filter_or_offset_of_an_aggregation_is_reported() {
+fn a_changed_schema_filter_or_window_offset_of_an_aggregation_is_reported() {
     const STAGES: &str = "      signups: { source: users }
       latest: { from: signups, aggregate: last(event), into: user }
       large: { from: sales, aggregate: count(filter = event > 9), into: long }
       days: { from: sales, window: { tumbling: 1d, offset: 5h }, aggregate: count(), into: long }
 ";
     let project = folder(&[("topology.yaml", &format!("{MANIFEST}{STAGES}")), ("user.avsc", USER)]);
-    committed(project.path());
+    commit_all(project.path());
     write(project.path(), "topology.yaml", &format!("{MANIFEST}{}", STAGES.replace('9', "99").replace("5h", "4h")));
     write(project.path(), "user.avsc", &USER.replace("}]", r#"}, {"name": "age", "type": "int"}]"#));
     let findings = binary::run(project.path(), &AGAINST).expect_code(1).stderr;
@@ -221,7 +221,7 @@ fn another_schema_filter_or_offset_of_an_aggregation_is_reported() {
 }
 
 #[test]
-fn other_partitions_are_refused_under_an_aggregate_and_told_under_a_stage_whose_keys_move() {
+fn a_new_partition_count_is_an_error_for_an_aggregate_and_reported_where_keys_move() {
     const BANK: &str = "\
 topology: bank
 version: 1
@@ -240,7 +240,7 @@ processors:
       counts: { from: by-amount, aggregate: count(), into: long }
 ";
     let project = folder(&[("topology.yaml", BANK), ("account.rs", "impl crate::Aggregate for crate::Account {}")]);
-    committed(project.path());
+    commit_all(project.path());
     write(project.path(), "topology.yaml", &BANK.replace("partitions: 3", "partitions: 6"));
     insta::assert_snapshot!(transcript(project.path(), &AGAINST));
 }
@@ -279,7 +279,7 @@ const TOWN: &str = r#"{"title": "Town", "type": "object", "required": ["name", "
 /// The code and the help of each finding about a flow, after these replacements in the files of the project.
 fn findings_after(changes: &[(&str, &str, &str)]) -> Vec<String> {
     let project = folder(&[("topology.yaml", VISITS), ("user.avsc", USER), ("town.json", TOWN)]);
-    committed(project.path());
+    commit_all(project.path());
     for (file, old, new) in changes {
         let text = std::fs::read_to_string(project.path().join(file)).expect("the project has the file");
         write(project.path(), file, &text.replace(old, new));
@@ -287,8 +287,8 @@ fn findings_after(changes: &[(&str, &str, &str)]) -> Vec<String> {
     let outcome = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]);
     let needs_rebuild = outcome.stdout.contains("has to be rebuilt");
     let report = outcome.expect_code(needs_rebuild.into()).stdout;
-    let report: serde_json::Value = serde_json::from_str(&report).expect("it is JSON");
-    let findings = report["diagnostics"].as_array().expect("it lists findings").iter();
+    let report: serde_json::Value = serde_json::from_str(&report).expect("valid JSON");
+    let findings = report["diagnostics"].as_array().expect("an array of findings").iter();
     let text = |finding: &serde_json::Value| {
         ["code", "message", "help"].map(|field| finding[field].as_str().unwrap_or_default()).join(": ")
     };
@@ -310,7 +310,7 @@ fn every_abandoned_internal_topic_is_reported_with_its_fix() {
 }
 
 #[test]
-fn a_new_key_schema_is_reported_only_where_keys_leave_their_state() {
+fn a_new_key_schema_is_reported_only_where_keys_no_longer_match_their_state() {
     let doc = ("user.avsc", r#""fields""#, r#""doc": "A visitor.", "fields""#);
     let (name, land) = (r#""name": {"type": "string"}"#, r#""land": {"type": "string"}"#);
     let reordered = ("town.json", &*format!("{name}, {land}"), &*format!("{land}, {name}"));
@@ -330,7 +330,7 @@ fn a_first_schema_that_changes_the_format_of_an_internal_topic_is_an_error() {
     let stages = "      by-name: { from: users, key_by: key.to_uppercase() }\n      namesakes: { from: by-name, aggregate: count(), into: long }\n";
     let manifest = format!("{MANIFEST}{stages}");
     let project = folder(&[("topology.yaml", &manifest.replace("value: user", "value: string")), ("user.avsc", USER)]);
-    committed(project.path());
+    commit_all(project.path());
     write(project.path(), "topology.yaml", &manifest);
     let findings = binary::run(project.path(), &AGAINST).expect_code(1).stderr;
     assert!(findings.contains("changes the format of its topic `shop-report-by-name-repartition`"), "{findings}");
@@ -341,7 +341,7 @@ fn a_change_that_old_instances_cannot_read_names_the_internal_subject() {
     let stages = "      by-name: { from: users, key_by: name }\n      namesakes: { from: by-name, aggregate: count(), into: long }\n";
     let user = |kind| USER.replace("}]", &format!(r#"}}, {{"name": "age", "type": "{kind}"}}]"#));
     let project = folder(&[("topology.yaml", &format!("{MANIFEST}{stages}")), ("user.avsc", &user("int"))]);
-    committed(project.path());
+    commit_all(project.path());
     write(project.path(), "user.avsc", &user("long"));
     let findings = binary::run(project.path(), &AGAINST).expect_code(0).stderr;
     assert!(findings.contains("report reads and writes subject `shop-report-by-name-repartition-value`"), "{findings}");

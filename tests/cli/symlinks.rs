@@ -1,4 +1,4 @@
-//! A checked-out branch cannot reach outside its repository, and links inside the repository work.
+//! Checks that symbolic links in a checkout cannot reach outside its repository, and that links within it work.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,7 +9,7 @@ use serde_json::json;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
 
-use crate::folder::{committed, folder, write};
+use crate::folder::{commit_all, folder, write};
 
 const MARKER: &str = "made-up-1234";
 const ORDER: &str = r#"{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "string"}]}"#;
@@ -49,32 +49,32 @@ impl Checkout {
     fn link(&self, path: &str, target: &str) {
         let link = self.project.join(path);
         drop(fs::remove_file(&link).or_else(|_| fs::remove_dir_all(&link)));
-        fs::create_dir_all(link.parent().expect("it is in the project")).expect("the project is writable");
+        fs::create_dir_all(link.parent().expect("the path has a parent")).expect("the project is writable");
         symlink(self.home.path().join(target), link).expect("the project is writable");
     }
 
-    /// Runs a command, with a cargo that fails.
+    /// Runs a command, with a `cargo` that always fails.
     fn run(&self, command: &str) -> Outcome {
         binary::run_with(&self.project, &command.split(' ').collect::<Vec<_>>(), &[("CARGO", "false")])
     }
 
-    /// Checks that a command exits with 1 and this reason, and reveals nothing.
+    /// Asserts that a command exits with 1 and prints this reason, and that it does not print the secret.
     #[track_caller]
-    fn refuses(&self, command: &str, reason: &str) {
+    fn assert_refused(&self, command: &str, reason: &str) {
         let outcome = self.run(command);
-        let said = outcome.transcript().replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(outcome.code == 1 && said.contains(reason) && !said.contains(MARKER), "{command}: {said}");
+        let output = outcome.transcript().replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(outcome.code == 1 && output.contains(reason) && !output.contains(MARKER), "{command}: {output}");
     }
 }
 
 /// The content of every file below a directory, and the target of every link.
 fn contents(directory: &Path) -> BTreeMap<PathBuf, String> {
     let mut found = BTreeMap::new();
-    for path in fs::read_dir(directory).expect("it is a directory").flatten().map(|entry| entry.path()) {
+    for path in fs::read_dir(directory).expect("a directory").flatten().map(|entry| entry.path()) {
         match fs::read_link(&path) {
             Ok(target) => drop(found.insert(path, target.display().to_string())),
             Err(_) if path.is_dir() => found.extend(contents(&path)),
-            Err(_) => drop(found.insert(path.clone(), fs::read_to_string(path).expect("it is text"))),
+            Err(_) => drop(found.insert(path.clone(), fs::read_to_string(path).expect("valid UTF-8"))),
         }
     }
     found
@@ -117,7 +117,7 @@ fn a_link_to_the_outside_is_refused_before_anything_changes() {
         let checkout = Checkout::new();
         checkout.link(path, target);
         let before = contents(checkout.home.path());
-        checkout.refuses(command, "outside the repository");
+        checkout.assert_refused(command, "outside the repository");
         assert_eq!(contents(checkout.home.path()), before, "{path}: {command}");
     }
 }
@@ -128,7 +128,7 @@ fn cargo_is_not_started_on_a_link_to_the_outside() {
         let checkout = Checkout::new();
         checkout.link(path, "outside/secret");
         let before = contents(&checkout.home.path().join("outside"));
-        checkout.refuses("build", "outside the repository");
+        checkout.assert_refused("build", "outside the repository");
         assert_eq!(contents(&checkout.home.path().join("outside")), before);
     }
 }
@@ -142,12 +142,12 @@ fn git_data_broken_links_and_loops_are_refused() {
     ] {
         let checkout = Checkout::new();
         checkout.link("schemas/order.avsc", target);
-        checkout.refuses("lint", reason);
+        checkout.assert_refused("lint", reason);
     }
     let checkout = Checkout::new();
     checkout.link("top", "repository");
     write(&checkout.project, "topology.yaml", &MANIFEST.replace("schemas/order.avsc", "top/.git/config"));
-    checkout.refuses("lint", "is in `.git`");
+    checkout.assert_refused("lint", "is in `.git`");
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn generate_deletes_nothing_in_a_directory_that_is_not_its_own() {
         write(checkout.home.path(), "repository/topology.lock", "");
         checkout.link("generated", target);
         let before = contents(checkout.home.path());
-        checkout.refuses("generate", "files that `topology` did not write");
+        checkout.assert_refused("generate", "files that `topology` did not write");
         assert_eq!(contents(checkout.home.path()), before);
     }
 }
@@ -168,7 +168,7 @@ fn generate_overwrites_no_file_of_the_user_through_a_link() {
     write(&checkout.project, "tool/src/lib.rs", "// mine");
     checkout.link("generated/web", "repository/shop/tool");
     let before = contents(checkout.home.path());
-    checkout.refuses("generate", "`generated/web/src/lib.rs` would be overwritten");
+    checkout.assert_refused("generate", "`generated/web/src/lib.rs` would be overwritten");
     assert_eq!(contents(checkout.home.path()), before);
 }
 
@@ -181,20 +181,20 @@ fn generate_deletes_only_the_files_that_it_wrote() {
     checkout.link("generated", "repository/shop/notes");
     write(&notes, "untracked.txt", "mine");
     write(&notes, "codec/src/lib.rs", "// edited");
-    let lock = fs::read_to_string(notes.join("topology.lock")).expect("it is there");
+    let lock = fs::read_to_string(notes.join("topology.lock")).expect("the file exists");
     write(&notes, "topology.lock", &format!("<<<<<<< HEAD\n{lock}"));
 
     // The vendored runtime has no header, so only the lock shows who wrote it.
     write(&checkout.project, "topology.yaml", &format!("{MANIFEST}runtime: {{ path: ../.. }}\n"));
-    let said = checkout.run("generate").expect_code(0).stderr;
-    assert!(said.contains("kept `generated/codec/src/lib.rs` and 1 more"), "{said}");
+    let output = checkout.run("generate").expect_code(0).stderr;
+    assert!(output.contains("kept `generated/codec/src/lib.rs` and 1 more"), "{output}");
     assert!(notes.join("untracked.txt").exists() && !notes.join("runtime").exists());
     let listed = checkout.run("generate --check").expect_code(1).stdout;
     assert_eq!(listed, "extra: generated/codec/src/lib.rs\nextra: generated/untracked.txt\n");
 }
 
 #[test]
-fn a_state_file_from_a_checkout_names_nothing_to_delete() {
+fn a_state_file_from_a_checkout_cannot_cause_deletions() {
     for environment in ["local", "../../../outside"] {
         let checkout = Checkout::new();
         let outside = checkout.home.path().join("outside");
@@ -204,8 +204,8 @@ fn a_state_file_from_a_checkout_names_nothing_to_delete() {
         });
         write(&checkout.project, ".topology/state.json", &state.to_string());
         let before = contents(&outside);
-        let said = checkout.run("down --purge").expect_code(0).stderr;
-        assert_eq!(said.contains("cannot be read and will be replaced"), environment != "local", "{said}");
+        let output = checkout.run("down --purge").expect_code(0).stderr;
+        assert_eq!(output.contains("cannot be read and will be replaced"), environment != "local", "{output}");
         assert_eq!(contents(&outside), before);
     }
 }
@@ -224,7 +224,7 @@ fn links_inside_the_repository_work() {
     checkout.link("generated", "repository/build/generated");
     checkout.link(".topology", "repository/build/state");
     checkout.run("lint --fix").expect_code(0);
-    let fixed = fs::read_to_string(repository.join("team/team.yaml")).expect("it is there");
+    let fixed = fs::read_to_string(repository.join("team/team.yaml")).expect("the file exists");
     assert!(fixed.contains("protected: true") && checkout.project.join("teams/b/team.yaml").is_symlink(), "{fixed}");
 
     checkout.run("generate").expect_code(0);
@@ -242,9 +242,9 @@ fn links_inside_the_repository_work() {
 fn the_user_can_link_the_data_directories_to_another_disk() {
     let checkout = Checkout::new();
     let (repository, disk) = (checkout.home.path().join("repository"), checkout.home.path().join("disk"));
-    fs::remove_dir_all(repository.join(".git")).expect("it is there");
+    fs::remove_dir_all(repository.join(".git")).expect("`.git` exists");
     write(&checkout.project, "topology.yaml", &MANIFEST.replace("teams/*/", "**/"));
-    committed(&repository);
+    commit_all(&repository);
     for file in ["target/debug/web.d", "state/lock", "state/local/logs/web.log"] {
         write(&disk, file, "started\n");
     }
@@ -257,20 +257,20 @@ fn the_user_can_link_the_data_directories_to_another_disk() {
 }
 
 #[test]
-fn git_takes_neither_its_repository_nor_its_program_from_a_checkout() {
+fn a_checkout_cannot_replace_the_git_repository_or_the_git_program() {
     let checkout = Checkout::new();
     let repository = checkout.home.path().join("repository");
-    fs::remove_dir_all(repository.join(".git")).expect("it is there");
+    fs::remove_dir_all(repository.join(".git")).expect("`.git` exists");
     for (path, text) in [("HEAD", "ref: refs/heads/other\n"), ("objects/keep", ""), ("refs/keep", "")] {
         write(&checkout.project, path, text);
     }
     write(&checkout.project, "git", "#!/bin/sh\nexit 1\n");
-    fs::set_permissions(checkout.project.join("git"), fs::Permissions::from_mode(0o755)).expect("it is there");
-    committed(&repository);
-    let path = format!(".:{}", std::env::var("PATH").expect("it is set"));
+    fs::set_permissions(checkout.project.join("git"), fs::Permissions::from_mode(0o755)).expect("the file exists");
+    commit_all(&repository);
+    let path = format!(".:{}", std::env::var("PATH").expect("PATH is set"));
     let outcome = binary::run_with(&checkout.project, &["lint", "--against", "HEAD"], &[("PATH", &path)]);
-    let said = outcome.expect_code(0).transcript();
-    assert!(!said.contains("the project is new"), "{said}");
+    let output = outcome.expect_code(0).transcript();
+    assert!(!output.contains("the project is new"), "{output}");
 }
 
 #[test]
@@ -285,7 +285,7 @@ fn an_export_skips_a_masked_unit_and_reads_no_ignore_file_outside() {
     let manifest = format!("{MANIFEST}runtime: {{ path: ../../outside }}\n");
     fs::write(checkout.project.join("topology.yaml"), manifest).expect("the project is writable");
     let report = checkout.run("export dockerfile -o .").expect_code(0).stderr;
-    let ignored = fs::read_to_string(checkout.project.join("Dockerfile.dockerignore")).expect("it is exported");
+    let ignored = fs::read_to_string(checkout.project.join("Dockerfile.dockerignore")).expect("part of the export");
     assert!(report.contains("its .dockerignore is not read") && !ignored.contains(MARKER), "{report}{ignored}");
 }
 
@@ -306,9 +306,9 @@ fn an_import_stays_in_the_repository_and_deletes_nothing() {
     };
     write(checkout.home.path(), "outside/count.yaml", "n: 77\n");
     write(&checkout.project, "main.tf", &topic("yamldecode(file(\"../../outside/count.yaml\")).n"));
-    checkout.refuses("import --from terraform main.tf --to imported", "outside the repository");
+    checkout.assert_refused("import --from terraform main.tf --to imported", "outside the repository");
 
-    fs::remove_file(checkout.project.join("topology.yaml")).expect("it is there");
+    fs::remove_file(checkout.project.join("topology.yaml")).expect("the file exists");
     write(&checkout.project, "main.tf", &topic("3"));
     write(&checkout.project, "generated/mine.txt", "mine");
     checkout.run("import --from terraform main.tf").expect_code(0);
@@ -319,9 +319,9 @@ fn an_import_stays_in_the_repository_and_deletes_nothing() {
 fn the_imports_of_a_named_schema_stay_in_the_repository() {
     let checkout = Checkout::new();
     write(&checkout.project, "a.proto", "syntax = \"proto3\";\nimport \"../../outside/secret\";\n");
-    checkout.refuses("schema canonical a.proto", "outside the repository");
+    checkout.assert_refused("schema canonical a.proto", "outside the repository");
     write(&checkout.project, "topology.yaml", &MANIFEST.replace("schemas/order.avsc", "a.proto"));
-    checkout.refuses("lint", "is not a path inside the project");
+    checkout.assert_refused("lint", "is not a path inside the project");
 }
 
 #[test]
@@ -336,8 +336,8 @@ fn the_language_server_reports_a_link_to_the_outside() {
     ];
     let framed = messages.map(|message| format!("Content-Length: {}\r\n\r\n{message}", message.to_string().len()));
     write(checkout.home.path(), "input", &framed.concat());
-    let input = fs::File::open(checkout.home.path().join("input")).expect("it was written");
+    let input = fs::File::open(checkout.home.path().join("input")).expect("the file was written");
     let output = binary::command().arg("lsp").stdin(input).output().expect("the binary starts");
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert!(said.contains("outside the repository") && !said.contains(MARKER), "{said}");
+    let stderr = String::from_utf8_lossy(&output.stdout);
+    assert!(stderr.contains("outside the repository") && !stderr.contains(MARKER), "{stderr}");
 }

@@ -1,4 +1,4 @@
-//! Boundaries between teams and the retention of internal topics, through the binary.
+//! Tests boundaries between teams, and the retention of internal topics.
 
 use std::fs;
 
@@ -7,7 +7,7 @@ use topology_tests::team::Team;
 use topology_tests::{binary, project};
 
 #[test]
-fn a_new_project_refuses_the_override_of_another_teams_topic_until_it_is_delegated() {
+fn a_new_project_rejects_an_override_of_another_teams_topic_until_it_is_delegated() {
     let folder = tempfile::tempdir().unwrap();
     binary::run(folder.path(), &["new", "shop"]).expect_code(0);
     let root = folder.path().join("shop");
@@ -16,8 +16,8 @@ fn a_new_project_refuses_the_override_of_another_teams_topic_until_it_is_delegat
 environments: { kafka: { topics: { payments: { retention: 1h } } } }\n";
     fs::write(root.join("quality.yaml"), team).unwrap();
     project::edit(&manifest, "version: 1\n", "version: 1\ninclude: [quality.yaml]\n");
-    for words in [&["lint"][..], &["plan"], &["apply", "--yes"], &["export", "kubernetes"]] {
-        let found = binary::run(&root, words).expect_code(1).stderr;
+    for args in [&["lint"][..], &["plan"], &["apply", "--yes"], &["export", "kubernetes"]] {
+        let found = binary::run(&root, args).expect_code(1).stderr;
         assert!(found.contains("`quality.yaml` overrides topic `payments`"), "{found}");
     }
     project::edit(&manifest, "boundaries: true", "boundaries: false");
@@ -29,7 +29,7 @@ environments: { kafka: { topics: { payments: { retention: 1h } } } }\n";
 }
 
 #[test]
-fn the_retention_of_dead_letters_follows_a_policy_onto_the_cluster_and_into_exports() {
+fn a_retention_policy_for_dead_letters_reaches_the_cluster_and_the_exports() {
     const SHORT: &str = "internal_topics: { dead_letter: { retention: 3d } }";
     let manifest = |policy: &str, consumer: &str| {
         format!(

@@ -1,4 +1,4 @@
-//! What `up` does to its cluster: the same as `apply`.
+//! Checks that `up` provisions its cluster as `apply` does.
 
 use std::fs;
 
@@ -16,7 +16,7 @@ topics: { notes: { value: string } }
 const USER: &str = "access: { users: { analyst: { password: \"${DESK_PASSWORD}\" } } }\n";
 
 #[test]
-fn a_cluster_remembers_what_up_has_made_and_has_the_users() {
+fn up_records_its_runs_and_ownership_and_creates_users() {
     let folder = project::manifest(&format!("{MANIFEST}{USER}"));
     let mut up = Up::start(folder.path(), &[]);
     up.wait_for("no users are created: passwords are missing: user `analyst`", 0, 120);
@@ -25,17 +25,17 @@ fn a_cluster_remembers_what_up_has_made_and_has_the_users() {
     assert!(again.transcript().contains("user/analyst/create"), "{}", again.transcript());
 
     let runs = binary::run(folder.path(), &["runs", "--format", "json"]).expect_code(0).stdout;
-    let runs: Value = serde_json::from_str(&runs).expect("it is JSON");
+    let runs: Value = serde_json::from_str(&runs).expect("valid JSON");
     assert_eq!(runs["runs"].as_array().map(Vec::len), Some(2), "{runs}");
-    fs::write(folder.path().join("topology.yaml"), MANIFEST.replace("notes", "letters")).expect("it is writable");
-    let left = binary::run(folder.path(), &["plan"]).expect_code(0).stdout;
-    assert!(left.contains("topic notes") && left.contains("user analyst"), "{left}");
+    fs::write(folder.path().join("topology.yaml"), MANIFEST.replace("notes", "letters")).expect("the file is writable");
+    let plan = binary::run(folder.path(), &["plan"]).expect_code(0).stdout;
+    assert!(plan.contains("topic notes") && plan.contains("user analyst"), "{plan}");
     assert!(!format!("{}{}", up.text(), again.transcript()).contains("first-of-them"));
     up.stop();
 }
 
 #[test]
-fn a_flow_that_takes_updates_for_records_is_deployed_only_if_that_is_allowed() {
+fn a_flow_that_treats_updates_as_records_is_deployed_only_with_a_suppression() {
     let manifest = MANIFEST.replace(
         "{ notes: { value: string } }",
         "{ notes: { key: string, value: long }, firsts: { key: string, value: long } }",
@@ -49,8 +49,8 @@ fn a_flow_that_takes_updates_for_records_is_deployed_only_if_that_is_allowed() {
 ";
     let (folder, cluster) =
         (project::manifest(&manifest), Cluster::builder().brokers(1).start().expect("a cluster starts"));
-    let run = |words: &[&str]| {
-        binary::run_with(folder.path(), words, &[("TOPOLOGY_BOOTSTRAP_SERVERS", &cluster.bootstrap_servers())])
+    let run = |args: &[&str]| {
+        binary::run_with(folder.path(), args, &[("TOPOLOGY_BOOTSTRAP_SERVERS", &cluster.bootstrap_servers())])
     };
     run(&["lint"]).expect_code(0);
     for command in [&["apply", "--yes"][..], &["up"]] {
@@ -58,7 +58,7 @@ fn a_flow_that_takes_updates_for_records_is_deployed_only_if_that_is_allowed() {
         assert!(refusal.contains("allow: { flow::updates-as-records: REASON }"), "{refusal}");
     }
     let allowed = manifest + "    allow: { flow::updates-as-records: the first sum is meant }\n";
-    fs::write(folder.path().join("topology.yaml"), allowed).expect("it is writable");
+    fs::write(folder.path().join("topology.yaml"), allowed).expect("the file is writable");
     let applied = run(&["apply", "--yes"]).expect_code(0).transcript();
     assert!(applied.contains("topic/firsts/create"), "{applied}");
 }

@@ -12,7 +12,7 @@ use serde_yaml::Value;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
 
-use crate::folder::{committed, folder, git, write};
+use crate::folder::{commit_all, folder, git, write};
 
 const RELEASE: &str = ".github/workflows/release.yml";
 const PROJECT: &str = "shop/.github/workflows/ci.yml";
@@ -86,7 +86,7 @@ fn without_an_archive_a_git_revision_is_built_and_is_the_cache_key() {
     let manifest = "[package]\nname = \"topology-cli\"\nversion = \"1.0.0\"\nedition = \"2024\"\n\n\
                     [[bin]]\nname = \"topology\"\npath = \"main.rs\"\n";
     let source = folder(&[("Cargo.toml", manifest), ("main.rs", "fn main() { println!(\"tagged\"); }\n")]);
-    committed(source.path());
+    commit_all(source.path());
     git(source.path(), &["-c", "tag.gpgsign=false", "tag", "--annotate", "--message", "first", "v1"]);
     let url = format!("file://{}", source.path().display());
     let at = |revision: &str| Runner::new(&[("TOPOLOGY_REPOSITORY", &url), ("TOPOLOGY_REVISION", revision)]);
@@ -171,8 +171,8 @@ impl Runner {
     }
 }
 
-/// An archive with the layout of `cargo xtask package`. Its binary is a link to the one under test, which is too large
-/// to compress in a test.
+/// An archive with the layout of `cargo xtask package`. Its binary is a link to the binary under test, which is too
+/// large to compress in a test.
 struct Archive {
     _directory: TempDir,
     url: String,
@@ -208,7 +208,7 @@ fn bash(script: &str) -> Command {
 fn run(command: &mut Command) -> Outcome {
     let output = command.output().unwrap_or_else(|error| panic!("{command:?} did not start: {error}"));
     Outcome {
-        code: output.status.code().expect("no signal ends the program"),
+        code: output.status.code().expect("no signal kills the process"),
         stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
         stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
     }

@@ -1,4 +1,4 @@
-//! A data folder of the released embedded cluster, opened by this build.
+//! Checks that this build opens the data directories of the released embedded clusters.
 
 mod recording;
 
@@ -7,20 +7,20 @@ use std::time::Duration;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::message::{Headers, Message};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
-use rdkafka::{ClientConfig, Offset, TopicPartitionList};
+use rdkafka::{Offset, TopicPartitionList};
 use serde_json::{Value, json};
 use topology_tests::cluster::Cluster;
 use topology_tests::poll;
 use topology_tests::registry::Registry;
 
-use super::servers::{send_json, start_cluster, start_registry};
+use super::servers::{client_config, send_json, start_cluster, start_registry};
 use super::{is_recording, pack, released, unpack};
 
-/// When the records were made, by their own word.
-const MOMENT: i64 = 1_796_083_200_000;
+/// The timestamp of every record.
+const TIMESTAMP: i64 = 1_796_083_200_000;
 /// Consumer groups and their protocols.
 const GROUPS: [(&str, &str); 2] = [("billing", "classic"), ("ledger", "consumer")];
-/// What the groups wrote beside their offsets.
+/// The metadata that the groups committed with their offsets.
 const METADATA: &str = "up to the cups";
 
 const AVRO: &str = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}"#;
@@ -32,24 +32,24 @@ const JSON: &str = r#"{"type":"object","properties":{"page":{"type":"string"}}}"
 #[test]
 fn a_released_cluster_opens_with_its_records_transactions_offsets_and_schemas() {
     if is_recording() {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        recording::tell(folder.path());
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        recording::populate(folder.path());
         return pack(folder.path(), "cluster.tar.gz");
     }
     for archive in released("cluster.tar.gz") {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         unpack(&archive, folder.path());
         let cluster = start_cluster(folder.path());
-        records_are_what_they_were(&cluster);
-        groups_go_on_where_they_were(&cluster);
-        an_abandoned_transaction_does_not_hinder_the_next(&cluster);
-        schemas_keep_their_ids(&start_registry(&cluster, "_schemas"));
+        assert_records_are_unchanged(&cluster);
+        assert_offsets_are_unchanged(&cluster);
+        assert_the_open_transactional_id_is_reusable(&cluster);
+        assert_schemas_are_unchanged(&start_registry(&cluster, "_schemas"));
         cluster.stop();
     }
 }
 
-fn records_are_what_they_were(cluster: &Cluster) {
-    // The open transaction has timed out since, so that what is behind it can be read.
+fn assert_records_are_unchanged(cluster: &Cluster) {
+    // The open transaction has timed out by now, so the records after it can be read.
     let orders = read(cluster, "orders", "read_committed", "o-6");
     let expected =
         [("o-1", "tea"), ("o-2", "cups"), ("o-3", "in a transaction"), ("o-6", "after the open transaction")];
@@ -62,54 +62,57 @@ fn records_are_what_they_were(cluster: &Cluster) {
     assert_eq!(prices.iter().rfind(|(key, _)| key == "tea"), Some(&("tea".to_owned(), None)), "{prices:?}");
 }
 
-/// The records of a topic's only partition up to the one with the key `last`.
+/// Reads the only partition of a topic, up to the record with the key `last`.
 fn read(cluster: &Cluster, topic: &str, isolation: &str, last: &str) -> Vec<(String, Option<String>)> {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &cluster.servers).set("group.id", "a reader").set("isolation.level", isolation);
-    let reader: BaseConsumer = config.create().expect("a client can be made");
+    let mut config = client_config(cluster);
+    config.set("group.id", "a reader").set("isolation.level", isolation);
+    let reader: BaseConsumer = config.create().expect("a valid client config");
     let mut from = TopicPartitionList::new();
-    from.add_partition_offset(topic, 0, Offset::Beginning).expect("it is an offset");
-    reader.assign(&from).expect("the topic is there");
+    from.add_partition_offset(topic, 0, Offset::Beginning).expect("a valid offset");
+    reader.assign(&from).expect("the topic exists");
     let mut records = Vec::new();
     poll::until(&format!("{topic} is read up to {last}"), 30, || {
         let Some(record) = reader.poll(Duration::from_millis(200)) else { return Err(format!("{records:?}")) };
         let record = record.map_err(|error| error.to_string())?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        assert_eq!(record.timestamp().to_millis(), Some(MOMENT));
-        let header = record.headers().expect("it has one").get(0);
+        assert_eq!(record.timestamp().to_millis(), Some(TIMESTAMP));
+        let header = record.headers().expect("the record has a header").get(0);
         assert_eq!((header.key, header.value), ("source", Some(&b"till"[..])));
-        let key = record.key().map(text).expect("it has a key");
+        let key = record.key().map(text).expect("the record has a key");
         records.push((key.clone(), record.payload().map(text)));
         if key == last { Ok(()) } else { Err(key) }
     });
     records
 }
 
-fn groups_go_on_where_they_were(cluster: &Cluster) {
+fn assert_offsets_are_unchanged(cluster: &Cluster) {
     for (group, protocol) in GROUPS {
-        let mut config = ClientConfig::new();
-        config.set("bootstrap.servers", &cluster.servers).set("group.id", group).set("group.protocol", protocol);
-        let member: BaseConsumer = config.create().expect("a client can be made");
+        let mut config = client_config(cluster);
+        config.set("group.id", group).set("group.protocol", protocol);
+        let member: BaseConsumer = config.create().expect("a valid client config");
         let mut partitions = TopicPartitionList::new();
         partitions.add_partition("orders", 0);
-        let committed = member.committed_offsets(partitions, Duration::from_secs(20)).expect("the cluster runs");
+        let committed = member.committed_offsets(partitions, Duration::from_secs(20)).expect("the cluster responds");
         let committed = &committed.elements()[0];
         assert_eq!((committed.offset(), committed.metadata()), (Offset::Offset(2), METADATA), "{group}");
     }
 }
 
-fn an_abandoned_transaction_does_not_hinder_the_next(cluster: &Cluster) {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &cluster.servers).set("transactional.id", "open");
-    let producer: BaseProducer = config.create().expect("a client can be made");
+fn assert_the_open_transactional_id_is_reusable(cluster: &Cluster) {
+    let mut config = client_config(cluster);
+    config.set("transactional.id", "open");
+    let producer: BaseProducer = config.create().expect("a valid client config");
     let timeout = Duration::from_secs(30);
     producer.init_transactions(timeout).expect("the id can be used again");
-    producer.begin_transaction().expect("it is ready");
-    producer.send(BaseRecord::to("prices").key("pots").payload("34")).map_err(|(error, _)| error).expect("it has room");
-    producer.commit_transaction(timeout).expect("the cluster runs");
+    producer.begin_transaction().expect("a transaction begins");
+    producer
+        .send(BaseRecord::to("prices").key("pots").payload("34"))
+        .map_err(|(error, _)| error)
+        .expect("the queue has room");
+    producer.commit_transaction(timeout).expect("the cluster responds");
 }
 
-fn schemas_keep_their_ids(registry: &Registry) {
+fn assert_schemas_are_unchanged(registry: &Registry) {
     let versions = [
         ("orders-value", 1, 1, AVRO),
         ("orders-value", 2, 2, AVRO_2),
@@ -118,19 +121,19 @@ fn schemas_keep_their_ids(registry: &Registry) {
         ("clicks-value", 1, 5, JSON),
     ];
     for (subject, version, id, text) in versions {
-        let answer = registry.get(&format!("/subjects/{subject}/versions/{version}"));
-        assert_eq!((&answer["id"], &answer["schema"]), (&json!(id), &json!(text)), "{answer}");
+        let response = registry.get(&format!("/subjects/{subject}/versions/{version}"));
+        assert_eq!((&response["id"], &response["schema"]), (&json!(id), &json!(text)), "{response}");
         assert_eq!(registry.get(&format!("/schemas/ids/{id}"))["schema"], text);
     }
     let names =
-        |path| registry.get(path).as_array().expect("it is a list").iter().map(Value::to_string).collect::<Vec<_>>();
+        |path| registry.get(path).as_array().expect("an array").iter().map(Value::to_string).collect::<Vec<_>>();
     assert!(!names("/subjects").contains(&"\"gone-value\"".to_owned()));
     assert!(names("/subjects?deleted=true").contains(&"\"gone-value\"".to_owned()));
     assert_eq!(registry.get("/subjects/bills-value/versions/1")["references"][0]["subject"], "money.proto");
     assert_eq!(registry.get("/config/orders-value")["compatibilityLevel"], "FULL");
     assert_eq!(registry.get("/mode/clicks-value")["mode"], "READONLY");
     assert_eq!(registry.get("/subjects/:.staging:orders-value/versions/1")["schema"], AVRO);
-    // The id of what was deleted for good, 7, is not given again.
+    // Id 7 belonged to a permanently deleted schema, and is not reused.
     let next = send_json(registry, "POST", "/subjects/next-value/versions", &json!({ "schema": "\"int\"" }));
     assert_eq!(next["id"], 8);
 }

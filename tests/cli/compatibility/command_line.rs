@@ -1,24 +1,24 @@
-//! Every command, flag, value, default and environment variable, as `--help` tells them.
+//! Checks that `--help` still lists every released command, flag, value, default and environment variable.
 
 use std::collections::BTreeSet;
 
 use topology_tests::binary;
 
-use super::assert_kept;
+use super::assert_still_present;
 
 #[test]
-fn every_released_command_and_flag_is_still_there() {
+fn every_released_command_and_flag_still_exists() {
     let mut surface = BTreeSet::new();
     collect(&[], &mut surface);
-    assert!(surface.contains("lint --format=sarif"), "the help is read: {surface:?}");
-    assert_kept("surface.txt", &surface);
+    assert!(surface.contains("lint --format=sarif"), "the help was parsed: {surface:?}");
+    assert_still_present("surface.txt", &surface);
 }
 
-/// Adds a command with all that is below it.
+/// Adds the arguments, options and subcommands of a command, recursively.
 fn collect(command: &[String], surface: &mut BTreeSet<String>) {
-    let mut words: Vec<&str> = command.iter().map(String::as_str).collect();
-    words.push("-h");
-    let help = binary::run(&binary::repository(), &words).expect_code(0).stdout;
+    let mut args: Vec<&str> = command.iter().map(String::as_str).collect();
+    args.push("-h");
+    let help = binary::run(&binary::repository(), &args).expect_code(0).stdout;
     let name = command.join(" ");
     let mut position = 0;
     for (section, entry) in entries(&help) {
@@ -35,7 +35,7 @@ fn collect(command: &[String], surface: &mut BTreeSet<String>) {
                     collect(&inner, surface);
                 }
             }
-            // They hold for every command, and are told once.
+            // These options apply to every command, so only the top level records them.
             "Global options" if !command.is_empty() => {}
             "Options" if !command.is_empty() && entry.contains("Print help") => {}
             "Options" if !command.is_empty() && entry.contains("Print version") => {}
@@ -43,7 +43,7 @@ fn collect(command: &[String], surface: &mut BTreeSet<String>) {
                 let argument = entry.split_whitespace().next().expect("an entry has a word");
                 // Scripts depend on an argument's position and brackets, but not on its name.
                 position += 1;
-                let brackets = argument.replace(|letter| !"<>[].".contains(letter), "");
+                let brackets = argument.replace(|character| !"<>[].".contains(character), "");
                 surface.insert(format!("{name} argument {position} {brackets}"));
             }
             _ => surface.extend(option(&entry).into_iter().map(|line| format!("{name} {line}").trim().to_owned())),
@@ -51,7 +51,7 @@ fn collect(command: &[String], surface: &mut BTreeSet<String>) {
     }
 }
 
-/// The entries of a help text with their sections; what is wrapped is one line again.
+/// The entries of a help text, each with its section. Wrapped lines are joined.
 fn entries(help: &str) -> Vec<(&str, String)> {
     let mut found: Vec<(&str, String)> = Vec::new();
     let mut section = "";
@@ -61,7 +61,7 @@ fn entries(help: &str) -> Vec<(&str, String)> {
         if let Some(name) = line.strip_suffix(':').filter(|_| depth == 0) {
             section = name;
         } else if depth == 0 {
-            // An empty line ends a section, and what follows without a title is prose.
+            // An empty line ends a section. Text that follows without a heading is prose.
             section = "";
         } else if !matches!(section, "" | "Examples") {
             add(&mut found, section, depth, text);
@@ -70,7 +70,7 @@ fn entries(help: &str) -> Vec<(&str, String)> {
     found
 }
 
-/// Begins an entry, or goes on with the last one.
+/// Starts an entry, or continues the last entry.
 fn add<'a>(found: &mut Vec<(&'a str, String)>, section: &'a str, depth: usize, text: &str) {
     if depth == 2 || (depth == 6 && text.starts_with("--")) {
         found.push((section, text.to_owned()));
@@ -81,22 +81,23 @@ fn add<'a>(found: &mut Vec<(&'a str, String)>, section: &'a str, depth: usize, t
     }
 }
 
-/// What an option promises: its names, whether it takes a value, which ones, its default and its variable.
+/// One line for each released property of an option: its names, whether it takes a value, its possible values, its
+/// default and its environment variable.
 fn option(entry: &str) -> Vec<String> {
     let names = entry.split("  ").next().unwrap_or(entry);
     let takes_value = names.contains(['<', '[']);
     let names: Vec<&str> =
         names.split([',', ' ']).filter(|word| word.starts_with('-')).map(|word| word.trim_end_matches("...")).collect();
     let Some(long) = names.last() else { return Vec::new() };
-    let mut promises: Vec<String> =
+    let mut properties: Vec<String> =
         names.iter().map(|name| format!("{name}{}", if takes_value { " VALUE" } else { "" })).collect();
-    promises.extend(listed(entry, "possible values: ").map(|value| format!("{long}={value}")));
-    promises.extend(listed(entry, "default: ").map(|value| format!("{long} is {value} by default")));
-    promises.extend(listed(entry, "env: ").map(|variable| format!("{long} is ${}", variable.trim_end_matches('='))));
-    promises
+    properties.extend(listed(entry, "possible values: ").map(|value| format!("{long}={value}")));
+    properties.extend(listed(entry, "default: ").map(|value| format!("{long} is {value} by default")));
+    properties.extend(listed(entry, "env: ").map(|variable| format!("{long} is ${}", variable.trim_end_matches('='))));
+    properties
 }
 
-/// The values that clap lists in brackets behind a description.
+/// The values that clap lists in brackets after a description.
 fn listed<'a>(entry: &'a str, title: &str) -> impl Iterator<Item = &'a str> {
     let list = entry.split_once(&format!("[{title}")).and_then(|(_, rest)| rest.split_once(']'));
     list.map(|(list, _)| list).into_iter().flat_map(|list| list.split(", "))

@@ -1,6 +1,6 @@
 //! The examples of the last release compile against this runtime, before and after `topology generate`.
 //!
-//! The evidence is `git archive COMMIT:examples -- . ':!*/Cargo.lock' | gzip -9n > examples.tar.gz`. All examples are
+//! The fixture is `git archive COMMIT:examples -- . ':!*/Cargo.lock' | gzip -9n > examples.tar.gz`. All examples are
 //! checked as one Cargo workspace, so that the runtime and its dependencies are checked only once. That needs changes
 //! to paths and to one package name, but to no Rust source.
 
@@ -46,16 +46,16 @@ fn extract(root: &Path) {
     let mut examples = archive(&released("examples.tar.gz").pop().expect("there is a release"));
     // With the archived timestamps, Cargo would reuse the results of the previous run.
     examples.set_preserve_mtime(false);
-    examples.unpack(root).expect("the folder is writable");
-    fs::write(root.join("Cargo.toml"), WORKSPACE).expect("the folder is writable");
+    examples.unpack(root).expect("the directory is writable");
+    fs::write(root.join("Cargo.toml"), WORKSPACE).expect("the directory is writable");
     share_dependencies(root, RuntimeFeatures::Own);
     // The shop also has a package called `board`.
     edit(&root.join("bank/services/board/Cargo.toml"), "name = \"board\"", "name = \"balances\"");
     // The examples are one directory deeper here than in the repository.
     for example in EXAMPLES.map(|example| root.join(example)) {
         edit(&example.join("topology.yaml"), "path: ../..", "path: ../../..");
-        for package in fs::read_dir(example.join("generated")).expect("the folder can be listed") {
-            let file = package.expect("the folder can be listed").path().join("Cargo.toml");
+        for package in fs::read_dir(example.join("generated")).expect("the directory can be listed") {
+            let file = package.expect("the directory can be listed").path().join("Cargo.toml");
             if file.exists() {
                 edit(&file, "\"../../../../", "\"../../../../../");
             }

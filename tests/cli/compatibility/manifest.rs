@@ -1,4 +1,4 @@
-//! Manifest keys and lint codes.
+//! Checks that the released manifest keys and lint codes still exist.
 //!
 //! `keys.txt` is derived from the `Shape` constants of the released resolver. Each line has a manifest fragment with
 //! the placeholder `KEYS`, then ` | `, then the keys that were valid at that place.
@@ -9,7 +9,7 @@ use std::fs;
 use serde_json::Value;
 use topology_tests::{binary, project};
 
-use super::{assert_kept, is_recording, released_lines};
+use super::{assert_still_present, is_recording, released_lines};
 
 /// The top-level entries of a manifest, for fragments that do not define them.
 const BASE: [(&str, &str); 4] = [
@@ -37,12 +37,12 @@ fn every_released_manifest_key_is_still_known() {
 
 #[test]
 fn every_released_lint_code_can_still_be_explained_and_allowed() {
-    let explain = |words: &[&str]| binary::run(&binary::repository(), &[&["explain"], words].concat()).expect_code(0);
+    let explain = |args: &[&str]| binary::run(&binary::repository(), &[&["explain"], args].concat()).expect_code(0);
     let list = explain(&[]).stdout;
     let listed = list.lines().filter_map(|line| line.split_whitespace().next()).filter(|word| word.contains("::"));
     let listed: BTreeSet<String> = listed.map(str::to_owned).collect();
     if is_recording() {
-        return assert_kept("codes.txt", &listed);
+        return assert_still_present("codes.txt", &listed);
     }
     let codes = released_lines("codes.txt");
     for alias in codes.difference(&listed) {
@@ -62,10 +62,10 @@ fn findings(fragment: &str, code: &str) -> Vec<String> {
         base.map(|(key, value)| format!("{key}: {value}")).chain([fragment.to_owned()]).collect();
     let folder = project::manifest(&format!("{{ {} }}", entries.join(", ")));
     for (name, text) in [("s.avsc", r#"{"type":"record","name":"S","fields":[]}"#), ("a.rs", "")] {
-        fs::write(folder.path().join(name), text).expect("the folder is writable");
+        fs::write(folder.path().join(name), text).expect("the directory is writable");
     }
     let outcome = binary::run(folder.path(), &["lint", "--format", "json"]);
-    let report: Value = serde_json::from_str(&outcome.stdout).expect("it is JSON");
-    let findings = report["diagnostics"].as_array().expect("it lists diagnostics").iter();
+    let report: Value = serde_json::from_str(&outcome.stdout).expect("valid JSON");
+    let findings = report["diagnostics"].as_array().expect("an array of findings").iter();
     findings.filter(|finding| finding["code"] == code).map(|finding| finding["message"].to_string()).collect()
 }

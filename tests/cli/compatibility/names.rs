@@ -14,14 +14,14 @@ use super::released_lines;
 #[test]
 fn the_runtime_still_has_every_released_metric_and_variable() {
     let source = ["runtime/src", "runtime/auth/src"].map(|path| source(&binary::repository().join(path))).concat();
-    let mut gone = released_lines("names.txt");
-    gone.retain(|name| {
+    let mut missing = released_lines("names.txt");
+    missing.retain(|name| {
         // The Prometheus encoder may add the prefix of a metric and the suffix of a counter.
         let short = name.trim_start_matches("topology_");
         let spellings = [name.as_str(), short].into_iter().flat_map(|name| [name, name.trim_end_matches("_total")]);
         !spellings.into_iter().any(|spelling| source.contains(&format!("\"{spelling}\"")))
     });
-    assert!(gone.is_empty(), "released, and gone now: {gone:?}");
+    assert!(missing.is_empty(), "released, but now missing: {missing:?}");
 }
 
 /// The concatenated Rust source under `path`, without unit tests.
@@ -30,7 +30,7 @@ fn source(path: &Path) -> String {
         return String::new();
     }
     if let Ok(entries) = fs::read_dir(path) {
-        return entries.map(|entry| source(&entry.expect("the folder can be listed").path())).collect();
+        return entries.map(|entry| source(&entry.expect("the directory can be listed").path())).collect();
     }
     let text = fs::read_to_string(path).unwrap_or_default();
     text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default().to_owned()

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::time::{Duration, Instant};
 
-use rdkafka::ClientConfig;
 use rdkafka::admin::{AdminClient, AdminOptions};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::message::{Header, OwnedHeaders};
@@ -13,9 +12,9 @@ use topology_tests::cluster::Cluster;
 use topology_tests::console::Console;
 use topology_tests::{binary, poll, project};
 
-use super::json_output::Told;
-use super::servers::{start_cluster, start_registry};
-use super::{assert_kept, check_kept, is_recording};
+use super::json_output::JsonSurface;
+use super::servers::{client_config, start_cluster, start_registry};
+use super::{assert_still_present, check_still_present, is_recording};
 
 const MANIFEST: &str = r"
 topology: shop
@@ -78,11 +77,11 @@ const ROUTES: &str = "/ /graph /topics /topics/orders /groups /groups/shop-billi
 
 #[test]
 fn operations_keep_their_released_fields_routes_and_metrics() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let shop = folder.path().join("shop");
     project::copy(project::manifest(MANIFEST).path(), &shop);
     for (name, text) in [("order.avsc", ORDER), ("strimzi.yaml", STRIMZI)] {
-        fs::write(shop.join(name), text).expect("the folder is writable");
+        fs::write(shop.join(name), text).expect("the directory is writable");
     }
     let cluster = start_cluster(&folder.path().join("cluster"));
     let registry = start_registry(&cluster, "_schemas");
@@ -91,24 +90,24 @@ fn operations_keep_their_released_fields_routes_and_metrics() {
     write_dead_letter(&cluster);
     delete_topic(&cluster, "notes");
 
-    let mut told = Told::default();
+    let mut fields = JsonSurface::default();
     for (commands, flags) in [(&ONLINE[..], &live[..]), (&OFFLINE[..], &[])] {
         for command in commands {
-            let words: Vec<&str> = command.split(' ').chain(flags.iter().copied()).collect();
-            told.run(&shop, command.split(" --").next().unwrap_or(command), &words);
+            let args: Vec<&str> = command.split(' ').chain(flags.iter().copied()).collect();
+            fields.run(&shop, command.split(" --").next().unwrap_or(command), &args);
         }
     }
     let (_, metrics) = get(&format!("{}/metrics", registry.url));
-    told.0.extend(families("registry", &metrics));
-    assert_kept("operations.txt", &told.0);
+    fields.0.extend(families("registry", &metrics));
+    assert_still_present("operations.txt", &fields.0);
 
-    // The console reads the cluster in the background, so its first answers are incomplete.
+    // The console reads the cluster in the background, so its first responses are incomplete.
     let (console, started) = (Console::start(&shop, &live, &[]), Instant::now());
     poll::until("the console serves everything that was released", 60, || {
         if is_recording() && started.elapsed() < Duration::from_secs(10) {
             return Err("the console is starting".to_owned());
         }
-        check_kept("console.txt", &surface(&console))
+        check_still_present("console.txt", &surface(&console))
     });
 }
 
@@ -127,30 +126,25 @@ fn write_dead_letter(cluster: &Cluster) {
     ];
     let headers =
         headers.iter().fold(OwnedHeaders::new(), |all, &(key, value)| all.insert(Header { key, value: Some(value) }));
-    let producer: BaseProducer = client(cluster).create().expect("a client can be made");
+    let producer: BaseProducer = client_config(cluster).create().expect("a valid client config");
     let record = BaseRecord::to("shop-billing-dead-letters").key("o-1").payload("tea").headers(headers);
     producer.send(record).map_err(|(error, _)| error).expect("the queue has room");
-    producer.flush(Duration::from_secs(20)).expect("the cluster runs");
+    producer.flush(Duration::from_secs(20)).expect("the cluster responds");
 }
 
 /// Deletes a topic directly, so that `drift` has something to report.
 fn delete_topic(cluster: &Cluster, topic: &str) {
-    let admin: AdminClient<DefaultClientContext> = client(cluster).create().expect("a client can be made");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-    let mut deleted = runtime.block_on(admin.delete_topics(&[topic], &AdminOptions::new())).expect("the cluster runs");
+    let admin: AdminClient<DefaultClientContext> = client_config(cluster).create().expect("a valid client config");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
+    let mut deleted =
+        runtime.block_on(admin.delete_topics(&[topic], &AdminOptions::new())).expect("the cluster responds");
     deleted.remove(0).expect("the topic exists");
-}
-
-fn client(cluster: &Cluster) -> ClientConfig {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &cluster.servers);
-    config
 }
 
 /// The status and the body of the response to a `GET`.
 fn get(url: &str) -> (u16, String) {
     let agent: ureq::Agent = ureq::Agent::config_builder().http_status_as_error(false).build().into();
-    let mut response = agent.get(url).call().expect("the server answers");
+    let mut response = agent.get(url).call().expect("the server responds");
     (response.status().as_u16(), response.body_mut().read_to_string().expect("the body is UTF-8"))
 }
 
@@ -168,18 +162,18 @@ fn families(server: &str, metrics: &str) -> BTreeSet<String> {
 
 /// One line for the status of each route, for each JSON field and for each metric.
 fn surface(console: &Console) -> BTreeSet<String> {
-    let mut told = Told::default();
+    let mut fields = JsonSurface::default();
     for route in ROUTES.split_whitespace() {
         let (status, body) = get(&format!("{}{route}", console.address));
-        told.0.insert(format!("GET {route}: {status}"));
+        fields.0.insert(format!("GET {route}: {status}"));
         if route == "/metrics" {
-            told.0.extend(families("console", &body));
+            fields.0.extend(families("console", &body));
         } else if let Ok(document) = serde_json::from_str(&body) {
-            told.read(route, &document);
+            fields.read(route, &document);
         }
     }
     // Some maps have an entry per topic or per Kafka setting. One topic is enough to show their structure.
     let is_other_topic = |line: &str| line.contains(" .topics .") && !line.contains(" .topics .orders");
-    told.0.retain(|line| !is_other_topic(line) && !line.contains(" .defaults ."));
-    told.0
+    fields.0.retain(|line| !is_other_topic(line) && !line.contains(" .defaults ."));
+    fields.0
 }

@@ -1,25 +1,25 @@
-//! Every route of the registry, with what it takes.
+//! Checks that the registry still serves every released route, with its query parameters.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 use topology_tests::registry::Registry;
 
-use super::assert_kept;
+use super::assert_still_present;
 use super::servers::{request, start_cluster, start_registry};
 
 #[test]
 fn every_released_route_of_the_registry_is_still_served() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let cluster = start_cluster(folder.path());
     let registry = start_registry(&cluster, "_schemas");
     let document = registry.get("/openapi.json");
     let mut routes = BTreeSet::new();
-    for (path, item) in document["paths"].as_object().expect("it has paths") {
+    for (path, item) in document["paths"].as_object().expect("the document has paths") {
         for method in ["get", "post", "put", "delete", "head", "patch"] {
             let Some(operation) = item.get(method) else { continue };
             let route = format!("{} {path}", method.to_uppercase());
-            assert!(is_served(&registry, &route), "{route} is described and not served");
+            assert!(is_served(&registry, &route), "{route} is documented but not served");
             for place in [item, operation] {
                 let parameters = place["parameters"].as_array().into_iter().flatten();
                 let parameters = parameters.map(|parameter| resolve(&document, parameter));
@@ -29,19 +29,19 @@ fn every_released_route_of_the_registry_is_still_served() {
             routes.insert(route);
         }
     }
-    assert_kept("routes.txt", &routes);
+    assert_still_present("routes.txt", &routes);
 }
 
-/// Whether a route is known: a path that is not has no code of the registry's own, and a method that is not gets 405.
+/// Whether the registry serves a route. An unknown path gets error code 404, and an unknown method status 405.
 fn is_served(registry: &Registry, route: &str) -> bool {
-    let (method, path) = route.split_once(' ').expect("a route has both");
+    let (method, path) = route.split_once(' ').expect("a route has a method and a path");
     let path = path.replace("{subject}", "nobody").replace("{version}", "1").replace("{id}", "1");
     let path = path.replace("{guid}", "00000000-0000-0000-0000-000000000000").replace("{context}", ".nowhere");
-    let (status, answer) = request(registry, method, &path, "");
-    status != 405 && answer["error_code"] != 404
+    let (status, response) = request(registry, method, &path, "");
+    status != 405 && response["error_code"] != 404
 }
 
 fn resolve<'a>(document: &'a Value, node: &'a Value) -> &'a Value {
     let Some(reference) = node["$ref"].as_str() else { return node };
-    document.pointer(reference.trim_start_matches('#')).expect("the document is whole")
+    document.pointer(reference.trim_start_matches('#')).expect("every reference resolves")
 }

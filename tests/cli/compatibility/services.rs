@@ -1,6 +1,6 @@
-//! A project that the released binary made, with services that a person wrote: this build runs it on its old data.
+//! Runs a project of a release, with its hand-written services and its stored data, on this build.
 //!
-//! What the person owns is in `project`; the crates that were generated and the local state are in `left.tar.gz`.
+//! The user's files are in `project`. The generated crates and the local state are in `left.tar.gz`.
 
 use std::fs;
 
@@ -9,11 +9,11 @@ use topology_tests::project::{self, RuntimeFeatures, copy};
 use topology_tests::up::Up;
 use topology_tests::{binary, poll};
 
-use super::json_output::Told;
-use super::{assert_kept, evidence, is_recording, pack, released, unpack};
+use super::json_output::JsonSurface;
+use super::{assert_still_present, fixture, is_recording, pack, released, unpack};
 
-/// What the services say about the records of the only order, whatever its offset is.
-const SAID: [&str; 11] = [
+/// Log output that the services print for the records of the only order, independent of its offset.
+const EXPECTED_LOGS: [&str; 11] = [
     "of depot-0: PAID 12.50 for 0.5 kg, Date(20000) TimestampMillis(1000) 67e55044-10b1-426f-9247-bb680e5fe0c8 \
      Some(\"ring twice\") Some(Int(3)) {\"gift\": \"yes\"} Checksum([1, 2, 3, 4]) true",
     "counter: order in ",
@@ -29,12 +29,13 @@ const SAID: [&str; 11] = [
 ];
 
 #[test]
-fn a_released_project_compiles_and_runs_with_the_services_that_people_wrote_for_it() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+fn a_released_project_compiles_and_runs_with_its_hand_written_services() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let depot = folder.path().join("depot");
-    copy(&evidence("project"), &depot);
-    // The same versions and settings of public crates as everywhere, so that they are built once.
-    fs::copy(binary::repository().join("examples/parcels/Cargo.toml"), depot.join("Cargo.toml")).expect("it is there");
+    copy(&fixture("project"), &depot);
+    // Uses the same dependency versions and profiles as the other projects, so that dependencies are built only once.
+    fs::copy(binary::repository().join("examples/parcels/Cargo.toml"), depot.join("Cargo.toml"))
+        .expect("the file exists");
     project::share_dependencies(&depot, RuntimeFeatures::Own);
     if !is_recording() {
         // Each run compiles the services, so only the oldest release is checked.
@@ -42,26 +43,26 @@ fn a_released_project_compiles_and_runs_with_the_services_that_people_wrote_for_
     }
     let mut up = Up::start(&depot, &[]);
     up.wait_for("exited normally", 0, 900);
-    for said in SAID {
-        up.wait_for(said, 0, 30);
+    for expected in EXPECTED_LOGS {
+        up.wait_for(expected, 0, 30);
     }
     let status = poll::until("every record is committed", 60, || {
         let outcome = binary::run(&depot, &["status", "--format", "json"]).expect_code(0);
-        let status: Value = serde_json::from_str(&outcome.stdout).expect("it is JSON");
+        let status: Value = serde_json::from_str(&outcome.stdout).expect("valid JSON");
         let groups = status["groups"].as_array().map(Vec::as_slice).unwrap_or_default();
         let is_done = !groups.is_empty() && groups.iter().all(|group| group["lag"] == 0);
         if is_done { Ok(status) } else { Err(outcome.stdout) }
     });
-    let mut told = Told::default();
-    told.read("status", &status);
-    assert_kept("status.txt", &told.0);
+    let mut fields = JsonSurface::default();
+    fields.read("status", &status);
+    assert_still_present("status.txt", &fields.0);
     up.stop();
     if is_recording() {
-        fs::remove_dir_all(depot.join(".topology/local/logs")).expect("the folder is writable");
+        fs::remove_dir_all(depot.join(".topology/local/logs")).expect("the directory is writable");
         for owned in ["services", "schemas", "topology.yaml", "Cargo.toml", "Cargo.lock", ".gitignore"] {
             let path = depot.join(owned);
             let removed = if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
-            removed.expect("the folder is writable");
+            removed.expect("the directory is writable");
         }
         pack(&depot, "left.tar.gz");
     }

@@ -29,7 +29,7 @@ pub(crate) struct Block {
 
 impl Page {
     pub(crate) fn read(path: &str) -> Self {
-        let text = fs::read_to_string(binary::repository().join(path)).expect("a page is text");
+        let text = fs::read_to_string(binary::repository().join(path)).expect("valid UTF-8");
         let (mut prose, mut blocks) = (Vec::<(usize, String)>::new(), Vec::new());
         let mut open: Option<Block> = None;
         for (line, number) in text.lines().zip(1..) {
@@ -104,7 +104,7 @@ fn pages() -> Vec<Page> {
         .collect()
 }
 
-/// The code blocks of every page but the tutorial, which has its own schemas and its own test.
+/// The code blocks of every page except the tutorial, which has its own schemas and its own test.
 pub(crate) fn blocks() -> Vec<Block> {
     pages().into_iter().filter(|page| page.path != "docs/tutorial.md").flat_map(|page| page.blocks).collect()
 }
@@ -175,7 +175,7 @@ fn each_version_in_the_changelog_has_a_few_short_bullets() {
 }
 
 #[test]
-fn the_changelog_check_refuses_a_long_or_ungrouped_version() {
+fn the_changelog_check_rejects_a_long_or_ungrouped_version() {
     let bullets = |count: usize| "- A change.\n".repeat(count);
     assert_eq!(check_version(&format!("1.0\nA note.\n### Added\n{}### Fixed\n{}", bullets(14), bullets(1))), Ok(()));
     for text in [
@@ -219,51 +219,51 @@ const CUSTOMER: &str = r#"{
   "fields": [{"name": "id", "type": "string"}]
 }"#;
 
-/// A directory with the schemas that the manual's manifests use, and with the Rust files that it shows.
+/// A directory with the schemas that the manual's manifests use, and with the Rust files that the manual shows.
 pub(crate) fn project() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let schemas = folder.path().join("schemas");
     copy(&binary::repository().join("examples/shop/schemas"), &schemas);
-    fs::write(schemas.join("customer.avsc"), CUSTOMER).expect("the folder is writable");
+    fs::write(schemas.join("customer.avsc"), CUSTOMER).expect("the directory is writable");
     for Block { text, .. } in blocks() {
         if let Some((stem, _)) = text.strip_prefix("// ").and_then(|text| text.split_once(".rs\n")) {
-            fs::write(folder.path().join(format!("{stem}.rs")), &text).expect("the folder is writable");
+            fs::write(folder.path().join(format!("{stem}.rs")), &text).expect("the directory is writable");
         }
     }
     folder
 }
 
 #[test]
-fn every_manifest_has_no_errors() {
+fn every_manifest_passes_lint() {
     let folder = project();
     let manifests: Vec<Block> = blocks().into_iter().filter(|block| block.language == "yaml").collect();
     assert!(manifests.len() > 10, "the manual has {} manifests", manifests.len());
-    let mut refused = String::new();
+    let mut failures = String::new();
     for Block { location, text, .. } in manifests {
-        fs::write(folder.path().join("topology.yaml"), &text).expect("the folder is writable");
+        fs::write(folder.path().join("topology.yaml"), &text).expect("the directory is writable");
         let outcome = binary::run(folder.path(), &["lint"]);
         if outcome.code != 0 {
-            refused += &format!("{location}:\n{}\n", outcome.stderr);
+            failures += &format!("{location}:\n{}\n", outcome.stderr);
         }
     }
-    assert!(refused.is_empty(), "{refused}");
+    assert!(failures.is_empty(), "{failures}");
 }
 
 /// With `--help` at the end, the parser checks every argument before it and the command does not run.
 #[test]
-fn every_command_line_is_understood() {
+fn every_command_line_parses() {
     let lines = command_lines();
     assert!(lines.len() > 40, "the manual has {} command lines", lines.len());
-    let mut refused = String::new();
+    let mut failures = String::new();
     for (location, line) in &lines {
-        let mut words: Vec<&str> = line.split_whitespace().collect();
-        words.push("--help");
-        let outcome = binary::run(&binary::repository(), &words);
+        let mut args: Vec<&str> = line.split_whitespace().collect();
+        args.push("--help");
+        let outcome = binary::run(&binary::repository(), &args);
         if outcome.code != 0 {
-            refused += &format!("{location}: topology {line}\n{}\n", outcome.stderr);
+            failures += &format!("{location}: topology {line}\n{}\n", outcome.stderr);
         }
     }
-    assert!(refused.is_empty(), "{refused}");
+    assert!(failures.is_empty(), "{failures}");
 }
 
 /// The arguments of every `topology` command in the manual, with its location: lines in code blocks, and inline code, which
@@ -281,7 +281,7 @@ fn command_lines() -> Vec<(String, String)> {
             let spans = spans.map(|code| code.strip_prefix("topology ").unwrap_or(code));
             let spans = spans.filter(|code| code.contains(' ') && commands.contains(&first_word(code)));
             found.extend(
-                whole.into_iter().chain(spans).filter_map(command).map(|words| (format!("{path}:{number}"), words)),
+                whole.into_iter().chain(spans).filter_map(command).map(|args| (format!("{path}:{number}"), args)),
             );
         }
     }
@@ -291,11 +291,11 @@ fn command_lines() -> Vec<(String, String)> {
 /// The arguments of one command, without shell syntax and trailing descriptions.
 fn command(code: &str) -> Option<String> {
     let end = code.find(['|', '\\', '>', '#', ';', '&', '…']).unwrap_or(code.len());
-    let words = code[..end].split("  ").next()?.replace(['[', ']'], "").replace("...", "");
+    let args = code[..end].split("  ").next()?.replace(['[', ']'], "").replace("...", "");
     // Prose and expressions can also begin with the name of a command.
-    let is_prose = words.contains("==") || code.contains('(') || code.ends_with(';');
-    let is_command = first_word(&words).chars().all(|letter| letter.is_ascii_lowercase()) && !is_prose;
-    is_command.then(|| words.trim().to_owned())
+    let is_prose = args.contains("==") || code.contains('(') || code.ends_with(';');
+    let is_command = first_word(&args).chars().all(|character| character.is_ascii_lowercase()) && !is_prose;
+    is_command.then(|| args.trim().to_owned())
 }
 
 fn first_word(code: &str) -> &str {

@@ -38,7 +38,7 @@ fn the_tutorial_compiles_and_runs() {
     assert_eq!(up.wait_exit(60), 0, "{}", up.text());
 }
 
-/// The reader's terminals.
+/// The state of the terminals of a user who follows the tutorial.
 struct Session {
     directory: PathBuf,
     up: Option<Up>,
@@ -48,8 +48,8 @@ struct Session {
 
 impl Session {
     fn execute(&mut self, line: &str) {
-        let words = split(line);
-        match words.as_slice() {
+        let args = split(line);
+        match args.as_slice() {
             ["cd", name] => {
                 self.directory.push(name);
                 project::share_dependencies(&self.directory, project::RuntimeFeatures::Own);
@@ -59,7 +59,7 @@ impl Session {
             ["topology", arguments @ ..] => self.last_output = run(&self.directory, arguments),
             _ => panic!("the test cannot execute `{line}`"),
         }
-        self.last_command = words.into_iter().skip(1).map(str::to_owned).collect();
+        self.last_command = args.into_iter().skip(1).map(str::to_owned).collect();
     }
 
     fn expect(&mut self, block: &Block) {
@@ -91,7 +91,7 @@ fn write_file(directory: &Path, block: &Block) {
             let path = directory.join(path);
             assert_eq!(path.exists(), *verb != "Create ", "{}: {sentence}", block.location);
             let start = if *verb == "Append to " { fs::read_to_string(&path) } else { Ok(String::new()) };
-            fs::write(path, start.expect("the file is text") + &block.text).expect("the project is writable");
+            fs::write(path, start.expect("valid UTF-8") + &block.text).expect("the project is writable");
         }
         ["Add under ", key, " in ", path, ":"] => {
             project::edit(&directory.join(path), &format!("\n{key}:\n"), &format!("\n{key}:\n{}", block.text));

@@ -17,7 +17,7 @@ use topology_tests::project::manifest;
 use topology_tests::{jars, poll, ports};
 
 use super::settings::{CONFIGURED, large_schemas};
-use super::{LOGINS, QUOTAS, SECURED, exported, fixture, kubernetes, printed};
+use super::{LOGINS, QUOTAS, SECURED, exported, fixture, kubernetes, output_of};
 
 /// A pod template that violates the namespace's security standard is only a warning.
 const APPLY: &str = "kubectl apply --validate=strict --warnings-as-errors -f export.yaml";
@@ -50,18 +50,18 @@ fn an_api_server_and_compose_accept_every_export() {
     let valid = exported(secured.path(), &["kubernetes", "--namespace", "default"]);
     for field in ["imagePullPolicy", "patternType", "maxReplicaCount", "containerName"] {
         server.write("export.yaml", &valid.replace(field, "misspelt"));
-        let (_, errors) = printed(&mut server.shell(&format!("! {APPLY} --dry-run=server")));
+        let (_, errors) = output_of(&mut server.shell(&format!("! {APPLY} --dry-run=server")));
         assert!(errors.contains("unknown field") && errors.contains("misspelt"), "{field}: {errors}");
     }
 }
 
 impl ApiServer {
     fn start(tools: PathBuf) -> Self {
-        let directory = tempfile::tempdir().expect("a temporary directory can be created");
+        let directory = tempfile::tempdir().expect("a temporary directory");
         let (mut server, [port, client, peer]) = (Self { processes: Vec::new(), tools, directory }, ports::free());
         let token = format!("{:032x}", fastrand::u128(..));
         server.write("tokens.csv", &format!("{token},test,test,system:masters\n"));
-        server.write("accounts.key", &rcgen::KeyPair::generate().expect("it can be generated").serialize_pem());
+        server.write("accounts.key", &rcgen::KeyPair::generate().expect("a key is generated").serialize_pem());
         let cluster =
             json!({ "server": format!("https://127.0.0.1:{port}"), "certificate-authority": "apiserver.crt" });
         let config = json!({
@@ -96,7 +96,7 @@ impl ApiServer {
     }
 
     fn write(&self, name: &str, text: &str) {
-        fs::write(self.directory.path().join(name), text).expect("it is writable");
+        fs::write(self.directory.path().join(name), text).expect("the file is writable");
     }
 
     /// A shell in which `kubectl` knows only this server, and Compose knows no Docker daemon.
@@ -112,9 +112,9 @@ impl ApiServer {
 
     fn install_crds(&self) {
         let mut python =
-            Command::new(std::env::var_os("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test interop` sets it"));
+            Command::new(std::env::var_os("TOPOLOGY_TEST_PYTHON").expect("`cargo xtask test soak` sets it"));
         python.arg(repository().join("tests/peers/python/keda_crds.py")).env("PYTHONPATH", self.tools.join("keda"));
-        self.write("keda.crd", &printed(&mut python).0);
+        self.write("keda.crd", &output_of(&mut python).0);
         let classes = ["kafka.Kafka", "nodepool.KafkaNodePool", "topic.KafkaTopic", "user.KafkaUser"];
         let script = format!(
             "java -XX:TieredStopAtLevel=1 io.strimzi.crdgenerator.CrdGenerator --target-kube 1.16+ --crd-api-version v1 \
@@ -124,13 +124,13 @@ impl ApiServer {
             classes.map(|class| format!("io.strimzi.api.kafka.model.{class}=./{class}.crd")).join(" ")
         );
         let libraries = jars::fetch("tests/peers/java/strimzi-crds/pom.xml", "strimzi-crd-libraries");
-        printed(self.shell(&script).env("CLASSPATH", libraries.join("*")));
+        output_of(self.shell(&script).env("CLASSPATH", libraries.join("*")));
     }
 
     /// Follows the instructions in an export, and applies it twice.
     fn deploy(&self, project: &Path, environment: &str, namespace: &str) {
-        let words = ["--console", "--env", environment, "--namespace", namespace, "--allow-from", "monitoring"];
-        let export = exported(project, &[&["kubernetes"][..], &words].concat());
+        let args = ["--console", "--env", environment, "--namespace", namespace, "--allow-from", "monitoring"];
+        let export = exported(project, &[&["kubernetes"][..], &args].concat());
         self.write("export.yaml", &export);
         for file in ["...", "ca.crt", "registry-ca.crt"] {
             self.write(file, "content");
@@ -139,28 +139,28 @@ impl ApiServer {
             let lines = export.lines().filter_map(|line| line.strip_prefix("#   ")).filter(|line| line.contains(verb));
             lines.collect::<Vec<_>>().join("\n").replace("/etc/kafka.pem", "ca.crt")
         };
-        printed(&mut self.shell(&format!(
+        output_of(&mut self.shell(&format!(
             "kubectl create namespace {namespace}
              kubectl label namespace {namespace} pod-security.kubernetes.io/warn=restricted
              {}\n{APPLY}\n{}\n{APPLY}",
             commands(" create "),
             commands(" annotate ")
         )));
-        let (stored, _) = printed(&mut self.shell(&format!("kubectl -n {namespace} get secrets,configmaps -o json")));
-        let stored: Value = serde_json::from_str(&stored).expect("it is JSON");
-        references_resolve(&kubernetes(project, &words), items(&stored["items"]));
+        let (stored, _) = output_of(&mut self.shell(&format!("kubectl -n {namespace} get secrets,configmaps -o json")));
+        let stored: Value = serde_json::from_str(&stored).expect("valid JSON");
+        assert_references_resolve(&kubernetes(project, &args), items(&stored["items"]));
     }
 
     fn load_compose(&self, file: &str) {
         self.write("compose.yaml", file);
         let required = file.split("${").filter_map(|rest| rest.split_once(":?")).map(|(name, _)| (name, "/value"));
-        let (_, warnings) = printed(self.shell("docker-compose config --quiet").envs(required));
+        let (_, warnings) = output_of(self.shell("docker-compose config --quiet").envs(required));
         assert_eq!(warnings, "");
     }
 }
 
-/// Every key that a pod or KEDA reads was created by the instructions, or will be by Strimzi.
-fn references_resolve(all: &[Value], stored: &[Value]) {
+/// Asserts that every key that a pod or KEDA reads is created by the instructions or by Strimzi.
+fn assert_references_resolve(all: &[Value], stored: &[Value]) {
     let exists = |name: &str, key: &str| {
         let mut named = all.iter().chain(stored).filter(|resource| resource["metadata"]["name"] == name);
         let has_key = |resource: &Value| match text(&resource["spec"]["authentication"]["type"]) {

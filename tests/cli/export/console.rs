@@ -23,14 +23,14 @@ fn acl(rule: &Value) -> Value {
     let suffix = if resource["patternType"] == "prefix" { "*" } else { "" };
     let name = resource["name"].as_str().map_or(json!(true), |name| json!(format!("{name}{suffix}")));
     let operations =
-        items(&rule["operations"]).iter().map(|one| text(one).replace("Configs", "_configs").to_lowercase());
+        items(&rule["operations"]).iter().map(|name| text(name).replace("Configs", "_configs").to_lowercase());
     json!({ "principal": "User:shop-console", "allow": operations.collect::<Value>(), text(&resource["type"]): name })
 }
 
 #[test]
 fn the_exported_console_works_with_its_own_login_and_acls() {
-    let tls = Tls::development().expect("it can be generated");
-    let authority = tls.authority().expect("it was generated");
+    let tls = Tls::development().expect("a certificate is generated");
+    let authority = tls.authority().expect("a generated CA");
     let cluster = Cluster::builder()
         .brokers(1)
         .listener(Listener::new(Protocol::Plaintext))

@@ -7,31 +7,31 @@ use serde_json::Value;
 use topology_tests::binary::{repository, run};
 use topology_tests::project::manifest;
 
-use super::{SECURED, exported, kubernetes, printed};
+use super::{SECURED, exported, kubernetes, output_of};
 
-fn resources(text: &str, words: &[&str]) -> Vec<Value> {
-    kubernetes(manifest(text).path(), words)
+fn resources(text: &str, args: &[&str]) -> Vec<Value> {
+    kubernetes(manifest(text).path(), args)
 }
 
 #[track_caller]
 pub(super) fn find<'a>(resources: &'a [Value], kind: &str, name: &str) -> &'a Value {
-    resources.iter().find(|it| it["kind"] == kind && it["metadata"]["name"] == name).expect("it is exported")
+    resources.iter().find(|item| item["kind"] == kind && item["metadata"]["name"] == name).expect("exported")
 }
 
 #[test]
 fn services_are_autoscaled_only_if_keda_can_resolve_the_brokers() {
-    let placed = resources(SECURED, &["--namespace", "sales"]);
-    assert!(placed.iter().all(|resource| resource["metadata"]["namespace"] == "sales"));
-    let trigger = &find(&placed, "ScaledObject", "shop-billing")["spec"]["triggers"][0];
+    let namespaced = resources(SECURED, &["--namespace", "sales"]);
+    assert!(namespaced.iter().all(|resource| resource["metadata"]["namespace"] == "sales"));
+    let trigger = &find(&namespaced, "ScaledObject", "shop-billing")["spec"]["triggers"][0];
     assert_eq!(trigger["metadata"]["bootstrapServers"], "shop-kafka-bootstrap.sales.svc:9093");
 
     assert_eq!(find(&resources(SECURED, &[]), "Deployment", "shop-billing")["spec"]["replicas"], 1);
-    let unplaced = run(manifest(SECURED).path(), &["export", "kubernetes"]).expect_code(0);
-    assert!(!unplaced.stdout.contains("ScaledObject") && unplaced.stderr.contains("pass `--namespace`"));
+    let plain = run(manifest(SECURED).path(), &["export", "kubernetes"]).expect_code(0);
+    assert!(!plain.stdout.contains("ScaledObject") && plain.stderr.contains("pass `--namespace`"));
 }
 
 #[test]
-fn each_principal_has_a_login_and_state_needs_a_token() {
+fn each_principal_has_a_login_and_state_queries_need_a_token() {
     let folder = manifest(SECURED);
     for (format, own, shared) in [
         ("kubernetes", "name: shop-billing-kafka-login", "name: shop-kafka-login"),
@@ -63,7 +63,8 @@ fn an_sqlite_outbox_has_a_volume_that_is_retained() {
 fn names_and_numbers_stay_within_the_limits_of_strimzi() {
     let cluster = "customer-loyalty-platform";
     let all = resources(&SECURED.replace("shop", cluster), &[]);
-    let pools = all.iter().filter(|it| it["kind"] == "KafkaNodePool").filter_map(|it| it["metadata"]["name"].as_str());
+    let pools =
+        all.iter().filter(|pool| pool["kind"] == "KafkaNodePool").filter_map(|pool| pool["metadata"]["name"].as_str());
     assert_eq!(pools.filter(|pool| format!("{cluster}-{pool}-10").len() <= 63).count(), 2);
     let large = manifest(&format!("{SECURED}  quotas: [{{ user: analytics, consumer_byte_rate: 4GiB }}]\n"));
     assert!(run(large.path(), &["export", "kubernetes"]).expect_code(1).stderr.contains("Strimzi's maximum"));
@@ -83,12 +84,13 @@ fn the_domain_of_an_ingress_is_not_a_namespace() {
 fn alerts_fire_for_a_dead_service_in_promtool() {
     let folder = manifest(SECURED);
     exported(folder.path(), &["grafana", "."]);
-    fs::copy(repository().join("tests/fixtures/alerts.test.yaml"), folder.path().join("test.yaml")).expect("it exists");
-    printed(Command::new("promtool").args(["test", "rules", "test.yaml"]).current_dir(folder.path()));
+    fs::copy(repository().join("tests/fixtures/alerts.test.yaml"), folder.path().join("test.yaml"))
+        .expect("the file exists");
+    output_of(Command::new("promtool").args(["test", "rules", "test.yaml"]).current_dir(folder.path()));
 }
 
 #[test]
-fn names_that_collide_are_refused() {
+fn colliding_names_are_rejected() {
     let folder = manifest(
         "topology: shop\nversion: 1\ntopics: { a: { value: string, partitions: 2 } }\nconsumers:\n  \
          w: { topics: [a], instances: 2, settings: { api_key: { type: secret } } }\n  \

@@ -36,8 +36,8 @@ access: {}
 fn an_asyncapi_document_has_only_the_servers_with_its_channels() {
     let folder = manifest(SHARED);
     let text = exported(folder.path(), &["asyncapi", "--env", "staging", "--format", "json"]);
-    let document: Value = serde_json::from_str(&text).expect("it is JSON");
-    let names = |key: &str| document[key].as_object().expect("it is a mapping").keys().cloned().collect::<Vec<_>>();
+    let document: Value = serde_json::from_str(&text).expect("valid JSON");
+    let names = |key: &str| document[key].as_object().expect("an object").keys().cloned().collect::<Vec<_>>();
     assert_eq!([names("servers"), names("channels")], [["staging"], ["staging-orders"]]);
     run(folder.path(), &["export", "asyncapi", "--env", "other"]).expect_code(2);
 }
@@ -46,7 +46,7 @@ fn an_asyncapi_document_has_only_the_servers_with_its_channels() {
 fn a_ready_instance_of_another_environment_does_not_silence_an_alert() {
     let folder = manifest(SHARED);
     exported(folder.path(), &["grafana", "monitoring", "--env", "staging"]);
-    let alerts = fs::read_to_string(folder.path().join("monitoring/alerts.yaml")).expect("it is exported");
+    let alerts = fs::read_to_string(folder.path().join("monitoring/alerts.yaml")).expect("part of the export");
     assert!(alerts.contains(r#"{topology="staging-shop", name="billing"}"#) && !alerts.contains("viewer"), "{alerts}");
 }
 

@@ -1,7 +1,9 @@
-//! Writes hostile text into every string of a manifest. Each export must refuse it, or its reader must get the same text.
+//! Writes hostile text into every string of a manifest. Each export must either reject the text, or write it so that
+//! the deployment tool reads it back unchanged.
 //!
-//! The reference is the export of the same manifest with a harmless marker in each place. Once the markers are replaced,
-//! both must read alike, so no text has added, removed or changed anything. `TOPOLOGY_TEXTS=0..100` selects other seeds.
+//! The reference is the export of the same manifest with a harmless marker in each string. Once the markers are
+//! replaced, both exports must parse to the same value, which proves that no text has added, removed or changed
+//! anything. `TOPOLOGY_TEXTS=0..100` selects other seeds.
 
 mod readers;
 
@@ -23,7 +25,7 @@ const CUSTOMER: &str = r#"{"type":"record","name":"Customer","fields":[]}"#;
 const REFUND: &str = r#"{"type":"record","name":"Refund","fields":[{"name":"to","type":"Customer"}]}"#;
 const INVOICE: &str = "syntax = \"proto3\";\nmessage Invoice {}\n";
 const DECIDER: &str = "impl Aggregate for Account {}";
-/// The files that the template names: the place of the path, a word in it, and the content.
+/// The files that the template names: the JSON pointer to the path, a word in that path, and the content.
 const FILES: [(&str, &str, &str); 7] = [
     ("/schemas/order/file", "order", SCHEMA),
     ("/schemas/customer", "customer", CUSTOMER),
@@ -71,7 +73,7 @@ const EXPORTS: [&[&str]; 14] = [
     &["asyncapi", "--env", "oidc"],
 ];
 
-/// The text for each place, by its number, and whether it precedes the string.
+/// For each slot (a string of the template, by index), the text to insert, and whether it precedes the string.
 type Texts = BTreeMap<usize, (String, bool)>;
 
 #[test]
@@ -92,28 +94,29 @@ fn kubectl_and_compose_read_back_the_same_text() {
 }
 
 #[test]
-fn text_without_an_escape_is_refused_before_anything_is_written() {
+fn text_that_cannot_be_escaped_is_rejected_before_anything_is_written() {
     let project = |service: &str| {
         manifest(&format!("topology: shop\nversion: 1\ntopics: {{ a: {{ value: string }} }}\n{service}\n"))
     };
-    let refuses = |folder: &Path, words: &[&str], reason: &str| {
-        let outcome = run(folder, &[&["export"], words, &["-o", "out"]].concat()).expect_code(1);
+    let assert_rejected = |folder: &Path, args: &[&str], reason: &str| {
+        let outcome = run(folder, &[&["export"], args, &["-o", "out"]].concat()).expect_code(1);
         assert!(outcome.stderr.contains(reason) && !folder.join("out").exists(), "{}", outcome.stderr);
     };
     for prefix in ['+', '!', '-', '@', ':', '|'] {
         let folder = project(&format!("producers: {{ web: {{ topics: [a], command: ['{prefix}sh'] }} }}"));
-        refuses(folder.path(), &["systemd"], &format!("starts with `{prefix}`"));
+        assert_rejected(folder.path(), &["systemd"], &format!("starts with `{prefix}`"));
     }
     let folder = project(r#"producers: { web: { topics: [a], command: [sh], settings: { b: "c\0" } } }"#);
     for format in ["kubernetes", "compose", "systemd"] {
-        refuses(folder.path(), &[format], "`TOPOLOGY_SETTING_B`");
+        assert_rejected(folder.path(), &[format], "`TOPOLOGY_SETTING_B`");
     }
     let folder = project("include: '*/team.yaml'");
     let team = folder.path().join("a\rExecStartPre=+true");
-    fs::create_dir(&team).expect("it is writable");
-    fs::write(team.join("team.yaml"), "producers: { web: { topics: [a], command: [sh] } }").expect("it is writable");
-    refuses(folder.path(), &["systemd"], "the directory");
-    refuses(folder.path(), &["dockerfile", "--console"], "the path");
+    fs::create_dir(&team).expect("the project is writable");
+    fs::write(team.join("team.yaml"), "producers: { web: { topics: [a], command: [sh] } }")
+        .expect("the file is writable");
+    assert_rejected(folder.path(), &["systemd"], "the directory");
+    assert_rejected(folder.path(), &["dockerfile", "--console"], "the path");
 }
 
 #[test]
@@ -131,39 +134,39 @@ fn dotenv_refers_to_no_variable_whose_name_is_shell_syntax() {
 fn seeds(default: Range<u64>) -> Range<u64> {
     let Ok(text) = std::env::var("TOPOLOGY_TEXTS") else { return default };
     let (first, end) = text.split_once("..").expect("TOPOLOGY_TEXTS is a range");
-    first.parse().expect("it is a number")..end.parse().expect("it is a number")
+    first.parse().expect("a number")..end.parse().expect("a number")
 }
 
 fn check(seed: u64, readers: &Readers) {
-    let template: Value = serde_yaml::from_str(include_str!("hostile/topology.yaml")).expect("it is YAML");
+    let template: Value = serde_yaml::from_str(include_str!("hostile/topology.yaml")).expect("valid YAML");
     let texts = accepted_texts(&template, seed);
-    assert!(texts.len() > 40, "seed {seed}: lint accepts text in only {} places", texts.len());
+    assert!(texts.len() > 40, "seed {seed}: lint accepts text in only {} slots", texts.len());
     let (folder, mut differences) = (manifest(""), String::new());
-    for words in EXPORTS {
-        // Places that are not listed have their marker.
-        let export = |places: &[usize]| {
-            let text = |(place, (text, is_first)): (&usize, &(String, bool))| {
-                (*place, (if places.contains(place) { text.clone() } else { marker(*place) }, *is_first))
+    for args in EXPORTS {
+        // Slots that are not listed get their marker.
+        let export = |slots: &[usize]| {
+            let text = |(slot, (text, is_first)): (&usize, &(String, bool))| {
+                (*slot, (if slots.contains(slot) { text.clone() } else { marker(*slot) }, *is_first))
             };
             let manifest = filled(&template, &texts.iter().map(text).collect(), &mut 0);
             for (pointer, _, content) in FILES {
-                let path = manifest.pointer(pointer).and_then(Value::as_str).expect("it is a path");
-                fs::write(folder.path().join(path), content).expect("it is writable");
+                let path = manifest.pointer(pointer).and_then(Value::as_str).expect("a path");
+                fs::write(folder.path().join(path), content).expect("the file is writable");
             }
-            fs::write(folder.path().join("topology.yaml"), ascii(&manifest)).expect("it is writable");
-            run(folder.path(), &[&["export"], words].concat())
+            fs::write(folder.path().join("topology.yaml"), ascii(&manifest)).expect("the file is writable");
+            run(folder.path(), &[&["export"], args].concat())
         };
         let harmless = export(&[]).expect_code(0);
-        let expected = readers.read(words[0], &harmless.stdout, folder.path());
-        let is_refused = |outcome: &Outcome| {
-            assert!(outcome.code <= 1, "seed {seed}, {words:?}: {}", outcome.stderr);
+        let expected = readers.read(args[0], &harmless.stdout, folder.path());
+        let is_rejected = |outcome: &Outcome| {
+            assert!(outcome.code <= 1, "seed {seed}, {args:?}: {}", outcome.stderr);
             outcome.code == 1
                 || outcome.stderr.matches("skipped:").count() > harmless.stderr.matches("skipped:").count()
         };
-        let places = exportable(&texts.keys().copied().collect::<Vec<_>>(), &|places| is_refused(&export(places)));
-        assert!(places.len() * 2 > texts.len(), "seed {seed}, {words:?}: only {} places are exported", places.len());
-        let actual = readers.read(words[0], &export(&places).expect_code(0).stdout, folder.path());
-        let replacements: Vec<(String, &str)> = places.iter().map(|place| (marker(*place), &*texts[place].0)).collect();
+        let slots = exportable(&texts.keys().copied().collect::<Vec<_>>(), &|slots| is_rejected(&export(slots)));
+        assert!(slots.len() * 2 > texts.len(), "seed {seed}, {args:?}: only {} slots are exported", slots.len());
+        let actual = readers.read(args[0], &export(&slots).expect_code(0).stdout, folder.path());
+        let replacements: Vec<(String, &str)> = slots.iter().map(|slot| (marker(*slot), &*texts[slot].0)).collect();
         let [expected, actual] = [(expected, &replacements[..]), (actual, &[])].map(|(value, replacements)| {
             let mut lines = Vec::new();
             flatten(&value, "", replacements, &mut lines);
@@ -172,24 +175,24 @@ fn check(seed: u64, readers: &Readers) {
         });
         let difference = similar::TextDiff::from_lines(&expected, &actual).unified_diff().context_radius(0).to_string();
         if !difference.is_empty() {
-            differences += &format!("{words:?}:\n{difference}");
+            differences += &format!("{args:?}:\n{difference}");
         }
     }
     assert!(differences.is_empty(), "seed {seed}:\n{differences}");
 }
 
-fn marker(place: usize) -> String {
-    format!("zq{place}qz")
+fn marker(slot: usize) -> String {
+    format!("zq{slot}qz")
 }
 
-/// For each place, the longest of some random texts that `lint` accepts. With an odd seed, they have control characters.
+/// For each slot, the longest of some random texts that `lint` accepts. Odd seeds add control characters.
 fn accepted_texts(template: &Value, seed: u64) -> Texts {
-    let (mut random, mut count, mut texts) = (fastrand::Rng::with_seed(seed), 0, Texts::new());
+    let (mut rng, mut count, mut texts) = (fastrand::Rng::with_seed(seed), 0, Texts::new());
     filled(template, &texts, &mut count);
-    for place in 0..count {
-        let is_first = random.bool();
+    for slot in 0..count {
+        let is_first = rng.bool();
         let is_accepted = |text: &String| {
-            let manifest = ascii(&filled(template, &[(place, (text.clone(), is_first))].into(), &mut 0));
+            let manifest = ascii(&filled(template, &[(slot, (text.clone(), is_first))].into(), &mut 0));
             let read = |path: &str| {
                 let (_, _, content) = FILES.into_iter().find(|(_, word, _)| path.contains(*word)).unwrap_or_default();
                 io::Result::Ok(content.as_bytes().to_vec())
@@ -198,30 +201,30 @@ fn accepted_texts(template: &Value, seed: u64) -> Texts {
                 .iter()
                 .all(|finding| finding.severity < Severity::Error)
         };
-        if !is_accepted(&marker(place)) {
+        if !is_accepted(&marker(slot)) {
             continue;
         }
         let mut fragments = [&VISIBLE[..], if seed % 2 == 1 { &CONTROL } else { &[] }].concat();
         // A comma separates bootstrap servers.
-        let marked = filled(template, &[(place, (marker(place), is_first))].into(), &mut 0);
+        let marked = filled(template, &[(slot, (marker(slot), is_first))].into(), &mut 0);
         let mut environments = marked["environments"].as_object().into_iter().flatten();
-        if environments.any(|(_, own)| own["cluster"]["bootstrap_servers"].to_string().contains(&marker(place))) {
+        if environments.any(|(_, own)| own["cluster"]["bootstrap_servers"].to_string().contains(&marker(slot))) {
             fragments.retain(|fragment| *fragment != ",");
         }
         let longest = if seed < 2 { fragments.len() } else { 6 };
         let mut candidates = [longest, 4, 2, 1].into_iter().map(|length| {
-            random.shuffle(&mut fragments);
-            let (text, marker) = (fragments[..length].concat(), marker(place));
+            rng.shuffle(&mut fragments);
+            let (text, marker) = (fragments[..length].concat(), marker(slot));
             // The manifest trims some strings, and a final `*` makes a name a prefix.
             let is_trimmed = text.ends_with(|last: char| last.is_whitespace() || last == '*');
             if is_first || is_trimmed { text + &marker } else { marker + &text }
         });
-        texts.extend(candidates.find(is_accepted).map(|text| (place, (text, is_first))));
+        texts.extend(candidates.find(is_accepted).map(|text| (slot, (text, is_first))));
     }
     texts
 }
 
-/// The template with these texts. `next` counts the places.
+/// The template with these texts inserted. `next` counts the slots.
 fn filled(template: &Value, texts: &Texts, next: &mut usize) -> Value {
     let fill = |string: &str, next: &mut usize| {
         *next += 1;
@@ -252,13 +255,13 @@ fn ascii(manifest: &Value) -> String {
     manifest.to_string().chars().map(escaped).collect()
 }
 
-/// The places whose texts an export does not refuse.
-fn exportable(places: &[usize], is_refused: &dyn Fn(&[usize]) -> bool) -> Vec<usize> {
-    if !is_refused(places) {
-        return places.to_vec();
+/// Finds, by bisection, the slots whose texts an export accepts.
+fn exportable(slots: &[usize], is_rejected: &dyn Fn(&[usize]) -> bool) -> Vec<usize> {
+    if !is_rejected(slots) {
+        return slots.to_vec();
     }
-    let halves = places.chunks(places.len().div_ceil(2)).filter(|_| places.len() > 1);
-    halves.flat_map(|half| exportable(half, is_refused)).collect()
+    let halves = slots.chunks(slots.len().div_ceil(2)).filter(|_| slots.len() > 1);
+    halves.flat_map(|half| exportable(half, is_rejected)).collect()
 }
 
 /// Adds a line for each scalar, with its path. JSON in a string is part of the structure.

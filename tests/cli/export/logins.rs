@@ -11,7 +11,7 @@ use topology_tests::deployed::{Process, Specification};
 use topology_tests::{poll, ports};
 
 use super::deployments::find;
-use super::{LOGINS, exported, fixture, kubernetes, printed};
+use super::{LOGINS, exported, fixture, kubernetes, output_of};
 
 #[test]
 fn exports_have_no_secret_and_report_what_they_cannot_express() {
@@ -32,9 +32,9 @@ fn exports_have_no_secret_and_report_what_they_cannot_express() {
 fn compose_systemd_and_asyncapi_have_certificates_and_tokens() {
     insta::assert_snapshot!("compose", exported(&fixture(), &["compose", "--env", "oidc"]));
     let units = exported(&fixture(), &["systemd", "--env", "oidc"]);
-    insta::assert_snapshot!("systemd", units.split("# /etc/systemd/system/").nth(2).expect("it has units"));
+    insta::assert_snapshot!("systemd", units.split("# /etc/systemd/system/").nth(2).expect("the export has units"));
     let api = exported(&fixture(), &["asyncapi"]);
-    insta::assert_snapshot!("asyncapi", api.split_once("securitySchemes:").expect("it has schemes").1);
+    insta::assert_snapshot!("asyncapi", api.split_once("securitySchemes:").expect("security schemes").1);
 }
 
 #[test]
@@ -58,8 +58,8 @@ fn client_settings_have_every_login_or_a_note() {
     let mut texts = Vec::new();
     for environment in LOGINS {
         for format in ["librdkafka", "java", "dotenv", "json"] {
-            let words = ["env", "checkout", "--env", environment, "--format", format];
-            let text = run_with(&fixture(), &words, &[("CLUSTER", "lkc-1")]).expect_code(0).stdout;
+            let args = ["env", "checkout", "--env", environment, "--format", format];
+            let text = run_with(&fixture(), &args, &[("CLUSTER", "lkc-1")]).expect_code(0).stdout;
             assert!(!text.contains("hunter2"), "{text}");
             if environment == "oidc" || ["librdkafka", "java"].contains(&format) {
                 texts.push(text.replace(&*fixture().to_string_lossy(), "[PROJECT]"));
@@ -73,16 +73,16 @@ fn client_settings_have_every_login_or_a_note() {
 #[test]
 fn the_exported_job_presents_a_certificate_and_an_oidc_token() {
     const SECRET: &str = r#"a "b" \ $c+%:&"#;
-    let directory = tempfile::tempdir().expect("a temporary directory can be created");
-    let write = |name: &str, text: &str| fs::write(directory.path().join(name), text).expect("it is writable");
-    let server = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("it can be generated");
-    let clients = Tls::development().expect("it can be generated");
-    let (certificate, key) = clients.client_certificate("schemas").expect("it can be generated");
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let write = |name: &str, text: &str| fs::write(directory.path().join(name), text).expect("the file is writable");
+    let server = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate is generated");
+    let clients = Tls::development().expect("a certificate is generated");
+    let (certificate, key) = clients.client_certificate("schemas").expect("a certificate is generated");
     write("server.pem", &(server.cert.pem() + &server.signing_key.serialize_pem()));
-    write("clients.pem", &clients.authority().expect("it was generated"));
+    write("clients.pem", &clients.authority().expect("a generated CA"));
     write("client.key", &key);
     let encrypt = ["pkey", "-in", "client.key", "-aes256", "-passout", "env:SECRET"];
-    let (key, _) = printed(Command::new("openssl").args(encrypt).env("SECRET", SECRET).current_dir(directory.path()));
+    let (key, _) = output_of(Command::new("openssl").args(encrypt).env("SECRET", SECRET).current_dir(directory.path()));
     let [port] = ports::free();
     let mut python = Command::new("python3");
     python.arg(repository().join("tests/peers/python/secured_registry.py")).arg(port.to_string());
@@ -90,7 +90,7 @@ fn the_exported_job_presents_a_certificate_and_an_oidc_token() {
     poll::until("the mock listens", 60, || mock.log().contains("listening").then_some(()).ok_or_else(|| mock.log()));
 
     let all = kubernetes(&fixture(), &[]);
-    let job = all.iter().find(|resource| resource["kind"] == "Job").expect("it is exported");
+    let job = all.iter().find(|resource| resource["kind"] == "Job").expect("part of the export");
     let start = |client: &str| {
         let stored = |_: &str, name: &str| match name {
             "ca.crt" => server.cert.pem(),

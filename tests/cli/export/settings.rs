@@ -10,9 +10,9 @@ use topology_tests::deployed::{items, text};
 use topology_tests::project::manifest;
 
 use super::deployments::find;
-use super::{exported, kubernetes, printed, stable};
+use super::{exported, kubernetes, normalized, output_of};
 
-/// Every key, in the environment, on a service and in an override.
+/// A manifest that uses every key: in the environment, on a service and in an override.
 pub(super) const CONFIGURED: &str = "topology: shop
 version: 1
 environments:
@@ -117,7 +117,7 @@ consumers:
       spread: [zone, zone]
 ",
     );
-    insta::assert_snapshot!(stable(folder.path(), &run(folder.path(), &["export", "kubernetes"]).expect_code(1)));
+    insta::assert_snapshot!(normalized(folder.path(), &run(folder.path(), &["export", "kubernetes"]).expect_code(1)));
 }
 
 #[test]
@@ -137,37 +137,37 @@ pub(super) fn large_schemas() -> TempDir {
     for number in 0..61 {
         let doc = "<a \"b\"> é ".repeat(if number == 30 { 25_000 } else { 400 });
         let schema = json!({ "type": "record", "name": format!("R{number}"), "doc": doc, "fields": [] });
-        fs::write(folder.path().join(format!("r{number}.avsc")), schema.to_string()).expect("it is writable");
+        fs::write(folder.path().join(format!("r{number}.avsc")), schema.to_string()).expect("the file is writable");
         schemas += &format!("  r{number}: r{number}.avsc\n");
         topics += &format!("  t{number}: {{ value: r{number} }}\n");
     }
     let text = format!("topology: shop\nversion: 1\nschemas:\n{schemas}topics:\n{topics}");
-    fs::write(folder.path().join("topology.yaml"), text).expect("it is writable");
+    fs::write(folder.path().join("topology.yaml"), text).expect("the file is writable");
     folder
 }
 
 #[test]
 fn the_job_sends_large_schemas_whole_from_config_maps_that_kubectl_can_apply() {
-    let (project, volume) = (large_schemas(), tempfile::tempdir().expect("a temporary directory can be created"));
+    let (project, volume) = (large_schemas(), tempfile::tempdir().expect("a temporary directory"));
     let all = kubernetes(project.path(), &[]);
-    let job = all.iter().find(|resource| resource["kind"] == "Job").expect("it is exported");
+    let job = all.iter().find(|resource| resource["kind"] == "Job").expect("part of the export");
     let volumes = items(&job["spec"]["template"]["spec"]["volumes"]);
     for source in volumes.iter().flat_map(|volume| items(&volume["projected"]["sources"])) {
         let map = find(&all, "ConfigMap", text(&source["configMap"]["name"]));
-        // Go's encoder escapes these.
+        // Go's JSON encoder escapes these characters.
         assert!(map.to_string().replace(['<', '>', '&'], "\\u0000").len() < 256 << 10);
-        for (name, content) in map["data"].as_object().expect("it has data") {
-            fs::write(volume.path().join(name), text(content)).expect("it is writable");
+        for (name, content) in map["data"].as_object().expect("the ConfigMap has data") {
+            fs::write(volume.path().join(name), text(content)).expect("the file is writable");
         }
     }
     let script = r#"curl() { for word; do case $word in @*) cat "${word#@}";; esac; done; }; . ./register.sh"#;
     let mut shell = Command::new("sh");
     let (sent, _) =
-        printed(shell.args(["-c", script, "register.sh"]).env("REGISTRY", "unused").current_dir(volume.path()));
+        output_of(shell.args(["-c", script, "register.sh"]).env("REGISTRY", "unused").current_dir(volume.path()));
     let bodies = sent
         .lines()
         .filter(|line| !line.is_empty())
-        .map(|line| serde_json::from_str::<Value>(line).expect("it is whole"));
+        .map(|line| serde_json::from_str::<Value>(line).expect("the body is complete"));
     let sizes: Vec<usize> =
         bodies.map(|body| text(&body["schema"]).matches('é').count()).filter(|size| *size > 0).collect();
     assert_eq!((sizes.len(), sizes.iter().sum::<usize>()), (61, 60 * 400 + 25_000));
@@ -180,7 +180,7 @@ fn compose_creates_stand_ins_for_external_topics() {
          consumers: { billing: { topics: [cards] } }\n",
     );
     fs::write(folder.path().join("card.avsc"), r#"{"type":"record","name":"Card","fields":[]}"#)
-        .expect("it is writable");
+        .expect("the file is writable");
     let file = exported(folder.path(), &["compose"]);
     assert!(
         file.contains("create cards --partitions 1") && file.contains("POST /subjects/cards-value/versions"),

@@ -1,4 +1,4 @@
-//! The steps that `export` prints for the way from one export to the next.
+//! Tests the upgrade steps that `export` prints when an export replaces a previous one.
 
 use std::fs;
 use std::path::Path;
@@ -73,7 +73,7 @@ const FORMATS: [&str; 3] = ["kubernetes", "compose", "systemd"];
 
 /// A project with the exports that release 81ac2068 wrote for it.
 pub(super) fn released() -> TempDir {
-    let folder = tempfile::tempdir().expect("a temporary directory can be created");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     project::copy(&repository().join("tests/fixtures/released/81ac2068/export"), folder.path());
     folder
 }
@@ -84,43 +84,43 @@ pub(super) fn edit(folder: &Path, replacements: &[(&str, &str)]) {
     }
 }
 
-/// The shell script in what an export has reported; empty if the upgrade needs no steps.
+/// Extracts the shell script from the stderr of an export. It is empty if the upgrade needs no steps.
 pub(super) fn steps(stderr: &str) -> String {
     let lines = stderr.lines().skip_while(|line| !line.starts_with(HEADING)).skip(1);
     lines.map_while(|line| line.strip_prefix("    ")).map(|line| format!("{line}\n")).collect()
 }
 
 pub(super) fn documents(file: &Path) -> Vec<Value> {
-    let text = fs::read_to_string(file).expect("it is exported");
-    text.split("\n---\n").skip(1).map(|document| serde_yaml::from_str(document).expect("it is YAML")).collect()
+    let text = fs::read_to_string(file).expect("part of the export");
+    text.split("\n---\n").skip(1).map(|document| serde_yaml::from_str(document).expect("valid YAML")).collect()
 }
 
-fn reported(folder: &Path, words: &[&str]) -> String {
-    run(folder, &[words, &["--quiet"]].concat()).expect_code(0).stderr
+fn export_stderr(folder: &Path, args: &[&str]) -> String {
+    run(folder, &[args, &["--quiet"]].concat()).expect_code(0).stderr
 }
 
-/// What an export reports after each change. A second export of the same manifest needs no steps.
-fn history(words: &[&str]) -> String {
+/// The stderr of an export after each change. Also asserts that a second export of the same manifest needs no steps.
+fn history(args: &[&str]) -> String {
     let folder = released();
     let report = |(name, replacements): (&str, &[(&str, &str)])| {
         edit(folder.path(), replacements);
-        let report = reported(folder.path(), words);
+        let report = export_stderr(folder.path(), args);
         let removals = report.lines().filter_map(|line| line.strip_prefix("    sudo rm -f "));
         for path in removals.flat_map(|paths| paths.split(' ')).filter(|path| !path.starts_with('/')) {
             fs::remove_file(folder.path().join(path)).expect("the steps name files that exist");
         }
-        assert_eq!(steps(&reported(folder.path(), words)), "", "{name}");
+        assert_eq!(steps(&export_stderr(folder.path(), args)), "", "{name}");
         format!("== {name}\n{report}")
     };
     CHANGES.map(report).join("\n")
 }
 
-/// What an export of [`EXTERNAL`] reports after a change.
+/// The stderr of an export of [`EXTERNAL`] after a change.
 fn report_after(format: &str, replacements: &[(&str, &str)]) -> String {
-    let (folder, words) = (project::manifest(EXTERNAL), ["export", format, "-o", "deploy"]);
-    reported(folder.path(), &words);
+    let (folder, args) = (project::manifest(EXTERNAL), ["export", format, "-o", "deploy"]);
+    export_stderr(folder.path(), &args);
     edit(folder.path(), replacements);
-    reported(folder.path(), &words)
+    export_stderr(folder.path(), &args)
 }
 
 #[track_caller]
@@ -132,7 +132,7 @@ fn assert_in_order(report: &str, parts: &[&str]) {
 }
 
 #[test]
-fn changes_that_no_file_makes_need_topology_apply() {
+fn changes_that_the_files_cannot_express_need_topology_apply() {
     for format in FORMATS {
         assert_eq!(report_after(format, &[]), "", "{format}");
         for change in [
@@ -178,13 +178,14 @@ fn a_renamed_consumer_stops_before_its_renamed_topic_is_copied() {
 #[test]
 fn an_export_without_an_inventory_needs_topology_apply_once() {
     for (format, file) in FORMATS.into_iter().zip(["services.yaml", "compose.yaml", "shop.target"]) {
-        let (folder, words) = (project::manifest(EXTERNAL), ["export", format, "-o", "deploy"]);
-        reported(folder.path(), &words);
+        let (folder, args) = (project::manifest(EXTERNAL), ["export", format, "-o", "deploy"]);
+        export_stderr(folder.path(), &args);
         let path = folder.path().join("deploy").join(file);
-        let text = fs::read_to_string(&path).expect("it is exported");
-        fs::write(&path, text.split_once("# The next export reads").expect("it has one").0).expect("it is writable");
-        assert_in_order(&reported(folder.path(), &words), &["lists no topics", "topology apply --env prod"]);
-        assert_eq!(reported(folder.path(), &words), "", "{format}");
+        let text = fs::read_to_string(&path).expect("part of the export");
+        fs::write(&path, text.split_once("# The next export reads").expect("the export has an inventory").0)
+            .expect("the file is writable");
+        assert_in_order(&export_stderr(folder.path(), &args), &["lists no topics", "topology apply --env prod"]);
+        assert_eq!(export_stderr(folder.path(), &args), "", "{format}");
     }
 }
 
@@ -200,7 +201,7 @@ fn a_removed_outbox_is_drained_although_its_service_remains() {
 fn a_removed_postgres_outbox_is_drained() {
     for format in FORMATS {
         let folder = project::manifest(&EXTERNAL.replace("outbox: sqlite", "outbox: postgres"));
-        let report = || reported(folder.path(), &["export", format, "-o", "deploy"]);
+        let report = || export_stderr(folder.path(), &["export", format, "-o", "deploy"]);
         report();
         assert_eq!(report(), "", "{format}");
         edit(folder.path(), &[(", outbox: postgres", "")]);
@@ -248,24 +249,24 @@ fn systemd_upgrades_have_exact_steps() {
 
 #[test]
 fn a_printed_export_is_compared_with_previous_and_reports_renames_without_it() {
-    for (words, stop) in [
+    for (args, stop) in [
         (&KUBERNETES[..4], "delete deployment,statefulset shop-log"),
         (&COMPOSE[..4], "compose -p shop stop log"),
         (&SYSTEMD[..2], "disable --now shop-log.service"),
     ] {
         let folder = released();
-        let printed = run(folder.path(), words).expect_code(0).stdout;
-        fs::write(folder.path().join("deployed"), printed).expect("it is writable");
+        let printed = run(folder.path(), args).expect_code(0).stdout;
+        fs::write(folder.path().join("deployed"), printed).expect("the file is writable");
         edit(folder.path(), &[CHANGES[7].1, CHANGES[10].1].concat());
-        let alone = reported(folder.path(), words);
-        assert!(alone.contains(stop) && alone.contains("move its SQLite database"), "{alone}");
-        assert!(alone.contains("topic `views` was `clicks`") && alone.contains("topology apply --env"), "{alone}");
-        for previous in ["deployed", words[1]] {
-            let steps = steps(&reported(folder.path(), &[words, &["--previous", previous]].concat()));
+        let stderr = export_stderr(folder.path(), args);
+        assert!(stderr.contains(stop) && stderr.contains("move its SQLite database"), "{stderr}");
+        assert!(stderr.contains("topic `views` was `clicks`") && stderr.contains("topology apply --env"), "{stderr}");
+        for previous in ["deployed", args[1]] {
+            let steps = steps(&export_stderr(folder.path(), &[args, &["--previous", previous]].concat()));
             assert!(steps.contains("SQLite database") && steps.contains("log"), "{previous}: {steps}");
         }
-        assert!(run(folder.path(), &[words, &["--previous", "missing"]].concat()).expect_code(2).stdout.is_empty());
-        let foreign = reported(folder.path(), &[words, &["--previous", "topology.yaml"]].concat());
+        assert!(run(folder.path(), &[args, &["--previous", "missing"]].concat()).expect_code(2).stdout.is_empty());
+        let foreign = export_stderr(folder.path(), &[args, &["--previous", "topology.yaml"]].concat());
         assert!(foreign.contains("no export of this topology"), "{foreign}");
     }
 }
@@ -275,12 +276,12 @@ fn internal_topics_keep_their_partitions_and_declared_ones_cannot_lose_any() {
     let folder = released();
     let keyed = "keyed: { from: rows, key_by: event }\n      count: { from: keyed,";
     edit(folder.path(), &[("count: { from: rows,", keyed)]);
-    reported(folder.path(), &KUBERNETES);
+    export_stderr(folder.path(), &KUBERNETES);
     edit(
         folder.path(),
         &[("picked: { key", "picked: { partitions: 8, key"), ("clicks: { key", "clicks: { partitions: 2, key")],
     );
-    let report = reported(folder.path(), &KUBERNETES);
+    let report = export_stderr(folder.path(), &KUBERNETES);
     assert!(report.contains("topic `clicks` has 4 partitions") && !report.contains("repartition count"), "{report}");
     let topics = documents(&folder.path().join("kubernetes/topics.yaml"));
     let partitions = |name| &find(&topics, "KafkaTopic", name)["spec"]["partitions"];
@@ -288,10 +289,10 @@ fn internal_topics_keep_their_partitions_and_declared_ones_cannot_lose_any() {
 }
 
 #[test]
-fn another_namespace_is_a_move_unless_it_is_another_environment() {
+fn a_new_namespace_is_a_move_only_within_one_environment() {
     let folder = released();
     let export =
-        |words: &[&str]| reported(folder.path(), &[&["export", "kubernetes", "-o", "kubernetes"], words].concat());
+        |args: &[&str]| export_stderr(folder.path(), &[&["export", "kubernetes", "-o", "kubernetes"], args].concat());
     let moved = steps(&export(&["--namespace", "sales"]));
     for command in
         ["delete deployment shop-log --ignore-not-found -n shop", "-n sales create secret", "create -f - -n sales"]
@@ -306,17 +307,17 @@ fn another_namespace_is_a_move_unless_it_is_another_environment() {
 fn damaged_and_foreign_files_cause_no_deletion() {
     let folder = released();
     let write =
-        |name: &str, text: &str| fs::write(folder.path().join("kubernetes").join(name), text).expect("it is writable");
+        |name: &str, text: &str| fs::write(folder.path().join("kubernetes").join(name), text).expect("writable");
     write("network.yaml", "apiVersion: apps/v1\nkind: Deployment\nmetadata: { name: postgres }\n");
     write("scaling.yaml", "<<<<<<< HEAD\na: [\n");
     write("kustomization.yaml", "resources: [services.yaml, network.yaml]\n");
-    let report = reported(folder.path(), &KUBERNETES);
+    let report = export_stderr(folder.path(), &KUBERNETES);
     assert!(report.contains("`scaling.yaml` of the previous export is not valid YAML"), "{report}");
     assert!(
         report.contains("does not list topics.yaml, users.yaml, scaling.yaml") && !report.contains("postgres"),
         "{report}"
     );
-    let own = fs::read_to_string(folder.path().join("kubernetes/kustomization.yaml")).expect("it exists");
+    let own = fs::read_to_string(folder.path().join("kubernetes/kustomization.yaml")).expect("the file exists");
     assert_eq!(own, "resources: [services.yaml, network.yaml]\n");
 }
 
@@ -325,18 +326,18 @@ fn a_directory_has_one_kustomization_which_keeps_its_name() {
     let folder = released();
     let path = |name: &str| folder.path().join("kubernetes").join(name);
     let export = || {
-        assert_eq!(steps(&reported(folder.path(), &KUBERNETES)), "");
+        assert_eq!(steps(&export_stderr(folder.path(), &KUBERNETES)), "");
         let names = ["Kustomization", "kustomization.yaml", "kustomization.yml"];
         names.into_iter().filter(|name| path(name).exists()).collect::<Vec<_>>()
     };
     assert_eq!(export(), ["Kustomization"]);
-    fs::rename(path("Kustomization"), path("kustomization.yml")).expect("it is writable");
+    fs::rename(path("Kustomization"), path("kustomization.yml")).expect("the file is writable");
     assert_eq!(export(), ["kustomization.yml"]);
-    fs::copy(path("kustomization.yml"), path("Kustomization")).expect("it is writable");
+    fs::copy(path("kustomization.yml"), path("Kustomization")).expect("the file is writable");
     edit(folder.path(), &[("  prod:\n", "  prod:\n    kubernetes: { autoscaling: false }\n")]);
-    reported(folder.path(), &KUBERNETES);
+    export_stderr(folder.path(), &KUBERNETES);
     assert_eq!(export(), ["kustomization.yml"]);
-    assert!(!fs::read_to_string(path("kustomization.yml")).expect("it exists").contains("scaling.yaml"));
-    fs::write(path("kustomization.yaml"), "resources: [services.yaml]\n").expect("it is writable");
+    assert!(!fs::read_to_string(path("kustomization.yml")).expect("the file exists").contains("scaling.yaml"));
+    fs::write(path("kustomization.yaml"), "resources: [services.yaml]\n").expect("the file is writable");
     assert_eq!(export(), ["kustomization.yaml"]);
 }

@@ -5,23 +5,23 @@ use topology_tests::binary::run;
 use topology_tests::project::manifest;
 
 use super::deployments::find;
-use super::{exported, fixture, kubernetes, stable};
+use super::{exported, fixture, kubernetes, normalized};
 
 #[test]
-fn resources_are_overridden_singly_and_completed_with_defaults() {
-    let of = |environment, name| {
+fn resources_are_overridden_individually_and_completed_with_defaults() {
+    let resources = |environment, name| {
         let all = kubernetes(&fixture(), &["--env", environment]);
         find(&all, "Deployment", name)["spec"]["template"]["spec"]["containers"][0]["resources"].clone()
     };
     let requests = json!({ "cpu": "250m", "memory": "1Gi" });
     for (environment, memory) in [("msk", "1Gi"), ("strimzi-tls", "1536Mi")] {
         assert_eq!(
-            of(environment, "shop-checkout"),
+            resources(environment, "shop-checkout"),
             json!({ "requests": requests, "limits": { "cpu": "2", "memory": memory } })
         );
     }
     let small = json!({ "cpu": "50m", "memory": "64Mi" });
-    assert_eq!(of("msk", "shop-billing"), json!({ "requests": small, "limits": small }));
+    assert_eq!(resources("msk", "shop-billing"), json!({ "requests": small, "limits": small }));
     let resolved = run(&fixture(), &["lint", "--emit", "resolved"]).stdout;
     assert!(resolved.contains("1536Mi") && resolved.contains("8080 from [ingress]"), "{resolved}");
 }
@@ -39,7 +39,7 @@ fn ports_get_a_service_and_network_rules() {
     assert!(pod.to_string().contains("0.0.0.0:8081"));
 
     let rules = |all: &[Value], name| -> Value {
-        let rules = find(all, "NetworkPolicy", name)["spec"]["ingress"].as_array().expect("it is a list");
+        let rules = find(all, "NetworkPolicy", name)["spec"]["ingress"].as_array().expect("an array");
         let from =
             |rule: &Value| rule["from"][0]["namespaceSelector"]["matchLabels"]["kubernetes.io/metadata.name"].clone();
         rules[1..].iter().map(|rule| json!([rule["ports"][0]["port"], from(rule)])).collect()
@@ -89,5 +89,5 @@ consumers:
   c: { topics: [orders], external: true, resources: {} }
 ",
     );
-    insta::assert_snapshot!(stable(folder.path(), &run(folder.path(), &["export", "kubernetes"]).expect_code(1)));
+    insta::assert_snapshot!(normalized(folder.path(), &run(folder.path(), &["export", "kubernetes"]).expect_code(1)));
 }

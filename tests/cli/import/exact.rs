@@ -1,42 +1,41 @@
-//! An import carries over exactly what the other tool would create, or marks what it cannot read as a lint error.
+//! Checks that an import declares exactly what the other tool would create, and marks unreadable input as a lint error.
 
 use std::fs;
 
 use topology_tests::binary;
 
-/// The manifest of an import, and all that the import printed.
+/// The manifest that an import wrote, and the import's output.
 pub(super) struct Imported {
     manifest: String,
-    said: String,
+    output: String,
 }
 
-/// Imports these files, and asserts that the import and `lint` both end with `code`.
+/// Imports these files, and asserts that the import and `lint` both exit with `code`.
 #[track_caller]
 pub(super) fn import(tool: &str, files: &[(&str, &str)], code: i32) -> Imported {
     import_some(tool, files, files.len(), code)
 }
 
-/// The same, with only the first `named` files on the command line.
+/// Like [`import`], with only the first `named` files on the command line.
 #[track_caller]
 pub(super) fn import_some(tool: &str, files: &[(&str, &str)], named: usize, code: i32) -> Imported {
-    let (_kept, shop) = super::folder(&[]);
+    let (_guard, shop) = super::folder(&[]);
     for (name, text) in files {
-        fs::create_dir_all(shop.join(name).parent().expect("it is in a folder")).expect("the folder is writable");
         super::write(&shop, name, text);
     }
-    let words: Vec<&str> =
+    let args: Vec<&str> =
         ["import", "--from", tool].into_iter().chain(files[..named].iter().map(|file| file.0)).collect();
-    let said = binary::run(&shop, &words).expect_code(code).transcript();
-    let manifest = fs::read_to_string(shop.join("topology.yaml")).unwrap_or_else(|_| panic!("no manifest: {said}"));
+    let output = binary::run(&shop, &args).expect_code(code).transcript();
+    let manifest = fs::read_to_string(shop.join("topology.yaml")).unwrap_or_else(|_| panic!("no manifest: {output}"));
     binary::run(&shop, &["lint"]).expect_code(code);
-    Imported { manifest, said }
+    Imported { manifest, output }
 }
 
 impl Imported {
     #[track_caller]
     pub(super) fn has(&self, texts: &[&str]) -> &Self {
         for text in texts {
-            assert!(self.manifest.contains(text), "{text:?} is missing:\n{}\n{}", self.manifest, self.said);
+            assert!(self.manifest.contains(text), "{text:?} is missing:\n{}\n{}", self.manifest, self.output);
         }
         self
     }
@@ -44,14 +43,14 @@ impl Imported {
     #[track_caller]
     pub(super) fn lacks(&self, texts: &[&str]) -> &Self {
         for text in texts {
-            assert!(!self.manifest.contains(text), "{text:?} is there:\n{}", self.manifest);
+            assert!(!self.manifest.contains(text), "{text:?} is unexpected:\n{}", self.manifest);
         }
         self
     }
 
     #[track_caller]
-    pub(super) fn says(&self, text: &str) -> &Self {
-        assert!(self.said.contains(text), "{text:?} is missing: {}", self.said);
+    pub(super) fn reports(&self, text: &str) -> &Self {
+        assert!(self.output.contains(text), "{text:?} is missing: {}", self.output);
         self
     }
 }
@@ -99,11 +98,11 @@ fn resources_of_two_clusters_are_not_merged_silently() {
             "partitions: 1, replicas: 3",
         )
     };
-    import("strimzi", &[("all.yaml", &(topic("dev") + &topic("prod")))], 1).says("several clusters");
+    import("strimzi", &[("all.yaml", &(topic("dev") + &topic("prod")))], 1).reports("several clusters");
     let user = |namespace| {
         strimzi("KafkaUser", &format!("name: bi, namespace: {namespace}"), "authentication: { type: scram-sha-512 }")
     };
-    import("strimzi", &[("all.yaml", &(user("dev") + &user("prod")))], 1).says("several clusters");
+    import("strimzi", &[("all.yaml", &(user("dev") + &user("prod")))], 1).reports("several clusters");
 }
 
 #[test]
@@ -120,7 +119,7 @@ fn references_within_kafka_bindings_are_followed_or_unresolved() {
 }
 
 #[test]
-fn numbers_are_read_as_helm_prints_them_and_other_values_are_never_defaults() {
+fn helm_number_formats_are_read_and_unreadable_values_are_not_defaulted() {
     let topic = |spec: &str| strimzi("KafkaTopic", "name: ledger", spec);
     let printed =
         topic("partitions: 2.0, replicas: 3, config: { retention.ms: 2.592e+09, min.cleanable.dirty.ratio: 0.5 }");
@@ -134,14 +133,14 @@ fn numbers_are_read_as_helm_prints_them_and_other_values_are_never_defaults() {
         ("partitions: 2, replicas: 3, config: { message.format.version: '2.8' }", "message.format.version: 2.8"),
     ];
     for (spec, marked) in unreadable {
-        import("strimzi", &[("topic.yaml", &topic(spec))], 1).has(&[marked]).says("import::unresolved");
+        import("strimzi", &[("topic.yaml", &topic(spec))], 1).has(&[marked]).reports("import::unresolved");
     }
     let odd = topic("partitions: 2, replicas: 1, config: { min.insync.replicas: 2, cleanup.policy: '' }");
     import("strimzi", &[("topic.yaml", &odd)], 0).has(&["min.insync.replicas: 2", "cleanup.policy: \"\""]);
 }
 
 #[test]
-fn what_the_other_tool_deletes_or_ignores_is_not_declared() {
+fn resources_that_the_other_tool_deletes_or_ignores_are_not_declared() {
     let (spec, deleted) = ("spec: { partitions: 1, replicas: 3 }", "annotations: { jikkou.io/delete: true }");
     let acl = |topic| {
         format!(
@@ -224,7 +223,7 @@ fn the_properties_of_julie_decide_names_and_acls() {
     for (properties, expected) in cases {
         with(properties, 0).has(&[expected]);
     }
-    with("topology.topic.prefix.format={{env|title}}.{{topic}}", 1).says("Jinja").lacks(&["\ntopics:"]);
+    with("topology.topic.prefix.format={{env|title}}.{{topic}}", 1).reports("Jinja").lacks(&["\ntopics:"]);
     with("topology.topic.managed.prefixes.0=other", 0).lacks(&["orders"]);
 }
 
@@ -234,7 +233,7 @@ fn a_custom_role_of_julie_needs_its_definition() {
     let roles = "roles: [{ name: auditor, acls: [{ resourceType: Topic, resourceName: '{{topic}}', patternType: PREFIXED, \
                  host: '*', operation: DESCRIBE, permissionType: ALLOW }] }]";
     import("julie", &[("d.yaml", &descriptor), ("roles.yaml", roles)], 0).has(&[r#"allow: describe, topic: "books*""#]);
-    import("julie", &[("d.yaml", &descriptor)], 1).says("the custom role `auditor`");
+    import("julie", &[("d.yaml", &descriptor)], 1).reports("the custom role `auditor`");
 }
 
 #[test]

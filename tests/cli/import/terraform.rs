@@ -1,4 +1,4 @@
-//! Terraform's configurations are evaluated, and its plans and states are read.
+//! Checks that `import` evaluates Terraform configurations, and reads Terraform plans and states.
 
 use serde_json::json;
 
@@ -68,7 +68,7 @@ fn an_override_file_replaces_arguments_whatever_its_position() {
 }
 
 #[test]
-fn a_shown_state_is_read_without_its_passwords() {
+fn the_json_of_a_state_is_read_without_its_passwords() {
     let resource = |kind: &str, values| json!({ "address": format!("{kind}.x"), "mode": "managed", "type": kind, "values": values });
     let acl = json!({
         "principal": "User:sa-1", "host": "*", "operation": "DESCRIBE_CONFIGS", "permission": "DENY",
@@ -94,7 +94,7 @@ fn a_shown_state_is_read_without_its_passwords() {
 }
 
 #[test]
-fn what_a_plan_knows_only_after_apply_is_unresolved() {
+fn values_known_only_after_apply_are_unresolved() {
     let address = "module.m[\"a\"].confluent_kafka_topic.t";
     let plan = |expressions| {
         let topic =
@@ -113,27 +113,27 @@ fn what_a_plan_knows_only_after_apply_is_unresolved() {
 }
 
 #[test]
-fn references_that_cycle_or_multiply_end_as_unresolved() {
+fn cyclic_or_exponential_references_are_unresolved() {
     let cycle = format!("locals {{\n  l9 = [{}]\n}}\n", ["local.l9"; 100].join(", "));
     let level = |level: u32| format!("  l{level} = [{}]\n", vec![format!("local.l{}", level - 1); 100].join(", "));
     let growth = format!("locals {{\n  l0 = 1\n{}}}\n", (1..=9).map(level).collect::<String>());
     for locals in [cycle, growth] {
-        import("terraform", &[("main.tf", &(topic("config = local.l9") + &locals))], 1).says("import::unresolved");
+        import("terraform", &[("main.tf", &(topic("config = local.l9") + &locals))], 1).reports("import::unresolved");
     }
 }
 
 #[test]
-fn unnamed_files_of_the_module_that_override_or_deny_are_read_too() {
+fn overrides_and_denials_in_unlisted_files_of_the_module_are_read_too() {
     let main = topic("config = { \"retention.ms\" = \"60000\" }");
     let overriding = "resource \"kafka_topic\" \"t\" {\n  config = { \"retention.ms\" = \"-1\" }\n}\n";
     let denial = "resource \"kafka_acl\" \"d\" {\n  acl_principal = \"User:bi\"\n  acl_host = \"*\"\n  acl_operation = \"Read\"\n  \
                   acl_permission_type = \"Deny\"\n  resource_type = \"Topic\"\n  resource_name = \"ledger\"\n}\n";
     let files = [("main.tf", &*main), ("prod_override.tf", overriding), ("acls.tf", denial), ("other.tf", "")];
-    import_some("terraform", &files, 1, 0).has(&["retention: forever", "deny: read"]).says("other.tf: not read");
+    import_some("terraform", &files, 1, 0).has(&["retention: forever", "deny: read"]).reports("other.tf: not read");
 }
 
 #[test]
 fn values_that_terraform_does_not_enforce_are_unresolved() {
     import("terraform", &[("main.tf", &topic("lifecycle {\n ignore_changes = [config]\n}"))], 1)
-        .says("`ignore_changes`");
+        .reports("`ignore_changes`");
 }

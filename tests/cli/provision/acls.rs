@@ -1,34 +1,30 @@
-//! `access.acls`: every kind of Kafka ACL through lint, plan, apply, drift, `access` and import.
+//! Tests `access.acls`: every kind of Kafka ACL in `lint`, `plan`, `apply`, `drift`, `access` and `import`.
 
-use broker::{Cluster, Fault, Mishap, RequestFault};
+use broker::{Fault, Mishap, RequestFault};
 use topology_tests::scenarios::acls;
 use topology_tests::team::Team;
 
-fn cluster() -> Cluster {
-    let builder = Cluster::builder().brokers(1).config("super.users", "User:ANONYMOUS");
-    let builder = builder.config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
-    builder.start().expect("a cluster starts")
-}
+use super::cluster_with_authorizer;
 
 #[test]
 fn every_kind_of_acl_is_applied_and_imported() {
-    acls::every_kind_is_applied_and_imported(&cluster().bootstrap_servers());
+    acls::every_kind_is_applied_and_imported(&cluster_with_authorizer().bootstrap_servers());
 }
 
 #[test]
-fn nothing_is_allowed_while_its_denial_is_missing() {
-    let cluster = cluster();
+fn an_allow_acl_is_not_created_if_its_deny_acl_fails() {
+    let cluster = cluster_with_authorizer();
     let servers = cluster.bootstrap_servers();
     let acls = r#"[{ principal: "User:bi", allow: read, topic: "hr.*" }, { principal: "User:bi", deny: read, topic: hr.pay }]"#;
     let team = Team::new("people", &servers, &format!("access: {{ acls: {acls} }}\n"));
-    let refusal = RequestFault::api("CreateAcls", Mishap::Fail { error: "INVALID_REQUEST".into() }).times(1);
-    cluster.inject(Fault::Requests(refusal)).expect("it is a fault");
+    let fault = RequestFault::api("CreateAcls", Mishap::Fail { error: "INVALID_REQUEST".into() }).times(1);
+    cluster.inject(Fault::Requests(fault)).expect("a valid fault");
     team.expect(&["apply", "--yes"], 3, &["not attempted: access/grant/User:bi may read topic hr.*"]);
     team.expect(&["plan"], 0, &["+ User:bi may read topic hr.*", "+ User:bi may not read topic hr.pay"]);
 }
 
 #[test]
-fn lint_rejects_acls_that_are_ambiguous_and_warns_of_those_without_effect() {
+fn lint_rejects_ambiguous_acls_and_warns_of_ineffective_ones() {
     let cases = [
         ("principal: bi, allow: read, topic: a", 1, "is not a type and a name"),
         ("principal: 'User:bi', topic: a", 1, "has no `allow` or `deny`"),
@@ -42,9 +38,9 @@ fn lint_rejects_acls_that_are_ambiguous_and_warns_of_those_without_effect() {
         ("principal: 'user:bi', deny: read, topic: a", 0, "access::ineffective-acl"),
     ];
     let services = "topics: { notes: { value: string } }\nproducers: { desk: { topics: [notes] } }\n";
-    for (entry, code, said) in cases {
+    for (entry, code, expected) in cases {
         let declared = format!("{services}access: {{ acls: [{{ {entry} }}] }}\n");
-        Team::new("people", "localhost:9092", &declared).expect(&["lint"], code, &[said]);
+        Team::new("people", "localhost:9092", &declared).expect(&["lint"], code, &[expected]);
     }
 }
 

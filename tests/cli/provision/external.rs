@@ -7,6 +7,8 @@ use topology_tests::registry::Registry;
 use topology_tests::team::Team;
 use topology_tests::{binary, project};
 
+use super::last_run;
+
 const ORDERS: &str = "topics: { orders: { key: string, value: string, partitions: 2, retention: 1d } }\n";
 const READER: &str = "topics: { orders: { external: true, key: string, value: string } }\n";
 const APPLY: &[&str] = &["apply", "--yes"];
@@ -14,12 +16,6 @@ const DESTROY: &[&str] = &["destroy", "--yes"];
 
 fn cluster() -> Cluster {
     Cluster::builder().brokers(1).start().expect("a cluster starts")
-}
-
-fn only_run(team: &Team<'_>) -> String {
-    let runs = binary::run(team.folder(), &["runs", "--format", "json"]).expect_code(0).stdout;
-    let runs: serde_json::Value = serde_json::from_str(&runs).expect("it is JSON");
-    runs["runs"][0]["id"].as_str().expect("a run").to_owned()
 }
 
 #[test]
@@ -45,7 +41,7 @@ fn plan_verifies_an_external_topic() {
 }
 
 #[test]
-fn an_owner_is_told_who_depends_on_its_topic() {
+fn an_owner_is_warned_about_manifests_that_depend_on_its_topic() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let (owner, reader) = (Team::new("sales", &servers, ORDERS), Team::new("reports", &servers, READER));
@@ -92,20 +88,20 @@ fn a_rename_names_the_readers_of_the_old_topic() {
 }
 
 #[test]
-fn a_namesake_cannot_undo_or_release() {
+fn another_manifest_of_the_same_name_cannot_undo_or_release() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
-    let (team, namesake) = (Team::new("shop", &servers, ORDERS), Team::new("shop", &servers, ""));
+    let (team, same_name) = (Team::new("shop", &servers, ORDERS), Team::new("shop", &servers, ""));
     team.expect(APPLY, 0, &[]);
     team.expect(&["topic", "produce", "orders", "--key", "a", "one"], 0, &[]);
-    let undo = ["undo", &only_run(&team), "--yes", "--accept-loss", "orders"];
-    namesake.expect(&undo, 1, &["appears to be named `shop` too"]);
-    namesake.expect(&["release", "--all", "--yes"], 1, &["appears to be named `shop` too"]);
+    let undo = ["undo", &last_run(&team), "--yes", "--accept-loss", "orders"];
+    same_name.expect(&undo, 1, &["appears to be named `shop` too"]);
+    same_name.expect(&["release", "--all", "--yes"], 1, &["appears to be named `shop` too"]);
     Team::new("shop", &servers, ORDERS).expect(&undo, 0, &["- topic orders"]);
 }
 
 #[test]
-fn a_reader_keeps_the_record_of_its_namesake() {
+fn a_dependency_survives_an_apply_by_another_manifest_of_the_same_name() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let owner = Team::new("sales", &servers, ORDERS);
@@ -122,7 +118,7 @@ fn a_topic_that_becomes_external_is_released_and_never_deleted() {
     let team = Team::new("sales", &servers, ORDERS);
     team.expect(APPLY, 0, &[]);
     team.declare(READER);
-    team.expect(&["undo", &only_run(&team), "--yes"], 0, &["it is declared as external"]);
+    team.expect(&["undo", &last_run(&team), "--yes"], 0, &["it is declared as external"]);
     team.expect(&["drift"], 0, &["owns no resources"]);
     team.expect(&["plan", "--destroy"], 0, &["sales -> (none)", "0 to destroy"]);
     team.expect(&["apply", "--delete", "--yes"], 0, &["sales -> (none)", "0 to destroy"]);
@@ -171,7 +167,7 @@ fn a_manifest_of_the_same_name_is_warned() {
 }
 
 #[test]
-fn six_teams_apply_at_once_to_a_new_cluster() {
+fn six_teams_apply_concurrently_to_a_new_cluster() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     thread::scope(|scope| {
@@ -195,38 +191,43 @@ fn addresses_come_from_variables() {
         "topology: shop\nversion: 1\nenvironments:\n  prod:\n    cluster: { provider: external, bootstrap_servers: \"${SHOP_BROKERS}\" }\n    \
          registry: none\ntopics: { orders: { value: string, replication_factor: 1 } }\n",
     );
-    let says = |words: &[&str], variables: &[(&str, &str)], code, expected: &str| {
-        let said = binary::run_with(folder.path(), words, variables).expect_code(code).transcript();
-        assert!(said.contains(expected), "{said}");
+    let check = |args: &[&str], variables: &[(&str, &str)], code, expected: &str| {
+        let output = binary::run_with(folder.path(), args, variables).expect_code(code).transcript();
+        assert!(output.contains(expected), "{output}");
     };
-    says(&["plan"], &[], 3, "`cluster.bootstrap_servers` needs the environment variable `SHOP_BROKERS`");
-    says(&["plan"], &[("SHOP_BROKERS", "")], 3, "does not expand to");
-    says(&["plan"], &[("SHOP_BROKERS", &format!("{servers} {servers}"))], 3, "a comma-separated list");
-    says(&["plan", "--bootstrap-servers", &servers], &[], 0, "1 to add");
-    says(APPLY, &[("SHOP_BROKERS", &servers)], 0, "1 of 1 steps done");
-    says(&["destroy", "--yes", "--env", "prod"], &[("TOPOLOGY_BOOTSTRAP_SERVERS", &servers)], 2, "target is ambiguous");
+    check(&["plan"], &[], 3, "`cluster.bootstrap_servers` needs the environment variable `SHOP_BROKERS`");
+    check(&["plan"], &[("SHOP_BROKERS", "")], 3, "does not expand to");
+    check(&["plan"], &[("SHOP_BROKERS", &format!("{servers} {servers}"))], 3, "a comma-separated list");
+    check(&["plan", "--bootstrap-servers", &servers], &[], 0, "1 to add");
+    check(APPLY, &[("SHOP_BROKERS", &servers)], 0, "1 of 1 steps done");
+    check(
+        &["destroy", "--yes", "--env", "prod"],
+        &[("TOPOLOGY_BOOTSTRAP_SERVERS", &servers)],
+        2,
+        "target is ambiguous",
+    );
 }
 
 #[test]
-fn a_plan_is_a_review_comment_of_limited_size() {
+fn a_markdown_plan_is_a_review_comment_of_limited_size() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
     let owner = Team::new("sales", &servers, ORDERS);
     owner.expect(APPLY, 0, &[]);
     Team::new("reports", &servers, READER).expect(APPLY, 0, &[]);
     owner.declare(&format!("{}consumers: {{ billing: {{ topics: [orders] }} }}\n", ORDERS.replace("1d", "1h")));
-    let words = ["plan", "--format", "markdown", "--detailed-exitcode"];
-    let comment = binary::run(owner.folder(), &words).expect_code(2).stdout;
+    let args = ["plan", "--format", "markdown", "--detailed-exitcode"];
+    let comment = binary::run(owner.folder(), &args).expect_code(2).stdout;
     assert!(comment.starts_with("<!-- topology-plan: sales one -->\n"), "{comment}");
     let parts =
         ["#### Risks", "manifest reports: orders", "Service `billing`: reads `orders`", "```diff\n~ topic orders"];
-    let places = parts.map(|part| comment.find(part));
-    assert!(places[0].is_some() && places.is_sorted(), "{comment}");
+    let positions = parts.map(|part| comment.find(part));
+    assert!(positions[0].is_some() && positions.is_sorted(), "{comment}");
 
     let topics: Vec<String> =
         (0..400).map(|number| format!("{}-{number}: {{ value: string }}", "t".repeat(200))).collect();
     owner.declare(&format!("topics: {{ {} }}\n", topics.join(", ")));
-    let comment = binary::run(owner.folder(), &words).expect_code(2).stdout;
+    let comment = binary::run(owner.folder(), &args).expect_code(2).stdout;
     assert!(comment.len() < 65_536 && comment.contains("more are not shown"), "{}", comment.len());
 }
 
@@ -237,43 +238,43 @@ fn schemas_of_external_topics_are_checked_and_never_registered() {
     let registry = Registry::spawn(&servers, &[]);
     registry.wait_listening();
     let folder = project::manifest("");
-    let says = |(name, rest): (&str, &str), fields: &str, code, expected: &str| {
+    let check = |(name, rest): (&str, &str), fields: &str, code, expected: &str| {
         let schema = format!(r#"{{"type":"record","name":"Order","fields":[{fields}]}}"#);
         let manifest =
             format!("topology: {name}\nversion: 1\ndefaults: {{ topics: {{ replication_factor: 1 }} }}\n{rest}");
-        fs::write(folder.path().join("order.avsc"), schema).expect("the folder is writable");
-        fs::write(folder.path().join("topology.yaml"), manifest).expect("the folder is writable");
-        let words = ["apply", "--delete", "--yes", "--bootstrap-servers", &servers, "--registry-url", &registry.url];
-        let said = binary::run(folder.path(), &words).expect_code(code).transcript();
-        assert!(said.contains(expected), "{said}");
+        fs::write(folder.path().join("order.avsc"), schema).expect("the directory is writable");
+        fs::write(folder.path().join("topology.yaml"), manifest).expect("the directory is writable");
+        let args = ["apply", "--delete", "--yes", "--bootstrap-servers", &servers, "--registry-url", &registry.url];
+        let output = binary::run(folder.path(), &args).expect_code(code).transcript();
+        assert!(output.contains(expected), "{output}");
     };
     let owned = "schemas: { order: { file: order.avsc, compatibility: none } }\ntopics: { orders: { value: order } }\n";
     let read = "schemas: { order: order.avsc }\ntopics: { orders: { external: true, value: order } }\n";
     let written = format!("{read}producers: {{ till: {{ topics: [orders] }} }}\n");
     let (id, total) = (r#"{"name":"id","type":"string"}"#, r#"{"name":"total","type":"long"}"#);
     let both = format!("{id},{total}");
-    says(("sales", owned), id, 0, "+ subject orders-value");
+    check(("sales", owned), id, 0, "+ subject orders-value");
     let primitive = "topics: { orders: { external: true, key: string, value: string } }\n";
-    says(("reports", primitive), id, 1, "without a schema, but subject `orders-value` has a registered schema");
-    says(("reports", read), total, 1, "has a latest version, 1, that the declared schema cannot read");
-    says(("sales", owned), &both, 0, "~ subject orders-value");
-    says(("reports", read), total, 0, "cannot read older versions (1)");
-    says(("sales", "topics: { orders: { value: string } }\n"), id, 1, "subject `orders-value` cannot be deleted");
-    says(("reports", &written), total, 1, "does not have the declared schema");
-    says(("reports", &written), id, 0, "No changes");
-    says(
+    check(("reports", primitive), id, 1, "without a schema, but subject `orders-value` has a registered schema");
+    check(("reports", read), total, 1, "has a latest version, 1, that the declared schema cannot read");
+    check(("sales", owned), &both, 0, "~ subject orders-value");
+    check(("reports", read), total, 0, "cannot read older versions (1)");
+    check(("sales", "topics: { orders: { value: string } }\n"), id, 1, "subject `orders-value` cannot be deleted");
+    check(("reports", &written), total, 1, "does not have the declared schema");
+    check(("reports", &written), id, 0, "No changes");
+    check(
         ("sales", "topics: { orders: { external: true, value: bytes } }\n"),
         id,
         0,
         "0 to add, 2 to change, 0 to destroy",
     );
-    says(("reports", &written), &both, 0, "No changes");
+    check(("reports", &written), &both, 0, "No changes");
 
-    says(("notes", "topics: { notes: { value: string } }\n"), id, 0, "+ topic notes");
-    says(("intruder", &owned.replace("orders", "notes")), id, 0, "risk: Manifest `notes` owns topic `notes`");
+    check(("notes", "topics: { notes: { value: string } }\n"), id, 0, "+ topic notes");
+    check(("intruder", &owned.replace("orders", "notes")), id, 0, "risk: Manifest `notes` owns topic `notes`");
 
     let by_record = |text: &str| text.replace("orders: {", "carts: { subject_name_strategy: record,");
-    says(("carts", &by_record(owned)), id, 0, "+ subject Order");
-    says(("audit", &by_record(read)), id, 0, "audit now depends on carts");
-    says(("carts", "topics: { carts: { value: bytes } }\n"), id, 1, "subject `Order` cannot be deleted");
+    check(("carts", &by_record(owned)), id, 0, "+ subject Order");
+    check(("audit", &by_record(read)), id, 0, "audit now depends on carts");
+    check(("carts", "topics: { carts: { value: bytes } }\n"), id, 1, "subject `Order` cannot be deleted");
 }

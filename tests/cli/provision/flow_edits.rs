@@ -1,4 +1,4 @@
-//! `plan` and `apply` for an edited flow whose internal topics exist.
+//! Tests `plan` and `apply` for an edited flow whose internal topics already exist.
 
 use std::time::Duration;
 
@@ -59,11 +59,11 @@ impl Shop {
     }
 
     fn consumer(&self) -> BaseConsumer {
-        self.config().set("group.id", "shop-report").create().expect("a client can be created")
+        self.config().set("group.id", "shop-report").create().expect("a valid client config")
     }
 
     fn partitions(&self, topic: &str) -> usize {
-        let metadata = self.consumer().fetch_metadata(Some(topic), TIMEOUT).expect("the cluster answers");
+        let metadata = self.consumer().fetch_metadata(Some(topic), TIMEOUT).expect("the cluster responds");
         metadata.topics()[0].partitions().len()
     }
 }
@@ -88,16 +88,16 @@ fn a_new_internal_topic_gets_the_partition_count_of_its_sub_topology() {
 }
 
 #[test]
-fn a_source_is_not_renamed_together_with_an_edit_that_its_offsets_refuse() {
+fn renaming_a_source_is_refused_with_an_edit_that_would_drop_pending_results() {
     let shop = Shop::new();
-    let producer: BaseProducer = shop.config().create().expect("a client can be created");
+    let producer: BaseProducer = shop.config().create().expect("a valid client config");
     for topic in ["clicks", "shop-report-totals-changelog"] {
         producer.send(BaseRecord::to(topic).partition(0).key("a").payload(&[0; 8])).expect("the queue has room");
     }
     producer.flush(TIMEOUT).expect("the records are written");
     let mut offsets = TopicPartitionList::new();
     let mut offset = offsets.add_partition("clicks", 0);
-    offset.set_offset(Offset::Offset(1)).expect("it is an offset");
+    offset.set_offset(Offset::Offset(1)).expect("a valid offset");
     offset.set_metadata(" pending2=counts:the rows of stage `totals`,");
     shop.consumer().commit(&offsets, CommitMode::Sync).expect("the group has no members");
 

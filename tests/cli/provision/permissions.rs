@@ -1,9 +1,11 @@
 //! `plan`, `apply` and `drift` with limited ACLs, and the risks of changing ACLs, on the embedded cluster.
 
 use broker::{Cluster, Listener, Protocol};
-use provision::{Connection, Parallelism, Plan, Report};
+use provision::Plan;
 use topology_tests::scenarios::permissions::{self, Listeners, Manifest, USERS, acls};
 use topology_tests::{binary, project};
+
+use super::apply_unchanged;
 
 const OPEN: &[(&str, &str)] = &[("allow.everyone.if.no.acl.found", "true")];
 
@@ -21,14 +23,7 @@ fn on_cluster(settings: &[(&str, &str)], scenario: impl FnOnce(Listeners<'_>)) {
 }
 
 fn planned(manifest: &Manifest<'_>) -> Plan {
-    Plan::from_json(&manifest.run("admin", "plan --format json").expect_code(0).stdout).expect("it is a plan")
-}
-
-/// Runs a plan as it is, without planning again.
-fn applied(plan: &Plan, listeners: Listeners<'_>) -> Report {
-    let connection = Connection::local(vec![listeners.admin.to_owned()], None);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-    runtime.block_on(provision::apply(&connection, plan, Parallelism::default(), |_| {})).expect("the cluster answers")
+    Plan::from_json(&manifest.run("admin", "plan --format json").expect_code(0).stdout).expect("a valid plan")
 }
 
 #[test]
@@ -62,10 +57,10 @@ fn only_acls_that_the_manifest_created_are_deleted() {
         let [group, orders, notes] = ["group: \"*\"", "topic: orders", "topic: notes"]
             .map(|on| format!("principal: \"User:bi\", allow: read, {on}"));
         let operator = Manifest::new("operator", listeners, &acls(&[&group]));
-        // As another tool would: without an ownership record.
+        // Creates the ACL without an ownership record, as another tool would.
         let mut plan = planned(&operator);
         plan.claims.clear();
-        assert!(applied(&plan, listeners).is_complete());
+        assert!(apply_unchanged(&plan, listeners.admin).is_complete());
         let shop = Manifest::new("shop", listeners, &acls(&[&orders, &notes]));
         shop.expect("admin", "apply --yes", 0, &[]);
         shop.declare(&acls(&[&orders]));
@@ -89,15 +84,14 @@ fn an_acl_is_not_created_if_it_has_become_the_first_since_the_review() {
         other.expect("admin", "destroy --yes", 0, &[]);
         shop.expect("admin", "apply reviewed.json", 1, &["stale"]);
 
-        // As after a confirmation that took a while: nothing plans again.
-        let said = applied(&plan, listeners).to_text(false);
-        assert!(said.contains("the risk is greater") && said.contains("first ACL on topic `orders`"), "{said}");
+        let output = apply_unchanged(&plan, listeners.admin).to_text(false);
+        assert!(output.contains("the risk is greater") && output.contains("first ACL on topic `orders`"), "{output}");
         shop.expect("admin", "plan", 0, &["1 to add", "first ACL"]);
     });
 }
 
 #[test]
-fn a_read_only_plan_says_that_it_could_not_check_state() {
+fn a_read_only_plan_reports_that_it_could_not_check_state() {
     on_cluster(&[], |listeners| {
         let flow = "{ words: { source: words }, once: { from: words, dedupe: 1h }, out: { from: once, sink: fresh } }";
         let sections = format!(
@@ -122,7 +116,7 @@ fn lint_on(profile: &str, login: &str, sections: &str) -> String {
 }
 
 #[test]
-fn lint_knows_what_confluent_cloud_refuses() {
+fn lint_reports_features_that_confluent_cloud_rejects() {
     let login = |mechanism: &str| {
         format!(
             ", security: {{ protocol: sasl_ssl, mechanism: {mechanism}, username: key, password: \"${{SECRET}}\" }}"

@@ -1,4 +1,4 @@
-//! Environments share a cluster: with a prefix they never meet, and without one a plan names the other.
+//! Tests environments that share a cluster. A prefix isolates them; otherwise, a plan names the other environment.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -54,7 +54,8 @@ impl<'p> Shared<'p> {
         groups.into_iter().map(|group| group.group_id.to_string()).collect()
     }
 
-    /// Without that of the registry, and up to the service's name, because the rest is the host and the instance.
+    /// The transactional ids except the registry's. Each is cut after the service's name, because the rest names the
+    /// host and the instance.
     fn transactional_ids(&self) -> BTreeSet<String> {
         let states = protocol::request(&self.servers, 0, &ListTransactionsRequest::default()).transaction_states;
         let ids = states.into_iter().map(|state| state.transactional_id.to_string());
@@ -68,22 +69,23 @@ impl<'p> Shared<'p> {
         response.body_mut().read_json().map_err(|error| error.to_string())
     }
 
-    /// Waits until the records of a topic, as `key=value`, end with these.
+    /// Waits until the records of a topic, as `key=value`, are exactly these.
     #[track_caller]
     fn expect(&self, environment: &str, topic: &str, expected: &[&str]) {
         poll::until(&format!("`{topic}` of `{environment}` has {expected:?}"), 30, || {
             let lines = self.run(&format!("topic tail {topic} --env {environment} --until-end --format json"));
-            let records = lines.lines().map(|line| serde_json::from_str::<Value>(line).expect("it is JSON"));
-            let found: Vec<String> =
-                records.map(|it| format!("{}={}", it["key"].as_str().unwrap_or_default(), it["value"])).collect();
+            let records = lines.lines().map(|line| serde_json::from_str::<Value>(line).expect("valid JSON"));
+            let found: Vec<String> = records
+                .map(|record| format!("{}={}", record["key"].as_str().unwrap_or_default(), record["value"]))
+                .collect();
             if found == expected { Ok(()) } else { Err(format!("{found:?}")) }
         });
     }
 
-    /// The risks of each step of a plan, after its id.
+    /// One line for each step of a plan, with its id and its risks.
     fn risks(&self, arguments: &str) -> String {
         let plan: Value =
-            serde_json::from_str(&self.run(&format!("plan --format json {arguments}"))).expect("it is JSON");
+            serde_json::from_str(&self.run(&format!("plan --format json {arguments}"))).expect("valid JSON");
         let steps = plan["steps"].as_array().expect("a plan has steps").iter();
         steps.map(|step| format!("{} {}", step["id"], step["risks"])).collect::<Vec<_>>().join("\n")
     }
@@ -100,7 +102,7 @@ fn one_build_runs_in_two_environments_on_one_cluster() {
     let mut shared = Shared::new(&folder);
     let registry = Registry::spawn(&shared.servers, &[]);
     shared.registry.clone_from(&registry.url);
-    poll::until("the registry answers", 60, || shared.subjects());
+    poll::until("the registry responds", 60, || shared.subjects());
     let rates = project::manifest(
         "topology: rates\nversion: 1\ntopics: { rates: { key: string, value: long, cleanup: compact, replication_factor: 1 } }",
     );
@@ -122,7 +124,7 @@ fn one_build_runs_in_two_environments_on_one_cluster() {
         service.current_dir(&folder).env("TOPOLOGY_BOOTSTRAP_SERVERS", &shared.servers);
         service.env("TOPOLOGY_SCHEMA_REGISTRY_URL", &shared.registry).env("TOPOLOGY_MAX_PRODUCER_DELAY", "2s");
         service.env("TOPOLOGY_STATE_DIR", ".topology/dev/state").env("TOPOLOGY_SETTING_SHOP", "mall");
-        service.stderr(File::create(folder.join(format!("{name}.log"))).expect("the folder is writable"));
+        service.stderr(File::create(folder.join(format!("{name}.log"))).expect("the directory is writable"));
         ChildGuard::spawn(&mut service)
     });
     shared.expect("prod", "visits", &["prod=1", "mall=1"]);
@@ -201,7 +203,7 @@ fn a_plan_names_the_other_environment_until_a_prefix_separates_them() {
     assert!(shared.run("plan --env dev").contains("Not declared for environment dev"));
     assert!(shared.run("plan --env dev --delete").contains("does not declare it for environment `dev`"));
 
-    // An apply without steps counts too.
+    // An `apply` without steps also records that the environment uses the topic.
     shared.run("apply --yes --env dev");
     project::edit(&manifest, "string, retention: 30d", "string, retention: 1h");
     let shortened = shared.risks("--env staging");
@@ -234,7 +236,7 @@ fn services_and_exports_get_the_names_of_their_environment() {
         &ENVIRONMENTS.replace("dev: { cluster: *cluster,", "dev: { cluster: *cluster, prefix: dev.,"),
     );
     let run =
-        |words: &[&str]| binary::run_with(folder.path(), words, &[("BROKERS", "127.0.0.1:9")]).expect_code(0).stdout;
+        |args: &[&str]| binary::run_with(folder.path(), args, &[("BROKERS", "127.0.0.1:9")]).expect_code(0).stdout;
     let variables = run(&["env", "billing", "--env", "dev", "--format", "dotenv"]);
     for line in ["TOPOLOGY_KAFKA_PREFIX=dev.", "TOPOLOGY_GROUP_ID=dev.shop-billing", "TOPOLOGY_INPUT_TOPICS=dev.orders"]
     {
@@ -247,9 +249,9 @@ fn services_and_exports_get_the_names_of_their_environment() {
         let exported = run(&["export", format, "--env", "dev"]);
         assert!(exported.contains("TOPOLOGY_KAFKA_PREFIX") && !exported.contains("traces"), "{exported}");
     }
-    // Generation is the same in an environment that lacks a service.
+    // The generated code is the same in an environment that lacks a service.
     fs::write(folder.path().join("topology.yaml"), ENVIRONMENTS.replace("[traces], external: true", "[traces]"))
-        .expect("the folder is writable");
+        .expect("the directory is writable");
     project::edit(
         &folder.path().join("topology.yaml"),
         "dev: { cluster: *cluster,",
@@ -262,7 +264,7 @@ fn services_and_exports_get_the_names_of_their_environment() {
 }
 
 /// `staging` has no prefix, and the prefix of `eu` begins with that of `dev`.
-const THREE: &str = "topology: shop
+const OVERLAPPING: &str = "topology: shop
 version: 1
 defaults: { topics: { replication_factor: 1, partitions: 1 } }
 environments:
@@ -278,12 +280,12 @@ consumers:
 
 #[test]
 fn offsets_are_not_imported_into_another_environment() {
-    let folder = project::manifest(THREE);
+    let folder = project::manifest(OVERLAPPING);
     let shared = Shared::new(folder.path());
     shared.run("apply --yes --env eu");
     shared.run("offsets reset billing --to earliest --env eu");
     let exported = shared.run("offsets export --env eu");
-    fs::write(folder.path().join("eu.json"), exported).expect("the folder is writable");
+    fs::write(folder.path().join("eu.json"), exported).expect("the directory is writable");
     shared.run("offsets import --file eu.json --env eu");
     for environment in ["staging", "dev"] {
         let refusal =
@@ -294,7 +296,7 @@ fn offsets_are_not_imported_into_another_environment() {
 
 #[test]
 fn a_dead_letter_is_selected_by_the_declared_name_of_its_topic() {
-    let folder = project::manifest(THREE);
+    let folder = project::manifest(OVERLAPPING);
     let shared = Shared::new(folder.path());
     shared.run("apply --yes --env dev");
     let missing = shared.attempt("dlq show billing orders:0:7 --env dev").expect_code(2).stderr;
@@ -303,7 +305,7 @@ fn a_dead_letter_is_selected_by_the_declared_name_of_its_topic() {
 
 #[test]
 fn a_plan_names_the_environment_with_which_it_shares_a_topic() {
-    let folder = project::manifest(THREE);
+    let folder = project::manifest(OVERLAPPING);
     let shared = Shared::new(folder.path());
     shared.run("apply --yes --env dev");
     shared.run("apply --yes --env staging");
@@ -316,7 +318,7 @@ fn a_plan_names_the_environment_with_which_it_shares_a_topic() {
 
 #[test]
 fn an_import_does_not_add_the_prefix_again() {
-    let folder = project::manifest(THREE);
+    let folder = project::manifest(OVERLAPPING);
     let shared = Shared::new(folder.path());
     shared.run("apply --yes --env dev");
     shared.run("import copy --manifest topology.yaml --env dev");
@@ -329,13 +331,13 @@ fn a_query_finds_a_processor_that_the_first_environment_lacks() {
     let processor = "processors:
   count: { environments: [dev], flow: { orders: { source: orders }, counts: { from: orders, aggregate: count(), into: long } } }
 ";
-    let folder = project::manifest(&format!("{THREE}{processor}"));
+    let folder = project::manifest(&format!("{OVERLAPPING}{processor}"));
     let stderr = binary::run(folder.path(), &["query", "count"]).expect_code(3).stderr;
     assert!(stderr.contains("no local environment is running"), "{stderr}");
 }
 
 #[test]
-fn only_the_environment_that_protects_a_topic_lifts_the_protection() {
+fn only_the_environment_that_protects_a_topic_can_remove_the_protection() {
     // With a prefix, `dev` owns the topic and `prod` only declares it. Without one, they are the same owner.
     for (prefix, sharing) in [("prefix: dev.", ", topics: { ledger: { prefixed: false } }"), ("", "")] {
         let manifest = |dev: &str, prod: &str, topics: &str| {
@@ -356,7 +358,7 @@ topics: {{ notes: {{ value: string }}, {topics} }}
         let removed = manifest("", "", "");
         let folder = project::manifest(&protected);
         let shared = Shared::new(folder.path());
-        let declare = |text: &str| fs::write(folder.path().join("topology.yaml"), text).expect("it is writable");
+        let declare = |text: &str| fs::write(folder.path().join("topology.yaml"), text).expect("the file is writable");
         shared.run("apply --yes --env dev");
         shared.run("apply --yes --env prod");
         declare(&unprotected);

@@ -1,4 +1,4 @@
-//! How many replicas topics have, and who leads them: planned, changed, cut off, given up.
+//! Tests changes of the replication factor and of leaders: planned, applied, interrupted and cancelled.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,11 +14,11 @@ use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
 use topology_tests::poll;
 
-/// The setting of a topic that names the replicas that are held back.
-const HELD: &str = "leader.replication.throttled.replicas";
+/// The topic config that lists the throttled replicas.
+const THROTTLED_REPLICAS: &str = "leader.replication.throttled.replicas";
 const RATE: &str = "leader.replication.throttled.rate";
 
-/// A cluster of three brokers that ask for two replicas in sync, and a manifest with one topic.
+/// A cluster of three brokers with `min.insync.replicas=2`, and a manifest with one topic.
 struct User {
     home: TempDir,
     servers: String,
@@ -26,7 +26,7 @@ struct User {
 
 impl User {
     fn new() -> Self {
-        let home = tempfile::tempdir().expect("a temporary folder can be made");
+        let home = tempfile::tempdir().expect("a temporary directory");
         let mut user = Self { home, servers: String::new() };
         let up = ["cluster", "up", "--detach", "--ephemeral", "--port", "0", "--config", "min.insync.replicas=2"];
         user.run(&up).expect_code(0).stdout.trim().clone_into(&mut user.servers);
@@ -34,68 +34,69 @@ impl User {
         user
     }
 
-    fn run(&self, words: &[&str]) -> Outcome {
-        binary::run_with(self.home.path(), words, &self.places())
+    fn run(&self, args: &[&str]) -> Outcome {
+        binary::run_with(self.home.path(), args, &self.variables())
     }
 
-    fn places(&self) -> Vec<(&str, &str)> {
-        let home = self.home.path().to_str().expect("temporary folders have plain names");
+    fn variables(&self) -> Vec<(&str, &str)> {
+        let home = self.home.path().to_str().expect("the path is UTF-8");
         let servers = (!self.servers.is_empty()).then_some(("TOPOLOGY_BOOTSTRAP_SERVERS", &*self.servers));
         [("XDG_STATE_HOME", home)].into_iter().chain(servers).collect()
     }
 
-    /// Declares the topic with so many replicas.
+    /// Declares the topic with this replication factor.
     fn declare(&self, replicas: u32) {
         let topic = format!("{{ value: string, partitions: 4, replication_factor: {replicas} }}");
-        // The cluster is another one than it says, as clusters of others may be.
+        // The manifest declares more brokers than the cluster has, which can happen with an external cluster.
         let cluster = "{ cluster: { provider: embedded, brokers: 9 } }";
         let text = format!(
             "topology: shop\nversion: 1\nenvironments: {{ local: {cluster} }}\ntopics: {{ orders: {topic} }}\n"
         );
-        fs::write(self.home.path().join("topology.yaml"), text).expect("a temporary folder is writable");
+        fs::write(self.home.path().join("topology.yaml"), text).expect("the directory is writable");
     }
 
-    /// Declares it, and brings the cluster there.
+    /// Declares and applies this replication factor, and asserts that the cluster has converged.
     #[track_caller]
-    fn apply(&self, replicas: u32, words: &[&str]) {
+    fn apply(&self, replicas: u32, args: &[&str]) {
         self.declare(replicas);
-        self.run(&[&["apply", "--yes"], words].concat()).expect_code(0);
-        let left = self.run(&["plan", "--detailed-exitcode"]).expect_code(0);
-        assert!(self.brokers().iter().all(|brokers| brokers.len() == replicas as usize), "{}", left.transcript());
+        self.run(&[&["apply", "--yes"], args].concat()).expect_code(0);
+        let plan = self.run(&["plan", "--detailed-exitcode"]).expect_code(0);
+        assert!(self.brokers().iter().all(|brokers| brokers.len() == replicas as usize), "{}", plan.transcript());
     }
 
     fn client(&self) -> AdminClient<DefaultClientContext> {
-        ClientConfig::new().set("bootstrap.servers", &self.servers).create().expect("a client can be made")
+        ClientConfig::new().set("bootstrap.servers", &self.servers).create().expect("a valid client config")
     }
 
     /// The brokers of each partition.
     fn brokers(&self) -> Vec<BTreeSet<i32>> {
         let metadata = self.client().inner().fetch_metadata(Some("orders"), Duration::from_secs(10));
-        let metadata = metadata.expect("the cluster answers");
+        let metadata = metadata.expect("the cluster responds");
         let partitions = metadata.topics()[0].partitions().iter();
         partitions.map(|partition| partition.replicas().iter().copied().collect()).collect()
     }
 
-    /// A setting of the topic or of a broker, if it is set there.
-    fn setting(&self, of: &ResourceSpecifier<'_>, key: &str) -> Option<String> {
-        let runtime = tokio::runtime::Runtime::new().expect("threads can be started");
+    /// The value of a topic or broker config, unless it is empty, unlimited or the default.
+    fn setting(&self, resource: &ResourceSpecifier<'_>, key: &str) -> Option<String> {
+        let runtime = tokio::runtime::Runtime::new().expect("a runtime starts");
         let client = self.client();
-        let answer = runtime.block_on(client.describe_configs([of], &AdminOptions::new()));
-        let config: ConfigResource = answer.expect("the cluster answers").remove(0).expect("it tells");
+        let response = runtime.block_on(client.describe_configs([resource], &AdminOptions::new()));
+        let config: ConfigResource =
+            response.expect("the cluster responds").remove(0).expect("the resource has configs");
         let entry = config.entries.into_iter().find(|entry| entry.name == key)?;
         entry.value.filter(|value| !value.is_empty() && !entry.is_default && value != &i64::MAX.to_string())
     }
 
-    fn is_held_back(&self) -> bool {
+    fn is_throttled(&self) -> bool {
         let rates = (1..=3).filter_map(|id| self.setting(&ResourceSpecifier::Broker(id), RATE));
-        rates.count() > 0 || self.setting(&ResourceSpecifier::Topic("orders"), HELD).is_some()
+        rates.count() > 0 || self.setting(&ResourceSpecifier::Topic("orders"), THROTTLED_REPLICAS).is_some()
     }
 
-    /// The partitions that are on their way.
-    fn reassigned(&self) -> usize {
+    /// The number of partitions with a reassignment in progress.
+    fn reassignments(&self) -> usize {
         let running = self.run(&["topic", "reassignments", "--format", "json"]).expect_code(0).stdout;
-        let running: Value = serde_json::from_str(&running).expect("it is JSON");
-        running["reassignments"].as_array().expect("it is a list").len()
+        let running: Value = serde_json::from_str(&running).expect("valid JSON");
+        running["reassignments"].as_array().expect("an array").len()
     }
 }
 
@@ -106,42 +107,45 @@ impl Drop for User {
 }
 
 #[track_caller]
-fn says(outcome: &Outcome, expected: &[&str]) {
-    let said = outcome.transcript();
+fn expect(outcome: &Outcome, expected: &[&str]) {
+    let output = outcome.transcript();
     for text in expected {
-        assert!(said.contains(text), "{text:?} is missing: {said}");
+        assert!(output.contains(text), "{text:?} is missing: {output}");
     }
 }
 
 #[test]
-fn a_topic_gets_more_replicas_and_fewer() {
+fn the_replication_factor_is_raised_and_lowered() {
     let user = User::new();
     user.declare(3);
     let plan = user.run(&["plan", "--throttle", "50MB"]).expect_code(0);
     let until = "1 until the reassignment completes";
-    says(&plan, &["replication_factor", "1 -> 3", "50.0 MB/s", "min.insync.replicas", until, "0 to add, 1 to change"]);
+    expect(
+        &plan,
+        &["replication_factor", "1 -> 3", "50.0 MB/s", "min.insync.replicas", until, "0 to add, 1 to change"],
+    );
     user.apply(3, &["--throttle", "50MB"]);
-    assert!(!user.is_held_back(), "nothing is left behind");
+    assert!(!user.is_throttled(), "the throttles are removed");
     let before = user.brokers();
 
     user.declare(2);
-    says(&user.run(&["plan"]).expect_code(0), &["3 -> 2", "because `min.insync.replicas` is 2"]);
+    expect(&user.run(&["plan"]).expect_code(0), &["3 -> 2", "because `min.insync.replicas` is 2"]);
     user.apply(2, &[]);
     assert!(user.brokers().iter().zip(&before).all(|(after, before)| after.is_subset(before)));
 
     user.declare(4);
-    says(&user.run(&["plan"]).expect_code(1), &["is declared with 4 replicas but the number of live brokers is 3"]);
+    expect(&user.run(&["plan"]).expect_code(1), &["is declared with 4 replicas but the number of live brokers is 3"]);
 }
 
 #[test]
-fn undoing_a_run_returns_replicas_to_the_brokers_that_had_them() {
+fn undo_moves_replicas_back_to_their_previous_brokers() {
     let user = User::new();
     let undo = |expected: &[&str]| {
         let runs = user.run(&["runs", "--format", "json"]).expect_code(0).stdout;
-        let runs: Value = serde_json::from_str(&runs).expect("it is JSON");
+        let runs: Value = serde_json::from_str(&runs).expect("valid JSON");
         let last = runs["runs"][0]["id"].as_str().expect("runs have ids");
-        says(&user.run(&["undo", last, "--yes", "--throttle", "50MB"]).expect_code(0), expected);
-        assert!(!user.is_held_back(), "nothing is left behind");
+        expect(&user.run(&["undo", last, "--yes", "--throttle", "50MB"]).expect_code(0), expected);
+        assert!(!user.is_throttled(), "the throttles are removed");
     };
     user.apply(3, &[]);
     let three = user.brokers();
@@ -153,65 +157,65 @@ fn undoing_a_run_returns_replicas_to_the_brokers_that_had_them() {
     user.apply(3, &[]);
     undo(&["3 -> 1"]);
     assert_eq!(user.brokers(), one);
-    says(&user.run(&["drift"]).expect_code(0), &["No drift"]);
+    expect(&user.run(&["drift"]).expect_code(0), &["No drift"]);
 }
 
 #[test]
-fn a_run_that_was_cut_off_is_followed_or_given_up() {
+fn an_interrupted_reassignment_continues_until_it_is_cancelled() {
     let user = User::new();
-    // It takes no records until it thaws, so nothing arrives there. What the cluster remembers of runs is with another,
-    // and broker 1 is the controller.
+    // A frozen broker replicates nothing, so the reassignments cannot complete. It must be neither the leader of the
+    // ownership topic, where runs are recorded, nor broker 1, the controller.
     let metadata = user.client().inner().fetch_metadata(Some("__topology_claims"), Duration::from_secs(10));
-    let leader = metadata.expect("the cluster answers").topics()[0].partitions()[0].leader();
+    let leader = metadata.expect("the cluster responds").topics()[0].partitions()[0].leader();
     let frozen = if leader == 3 { "2" } else { "3" };
     user.run(&["cluster", "fault", "freeze", frozen]).expect_code(0);
     user.declare(3);
     let begin = || {
         let mut apply = binary::command();
-        apply.args(["apply", "--yes"]).current_dir(user.home.path()).envs(user.places());
+        apply.args(["apply", "--yes"]).current_dir(user.home.path()).envs(user.variables());
         apply.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("the binary starts")
     };
     let mut apply = begin();
-    poll::until("partitions are on their way", 60, || {
-        // Any broker may be asked first. If that is the frozen one, `apply` says so and ends.
-        if apply.try_wait().expect("it can be looked at").is_some() {
+    poll::until("the reassignments have started", 60, || {
+        // `apply` may contact any broker first. If it picks the frozen broker, it reports that and exits.
+        if apply.try_wait().expect("the process can be polled").is_some() {
             apply = begin();
         }
-        match user.reassigned() {
+        match user.reassignments() {
             4 => Ok(()),
             count => Err(count.to_string()),
         }
     });
-    kill_process(Pid::from_child(&apply), Signal::INT).expect("it waits");
-    let output = apply.wait_with_output().expect("it ends");
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("continue in the background") && said.contains("reassignments --cancel"), "{said}");
-    assert_eq!(user.reassigned(), 4, "they go on");
+    kill_process(Pid::from_child(&apply), Signal::INT).expect("the process is running");
+    let output = apply.wait_with_output().expect("the process exits");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(stderr.contains("continue in the background") && stderr.contains("reassignments --cancel"), "{stderr}");
+    assert_eq!(user.reassignments(), 4, "the reassignments continue");
 
-    says(&user.run(&["topic", "reassignments", "--cancel", "--dry-run"]).expect_code(0), &["partition 0"]);
+    expect(&user.run(&["topic", "reassignments", "--cancel", "--dry-run"]).expect_code(0), &["partition 0"]);
     user.run(&["topic", "reassignments", "--cancel", "--yes"]).expect_code(0);
-    assert_eq!(user.reassigned(), 0);
-    assert!(user.brokers().iter().all(|brokers| brokers.len() == 1), "they are where they were");
+    assert_eq!(user.reassignments(), 0);
+    assert!(user.brokers().iter().all(|brokers| brokers.len() == 1), "the replicas have not moved");
 
     user.run(&["cluster", "fault", "thaw", frozen]).expect_code(0);
     user.apply(3, &[]);
 }
 
 #[test]
-fn preferred_leaders_lead_again_when_that_is_asked_for() {
+fn elect_restores_the_preferred_leaders() {
     let user = User::new();
     user.apply(3, &[]);
     let metadata = user.client().inner().fetch_metadata(Some("orders"), Duration::from_secs(10));
     let (leader, other) = {
-        let metadata = metadata.expect("the cluster answers");
+        let metadata = metadata.expect("the cluster responds");
         let partition = &metadata.topics()[0].partitions()[0];
         (partition.leader(), partition.replicas().iter().copied().find(|id| *id != partition.leader()))
     };
-    let other = other.expect("it has three replicas").to_string();
+    let other = other.expect("the partition has three replicas").to_string();
     user.run(&["cluster", "fault", "move-leader", "orders", "0", "--to", &other]).expect_code(0);
     let expected = format!("partition 0  leader {other} -> {leader}");
-    says(&user.run(&["topic", "elect", "--dry-run"]).expect_code(0), &[&expected]);
-    says(&user.run(&["topic", "elect", "orders", "--yes"]).expect_code(0), &[&expected]);
-    says(&user.run(&["topic", "elect"]).expect_code(0), &["every eligible preferred replica is already the leader"]);
-    says(&user.run(&["topic", "elect", "order"]).expect_code(1), &["no topic `order`"]);
+    expect(&user.run(&["topic", "elect", "--dry-run"]).expect_code(0), &[&expected]);
+    expect(&user.run(&["topic", "elect", "orders", "--yes"]).expect_code(0), &[&expected]);
+    expect(&user.run(&["topic", "elect"]).expect_code(0), &["every eligible preferred replica is already the leader"]);
+    expect(&user.run(&["topic", "elect", "order"]).expect_code(1), &["no topic `order`"]);
 }

@@ -1,14 +1,15 @@
-//! Steps that can delete records or lock a client out say so, and stop where more is at stake than was reviewed.
+//! Checks that steps which can delete records or lock out a client report that risk, and stop if the risk has grown
+//! since the review.
 
 use std::fs;
 
 use broker::Cluster;
-use provision::{Connection, Parallelism, Plan};
 use rdkafka::admin::ResourceSpecifier;
 use serde_json::Value;
-use topology_tests::binary;
 use topology_tests::scenarios::risks::{self, ANCIENT, Operator};
 use topology_tests::team::Team;
+
+use super::{apply_saved, cluster_with_authorizer, last_run};
 
 const NOTES: &str = "topics: { notes: { value: string } }\n";
 const CARTS: &str = "topics: { carts: { value: string } }\n";
@@ -23,24 +24,8 @@ fn ledger(settings: &str) -> String {
     format!("topics: {{ ledger: {{ key: string, value: string, {settings} }} }}\n")
 }
 
-/// Runs a saved plan without planning again, as `apply` does after its question.
-fn run_unplanned(team: &Team<'_>, servers: &str, file: &str) -> String {
-    let plan =
-        Plan::from_json(&fs::read_to_string(team.folder().join(file)).expect("it was saved")).expect("it is a plan");
-    let connection = Connection::local(vec![servers.to_owned()], None);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-    let report = runtime.block_on(provision::apply(&connection, &plan, Parallelism::default(), |_| {}));
-    report.expect("the cluster answers").to_text(false)
-}
-
-fn last_run(team: &Team<'_>) -> String {
-    let runs = binary::run(team.folder(), &["runs", "--format", "json"]).expect_code(0).stdout;
-    let runs: Value = serde_json::from_str(&runs).expect("it is JSON");
-    runs["runs"][0]["id"].as_str().expect("runs have ids").to_owned()
-}
-
 #[test]
-fn a_shorter_retention_takes_only_what_was_reviewed() {
+fn a_shorter_retention_deletes_only_reviewed_records() {
     risks::a_shorter_retention_deletes_only_reviewed_records(&cluster().1);
 }
 
@@ -66,13 +51,13 @@ fn a_compressed_record_follows_a_rename() {
 }
 
 #[test]
-fn a_reviewed_deletion_does_not_take_later_records() {
+fn a_reviewed_deletion_does_not_delete_later_records() {
     let (cluster, servers) = cluster();
     let team = Team::new("desk", &servers, NOTES);
     team.expect(&["apply", "--yes"], 0, &[]);
     team.expect(&[&["topic", "produce", "notes", "one"], &ANCIENT[..]].concat(), 0, &[]);
     team.expect(&["plan", "--destroy", "--accept-loss", "notes", "--output", "one.json"], 0, &["it has 1 record"]);
-    // Retention keeps the count level, although the record is another one.
+    // Retention deletes the old record, so the count stays at one although the record is new.
     cluster.clean().expect("the logs can be cleaned");
     team.expect(&["topic", "produce", "notes", "two"], 0, &[]);
     team.expect(
@@ -83,33 +68,35 @@ fn a_reviewed_deletion_does_not_take_later_records() {
     team.expect(&["topic", "produce", "notes", "three"], 0, &[]);
     team.expect(&["apply", "one.json"], 1, &["it has about 2 records, and the plan counted 1"]);
 
-    // Earlier releases saved the count alone.
+    // Earlier releases saved only the count.
     let path = team.folder().join("one.json");
-    let mut plan: Value = serde_json::from_str(&fs::read_to_string(&path).expect("it was saved")).expect("it is JSON");
-    plan.as_object_mut().expect("it is an object").retain(|field, _| field != "stakes" && field != "target");
-    fs::write(path, plan.to_string()).expect("the folder is writable");
+    let mut plan: Value =
+        serde_json::from_str(&fs::read_to_string(&path).expect("the plan was saved")).expect("valid JSON");
+    plan.as_object_mut().expect("an object").retain(|field, _| field != "stakes" && field != "target");
+    fs::write(path, plan.to_string()).expect("the directory is writable");
     team.expect(&["apply", "one.json"], 1, &["the plan counted 1"]);
     team.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
 }
 
 #[test]
-fn a_harmless_change_stops_once_the_topic_has_changed_under_it() {
+fn a_harmless_change_stops_if_the_topic_has_changed_since_the_review() {
     let (_cluster, servers) = cluster();
     let team = Team::new("books", &servers, &ledger("retention: 1d"));
     team.expect(&["apply", "--yes"], 0, &[]);
     team.declare(&ledger("retention: 2d"));
     team.expect(&["plan", "--output", "longer.json"], 0, &[]);
     Operator(&servers).set(ResourceSpecifier::Topic("ledger"), "retention.ms", "-1");
-    let said = run_unplanned(&team, &servers, "longer.json");
+    let output = apply_saved(&team, &servers, "longer.json");
     assert!(
-        said.contains("the risk is greater than the reviewed plan showed: `retention.ms` changes from -1 to 172800000"),
-        "{said}"
+        output
+            .contains("the risk is greater than the reviewed plan showed: `retention.ms` changes from -1 to 172800000"),
+        "{output}"
     );
     Operator(&servers).wait_for(ResourceSpecifier::Topic("ledger"), "retention.ms", Some("-1"));
 }
 
 #[test]
-fn undo_has_the_risks_of_the_same_change_in_a_plan() {
+fn undo_reports_the_same_risks_as_a_plan() {
     let (_cluster, servers) = cluster();
     let team = Team::new("books", &servers, &ledger("retention: 1d, config: { max.message.bytes: 1000 }"));
     team.expect(&["apply", "--yes"], 0, &[]);
@@ -123,7 +110,7 @@ fn undo_has_the_risks_of_the_same_change_in_a_plan() {
 }
 
 #[test]
-fn a_rename_to_a_shorter_retention_says_so_and_spares_the_only_copy() {
+fn a_rename_to_a_shorter_retention_warns_and_protects_the_only_copy() {
     let (cluster, servers) = cluster();
     let team = Team::new("books", &servers, &ledger("retention: forever"));
     team.expect(&["apply", "--yes"], 0, &[]);
@@ -137,15 +124,18 @@ fn a_rename_to_a_shorter_retention_says_so_and_spares_the_only_copy() {
     team.expect(&delete, 0, &["Topic books may lack records", "This can be the only copy"]);
 
     cluster.clean().expect("the logs can be cleaned");
-    let said = run_unplanned(&team, &servers, "delete.json");
-    assert!(said.contains("the topic was not deleted") && said.contains("`books` lacks some of its records"), "{said}");
+    let output = apply_saved(&team, &servers, "delete.json");
+    assert!(
+        output.contains("the topic was not deleted") && output.contains("`books` lacks some of its records"),
+        "{output}"
+    );
     team.expect(&delete, 1, &["topic `ledger` has the only copy of about 2 records"]);
     team.declare(&books("partitions: 1"));
     team.expect(&["apply", "--yes", "--delete", "--accept-loss", "ledger"], 0, &["- topic ledger"]);
 }
 
 #[test]
-fn what_another_manifest_declares_is_handed_to_it() {
+fn resources_that_another_manifest_declares_are_transferred_to_it() {
     let (_cluster, servers) = cluster();
     let shared = format!("{NOTES}access: {{ users: {{ audit: {{ password: \"${{AUDIT_PASSWORD}}\" }} }} }}\n");
     let (sales, billing) = (Team::new("sales", &servers, &shared), Team::new("billing", &servers, &shared));
@@ -180,10 +170,8 @@ fn destroy_respects_a_protection_that_was_not_applied_yet() {
 }
 
 #[test]
-fn what_the_manifest_does_not_own_survives_undo_and_destroy() {
-    let builder = Cluster::builder().brokers(1).config("super.users", "User:ANONYMOUS");
-    let builder = builder.config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
-    let cluster = builder.start().expect("a cluster starts");
+fn unowned_resources_survive_undo_and_destroy() {
+    let cluster = cluster_with_authorizer();
     let servers = cluster.bootstrap_servers();
     let sections = format!(
         "{NOTES}access:\n  grants: [{{ principal: \"User:bi\", read: [notes] }}]\n  quotas: [{{ user: bi, consumer_byte_rate: 1MiB }}]\n"
@@ -195,8 +183,7 @@ fn what_the_manifest_does_not_own_survives_undo_and_destroy() {
     other.expect(&["release", "--all", "--yes"], 0, &[]);
     other.expect(&["undo", &run, "--yes"], 0, &["quota of user bi: this manifest does not own it", "Nothing to undo"]);
 
-    // The library runs a plan as it is, as `apply` does after its question.
-    run_unplanned(&slow, &servers, "add.json");
+    apply_saved(&slow, &servers, "add.json");
     slow.expect(&["destroy", "--yes"], 0, &[]);
     slow.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
 }
@@ -220,7 +207,7 @@ fn manifests_that_share_a_name_do_not_delete_each_others_topics() {
 }
 
 #[test]
-fn no_manifest_manages_the_topic_of_the_ownership_records() {
+fn no_manifest_manages_the_ownership_topic() {
     let (_cluster, servers) = cluster();
     let topics = "topics: { notes: { value: string }, __topology_claims: { value: bytes, retention: 1h } }\n";
     let team = Team::new("books", &servers, topics);

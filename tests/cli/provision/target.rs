@@ -1,4 +1,4 @@
-//! Plans name their cluster, and nothing is deleted where a variable contradicts `--env`.
+//! Checks that plans name their cluster, and that nothing is deleted if a variable contradicts `--env`.
 
 use std::fs;
 
@@ -18,7 +18,8 @@ const COUNTER: &str = "processors:
       out: { from: count, sink: counts }
 ";
 
-/// A manifest with the environments `prod` and `staging`, in a shell whose variable names `prod`.
+/// A manifest with the environments `prod` and `staging`, in a shell where `TOPOLOGY_BOOTSTRAP_SERVERS` names the
+/// cluster of `prod`.
 struct Shell {
     folder: TempDir,
     prod: String,
@@ -49,18 +50,18 @@ impl Shell {
             environment(&self.prod),
             environment(&self.staging)
         );
-        fs::write(self.folder.path().join("topology.yaml"), text).expect("a temporary folder is writable");
+        fs::write(self.folder.path().join("topology.yaml"), text).expect("the directory is writable");
     }
 
-    fn run(&self, words: &[&str]) -> Outcome {
-        binary::run_with(self.folder.path(), words, &[("TOPOLOGY_BOOTSTRAP_SERVERS", &self.prod)])
+    fn run(&self, args: &[&str]) -> Outcome {
+        binary::run_with(self.folder.path(), args, &[("TOPOLOGY_BOOTSTRAP_SERVERS", &self.prod)])
     }
 
     #[track_caller]
-    fn refuses(&self, words: &[&str]) {
-        let said = self.run(&[words, &["--env", "staging"]].concat()).expect_code(2).transcript();
+    fn assert_refused(&self, args: &[&str]) {
+        let output = self.run(&[args, &["--env", "staging"]].concat()).expect_code(2).transcript();
         let help = format!("confirm the target with `--bootstrap-servers {}`", self.prod);
-        assert!(said.contains(WARNING) && said.contains(&help) && said.contains(&self.staging), "{said}");
+        assert!(output.contains(WARNING) && output.contains(&help) && output.contains(&self.staging), "{output}");
     }
 }
 
@@ -69,35 +70,35 @@ fn a_plan_names_its_environment_servers_and_cluster() {
     let shell = Shell::new();
     let plan = shell.run(&["plan", "--env", "prod", "--format", "json"]).expect_code(0);
     assert!(!plan.stderr.contains(WARNING), "{}", plan.stderr);
-    let plan: Value = serde_json::from_str(&plan.stdout).expect("it is JSON");
+    let plan: Value = serde_json::from_str(&plan.stdout).expect("valid JSON");
     assert_eq!(plan["target"], serde_json::json!({ "environment": "prod", "bootstrap_servers": [shell.prod] }));
-    let id = plan["cluster_id"].as_str().expect("it has an id");
+    let id = plan["cluster_id"].as_str().expect("an id");
     let target = format!("Target: environment prod, bootstrap servers {}, cluster id {id}\n", shell.prod);
-    for words in
+    for args in
         [&["plan"][..], &["apply", "--yes", "--format", "json"], &["release", "orders", "--yes"], &["destroy", "--yes"]]
     {
-        let said = shell.run(words).expect_code(0).transcript();
-        assert!(said.contains(&target) && !said.contains(WARNING), "{said}");
+        let output = shell.run(args).expect_code(0).transcript();
+        assert!(output.contains(&target) && !output.contains(WARNING), "{output}");
     }
 }
 
 #[test]
-fn nothing_is_deleted_until_the_flag_confirms_a_contradicted_environment() {
+fn an_ambiguous_target_blocks_deletion_until_a_flag_confirms_it() {
     let shell = Shell::new();
     let created = shell.run(&["apply", "--yes", "--env", "staging", "--quiet"]).expect_code(0);
     assert!(created.stderr.contains(WARNING), "{}", created.transcript());
-    shell.refuses(&["dlq", "purge", "billing", "--yes"]);
-    shell.refuses(&["destroy", "--yes"]);
-    shell.refuses(&["processors", "reset", "counter", "--yes"]);
-    shell.refuses(&["replay", "counter", "--yes"]);
+    shell.assert_refused(&["dlq", "purge", "billing", "--yes"]);
+    shell.assert_refused(&["destroy", "--yes"]);
+    shell.assert_refused(&["processors", "reset", "counter", "--yes"]);
+    shell.assert_refused(&["replay", "counter", "--yes"]);
     shell.declare("1d");
-    shell.refuses(&["apply", "--yes"]);
+    shell.assert_refused(&["apply", "--yes"]);
     shell.run(&["plan", "--env", "staging", "--output", "shorter.json"]).expect_code(0);
-    shell.refuses(&["apply", "shorter.json"]);
-    let said = shell.run(&["apply", "shorter.json"]).expect_code(2).transcript();
+    shell.assert_refused(&["apply", "shorter.json"]);
+    let output = shell.run(&["apply", "shorter.json"]).expect_code(2).transcript();
     assert!(
-        said.contains(WARNING) && said.contains("(TOPOLOGY_BOOTSTRAP_SERVERS overrides the environment)"),
-        "{said}"
+        output.contains(WARNING) && output.contains("(TOPOLOGY_BOOTSTRAP_SERVERS overrides the environment)"),
+        "{output}"
     );
 
     let confirmed = ["--env", "staging", "--bootstrap-servers", &shell.prod];

@@ -1,4 +1,4 @@
-//! Replication throttles: only those of this program are removed, also after a kill and without a broker.
+//! Checks that `topology` removes only its own replication throttles, also after a kill and while a broker is down.
 
 use std::process::Stdio;
 
@@ -29,18 +29,18 @@ fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
     operator.set(Broker(1), RATE, "7000");
     // After an error the run would remove the throttle itself, so the request has to hang until the kill.
     let fault = RequestFault::api("AlterPartitionReassignments", Mishap::Delay { millis: 600_000 });
-    cluster.inject(Fault::Requests(fault)).expect("it is a fault");
+    cluster.inject(Fault::Requests(fault)).expect("a valid fault");
     let mut command = binary::command();
     command.args(["topic", "reassign", "orders", "--brokers", "2", "--throttle", "50MB", "--yes"]);
-    let mut run =
-        command.current_dir(team.folder()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it starts");
+    command.current_dir(team.folder()).stdout(Stdio::null()).stderr(Stdio::null());
+    let mut run = command.spawn().expect("the binary starts");
     poll::until("the throttle is set", 30, || match cluster.faults().as_slice() {
         [fault] if fault.hits > 0 => Ok(()),
         faults => Err(format!("{faults:?}")),
     });
-    run.kill().expect("it can be killed");
-    run.wait().expect("it has ended");
-    cluster.lift_all().expect("faults can be lifted");
+    run.kill().expect("the process can be killed");
+    run.wait().expect("the process exits");
+    cluster.lift_all().expect("faults can be cleared");
     operator.wait_for(Broker(1), RATE, Some("50000000"));
 
     team.expect(&["apply", "--yes"], 0, &["throttle", "-> (none)"]);
@@ -51,14 +51,14 @@ fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
 }
 
 #[test]
-fn a_dead_broker_is_emptied_with_a_throttle() {
+fn a_stopped_broker_is_drained_with_a_throttle() {
     let cluster = cluster(4);
     let servers = cluster.addresses()[&1].clone();
     let team =
         Team::new("shop", &servers, "topics: { orders: { value: string, partitions: 4, replication_factor: 2 } }\n");
     project::edit(&team.folder().join("topology.yaml"), "brokers: 1", "brokers: 4");
     team.expect(&["apply", "--yes"], 0, &[]);
-    cluster.inject(Fault::BrokerStopped { broker: 4 }).expect("it is a fault");
+    cluster.inject(Fault::BrokerStopped { broker: 4 }).expect("a valid fault");
     team.expect(&["topic", "reassign", "orders", "--brokers", "1,2,3", "--throttle", "50MB", "--yes"], 0, &["1 of 1"]);
     let operator = Operator(&servers);
     operator.wait_for(Topic("orders"), THROTTLED, None);

@@ -1,11 +1,11 @@
-//! Users and quotas, from the manifest to the embedded cluster.
+//! Tests the provisioning of users and quotas on the embedded cluster.
 
 use broker::{Cluster, Listener, Protocol};
 use topology_tests::scenarios::users;
 use topology_tests::{binary, project};
 
 #[test]
-fn a_user_comes_gets_another_password_and_goes() {
+fn a_user_is_created_changed_and_deleted() {
     let cluster = Cluster::builder()
         .brokers(1)
         .listener(Listener::new(Protocol::Plaintext))
@@ -21,13 +21,13 @@ fn a_user_comes_gets_another_password_and_goes() {
 }
 
 #[test]
-fn a_password_in_a_manifest_is_refused_and_not_shown() {
+fn a_password_in_a_manifest_is_rejected_and_not_printed() {
     let access = "access:\n  users:\n    billing: { password: hunter2 }\n    desk: swordfish\n";
     let folder = project::manifest(&format!("topology: desk\nversion: 1\n{access}"));
     for format in ["human", "json", "sarif", "github"] {
         let outcome = binary::run(folder.path(), &["lint", "--format", format]).expect_code(1);
-        let said = outcome.transcript();
-        assert!(said.contains("written-password"), "{said}");
-        assert!(!said.contains("hunter2") && !said.contains("swordfish"), "{said}");
+        let output = outcome.transcript();
+        assert!(output.contains("written-password"), "{output}");
+        assert!(!output.contains("hunter2") && !output.contains("swordfish"), "{output}");
     }
 }

@@ -1,6 +1,6 @@
-//! Applies a series of exports, beginning with one of release 81ac2068, by running the steps that each prints.
+//! Applies a series of exports, the first from release 81ac2068, by running the upgrade steps that each prints.
 //!
-//! The controllers for workloads, volumes and garbage collection run, so pods and claims come and go as in a cluster.
+//! The controllers for workloads, volumes and garbage collection run, so pods and claims behave as in a real cluster.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,10 +12,10 @@ use topology_tests::deployed::{Process, items, text};
 use topology_tests::{poll, project};
 
 use super::super::upgrades::{CHANGES, KUBERNETES, documents, edit, released, steps};
-use super::{ApiServer, printed, references_resolve};
+use super::{ApiServer, assert_references_resolve, output_of};
 
 const KINDS: &str = "deployments,statefulsets,services,pdb,scaledobjects,triggerauthentications,kafkatopics,kafkausers";
-/// The steps also call `topology`, and no Kafka cluster exists here.
+/// Stubs `topology`, which the steps also call, because this test has no Kafka cluster.
 const NO_KAFKA: &str = "topology() { :; }";
 
 #[test]
@@ -27,7 +27,7 @@ fn every_export_replaces_the_previous_one_through_its_steps() {
     server.start_controllers();
     let project = server.directory.path().to_owned();
     project::copy(released().path(), &project);
-    let header = fs::read_to_string(project.join("kubernetes/services.yaml")).expect("it exists");
+    let header = fs::read_to_string(project.join("kubernetes/services.yaml")).expect("the file exists");
     let setup: Vec<&str> = header.lines().filter_map(|line| line.strip_prefix("#   ")).collect();
     server.run(&format!("{}\nkubectl apply -f kubernetes", setup.join("\n")));
     let database = server.bound_claim("state-shop-web-0")["spec"]["volumeName"].clone();
@@ -37,7 +37,7 @@ fn every_export_replaces_the_previous_one_through_its_steps() {
         edit(&project, replacements);
         let steps = steps(&run(&project, &KUBERNETES).expect_code(0).stderr);
         if ["stateful", "on disk", "another class"].contains(&change) {
-            let (_, errors) = printed(&mut server.shell("! kubectl apply -k kubernetes --dry-run=server"));
+            let (_, errors) = output_of(&mut server.shell("! kubectl apply -k kubernetes --dry-run=server"));
             assert!(errors.contains("is invalid"), "{change} needs its steps: {errors}");
         }
         // Without steps, the command of release 81ac2068 still applies.
@@ -105,11 +105,11 @@ impl ApiServer {
     }
 
     fn run(&self, script: &str) {
-        printed(&mut self.shell(script));
+        output_of(&mut self.shell(script));
     }
 
     fn get(&self, arguments: &str) -> Value {
-        let (json, _) = printed(&mut self.shell(&format!("kubectl get {arguments} --ignore-not-found -o json")));
+        let (json, _) = output_of(&mut self.shell(&format!("kubectl get {arguments} --ignore-not-found -o json")));
         serde_json::from_str(&json).unwrap_or_default()
     }
 
@@ -124,9 +124,9 @@ impl ApiServer {
         })
     }
 
-    /// The cluster has the exported resources and no others, with their immutable fields and their Secrets.
+    /// Asserts that the cluster has exactly the exported resources, with their immutable fields and their Secrets.
     fn assert_matches(&self, directory: &Path, change: &str) {
-        let kustomization = fs::read_to_string(directory.join("Kustomization")).expect("it is exported");
+        let kustomization = fs::read_to_string(directory.join("Kustomization")).expect("part of the export");
         let files = kustomization.lines().filter_map(|line| line.strip_prefix("  - "));
         let exported: Vec<Value> = files.flat_map(|name| documents(&directory.join(name))).collect();
         let live = self.get(&format!("{KINDS},secrets --all-namespaces"));
@@ -144,7 +144,7 @@ impl ApiServer {
         assert_eq!(summary(&live), summary(&exported), "{change}");
         let secrets: Vec<Value> =
             secrets.into_iter().filter(|secret| secret["metadata"]["namespace"] == "shop").collect();
-        references_resolve(&exported, &secrets);
+        assert_references_resolve(&exported, &secrets);
         if change == "renamed services" {
             assert!(
                 secrets.iter().any(|secret| secret["metadata"]["name"] == "shop-audit"),

@@ -1,7 +1,7 @@
-//! Reads an export as the tools that deploy it do.
+//! Parses an export as the deployment tools do.
 //!
-//! YAML is read by libyaml, or by kubectl and Compose; units by systemd; scripts and the commands in comments by a shell. What
-//! those tools expand only when a process starts is modelled here.
+//! libyaml, or kubectl and Compose, read the YAML; systemd reads the units; and a shell reads scripts and the commands
+//! in comments. This module models the variable expansion that these tools perform only when a process starts.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use topology_tests::deployed::text;
 
-use super::super::printed;
+use super::super::output_of;
 
 /// Shell functions that print their arguments instead of running the programs.
 const STUBS: &str = r#"show() { printf '%s\0' "$@"; }
@@ -18,7 +18,7 @@ kubectl() { show "$@"; }; cp() { show "$@"; }; openssl() { :; }
 kafka() { [ "$3" = --list ] || show "$@"; }"#;
 
 pub(super) struct Readers {
-    /// The directory with kubectl and Compose, if they are to be used.
+    /// The directory with kubectl and Compose, or `None` to parse with libyaml.
     pub(super) tools: Option<PathBuf>,
 }
 
@@ -31,7 +31,7 @@ impl Readers {
             "systemd" => systemd(&folder.join("units")),
             "dockerfile" => dockerfile(folder),
             _ => {
-                let mut document: Value = serde_yaml::from_str(stdout).expect("it is YAML");
+                let mut document: Value = serde_yaml::from_str(stdout).expect("valid YAML");
                 // OAuth scopes are separated by whitespace.
                 let scheme = &mut document["components"]["securitySchemes"]["oidc-oauth2"];
                 (scheme["scopes"], scheme["flows"]["clientCredentials"]["availableScopes"]) =
@@ -41,17 +41,17 @@ impl Readers {
         }
     }
 
-    /// The JSON documents that one of the tools prints. It has no cluster and no daemon.
-    fn tool(&self, words: &[&str], file: &str, folder: &Path) -> Option<Vec<Value>> {
-        let mut command = Command::new(self.tools.as_ref()?.join("bin").join(words[0]));
-        fs::write(folder.join("input.yaml"), file).expect("it is writable");
+    /// Runs kubectl or Compose, without a cluster or a daemon, and returns the JSON documents that it prints.
+    fn tool(&self, args: &[&str], file: &str, folder: &Path) -> Option<Vec<Value>> {
+        let mut command = Command::new(self.tools.as_ref()?.join("bin").join(args[0]));
+        fs::write(folder.join("input.yaml"), file).expect("the file is writable");
         let required = file.split("${").filter_map(|rest| rest.split_once(":?")).map(|(name, _)| (name, "/value"));
-        command.args(&words[1..]).current_dir(folder).env_clear().env("HOME", folder).envs(required);
-        let (json, _) = printed(command.env("DOCKER_HOST", format!("unix://{}/none", folder.display())));
+        command.args(&args[1..]).current_dir(folder).env_clear().env("HOME", folder).envs(required);
+        let (json, _) = output_of(command.env("DOCKER_HOST", format!("unix://{}/none", folder.display())));
         Some(
             serde_json::Deserializer::from_str(&json)
                 .into_iter()
-                .map(|document| document.expect("it is JSON"))
+                .map(|document| document.expect("valid JSON"))
                 .collect(),
         )
     }
@@ -59,11 +59,12 @@ impl Readers {
     fn kubernetes(&self, export: &str, folder: &Path) -> Value {
         let hash = export.split_once("-schemas-").map(|(_, rest)| &rest[..8]);
         let export = hash.map_or(export.to_owned(), |hash| export.replace(hash, "hash"));
-        let words = ["kubectl", "patch", "--local", "-f", "input.yaml", "--type", "merge", "-p", "{}", "-o", "json"];
-        let mut documents = self.tool(&words, &export, folder).unwrap_or_else(|| {
-            export.split("\n---\n").map(|document| serde_yaml::from_str(document).expect("it is YAML")).collect()
+        let args = ["kubectl", "patch", "--local", "-f", "input.yaml", "--type", "merge", "-p", "{}", "-o", "json"];
+        let mut documents = self.tool(&args, &export, folder).unwrap_or_else(|| {
+            export.split("\n---\n").map(|document| serde_yaml::from_str(document).expect("valid YAML")).collect()
         });
-        for variables in documents.iter_mut().filter_map(|one| one.pointer_mut("/spec/template/spec/containers/0/env"))
+        for variables in
+            documents.iter_mut().filter_map(|object| object.pointer_mut("/spec/template/spec/containers/0/env"))
         {
             expand(variables, &|next| next == '(');
         }
@@ -76,9 +77,9 @@ impl Readers {
         let export: String =
             export.split_inclusive('\n').filter(|line| !line.contains("topology.content-hash")).collect();
         let export = export.replace("    labels:\n", "").replace("source: \"./~", "source: \"~");
-        let words = ["docker-compose", "-f", "input.yaml", "config", "--no-path-resolution", "--format", "json"];
-        let loaded = self.tool(&words, &export, folder).map(|mut documents| documents.remove(0));
-        let mut document = loaded.unwrap_or_else(|| serde_yaml::from_str(&export).expect("it is YAML"));
+        let args = ["docker-compose", "-f", "input.yaml", "config", "--no-path-resolution", "--format", "json"];
+        let loaded = self.tool(&args, &export, folder).map(|mut documents| documents.remove(0));
+        let mut document = loaded.unwrap_or_else(|| serde_yaml::from_str(&export).expect("valid YAML"));
         expand(&mut document, &|_| true);
         if let Some(script) = document.pointer_mut("/configs/topics/content") {
             *script = shell(&text(script).replace("/opt/kafka/bin/kafka-topics.sh", "kafka"), folder);
@@ -105,9 +106,10 @@ fn expand(value: &mut Value, is_reference: &dyn Fn(char) -> bool) {
     }
 }
 
-/// The set of the arguments that the commands of a script get.
+/// The set of all arguments that the commands of a script receive.
 fn shell(script: &str, folder: &Path) -> Value {
-    let (output, errors) = printed(Command::new("sh").args(["-ec", &format!("{STUBS}\n{script}")]).current_dir(folder));
+    let (output, errors) =
+        output_of(Command::new("sh").args(["-ec", &format!("{STUBS}\n{script}")]).current_dir(folder));
     assert_eq!(errors, "", "{script}");
     output.split('\0').map(|word| (word, true)).collect()
 }
@@ -118,7 +120,7 @@ fn systemd(directory: &Path) -> Value {
         ["web", "feed", "ledger", "counts", "account"].map(|name| directory.join(format!("shop-{name}.service")));
     let mut command = Command::new("systemd-analyze");
     let output = command.args(["verify", "--man=no"]).args(units).env("SYSTEMD_LOG_LEVEL", "debug").output();
-    let dump = String::from_utf8(output.expect("it is installed").stdout).expect("it is UTF-8");
+    let dump = String::from_utf8(output.expect("systemd-analyze is installed").stdout).expect("valid UTF-8");
     let setting = |line: &str| {
         let (key, value) = line.trim_start_matches('\t').split_once(':')?;
         let value = value.strip_prefix(' ').unwrap_or(value);
@@ -139,7 +141,7 @@ fn systemd(directory: &Path) -> Value {
 
 /// The words of a command line in a dump, which has C escapes within double quotes.
 fn arguments(line: &str) -> Value {
-    let (mut words, mut bytes, mut is_quoted) = (vec![Vec::new()], line.bytes(), false);
+    let (mut args, mut bytes, mut is_quoted) = (vec![Vec::new()], line.bytes(), false);
     while let Some(byte) = bytes.next() {
         let byte = match byte {
             b'"' => {
@@ -147,7 +149,7 @@ fn arguments(line: &str) -> Value {
                 continue;
             }
             b' ' if !is_quoted => {
-                words.push(Vec::new());
+                args.push(Vec::new());
                 continue;
             }
             b'\\' => match bytes.next().expect("an escape is complete") {
@@ -161,20 +163,21 @@ fn arguments(line: &str) -> Value {
             },
             other => other,
         };
-        words.last_mut().expect("there is one").push(byte);
+        args.last_mut().expect("the list is never empty").push(byte);
     }
-    let mut words: Vec<Value> =
-        words.into_iter().map(|word| String::from_utf8(word).expect("it is UTF-8").into()).collect();
-    // systemd expands no variable in the program.
-    words.iter_mut().skip(1).for_each(|word| expand(word, &|_| true));
-    words.into()
+    let mut args: Vec<Value> =
+        args.into_iter().map(|word| String::from_utf8(word).expect("valid UTF-8").into()).collect();
+    // systemd does not expand variables in the path of the program.
+    args.iter_mut().skip(1).for_each(|word| expand(word, &|_| true));
+    args.into()
 }
 
 /// The instructions of the console's Dockerfile, the files that it copies, and the length of its ignore file.
 fn dockerfile(folder: &Path) -> Value {
-    let read = |name: &str| fs::read_to_string(folder.join(name)).expect("it is exported");
+    let read = |name: &str| fs::read_to_string(folder.join(name)).expect("part of the export");
     let file = read("console.Dockerfile").replace("\\\n", "");
     let instructions: Vec<&str> = file.lines().filter_map(|line| line.split(' ').next()).collect();
-    let copy = file.lines().find_map(|line| line.split_once("cd /context && ")).expect("it copies the project").1;
+    let copy =
+        file.lines().find_map(|line| line.split_once("cd /context && ")).expect("the Dockerfile copies the project").1;
     json!([instructions, shell(copy, folder), read("console.Dockerfile.dockerignore").split(['\n', '\r']).count()])
 }
