@@ -1,4 +1,4 @@
-//! `console`: what its pages and documents say, and whom it answers.
+//! Tests the pages and the JSON API of `console`, and its access control.
 
 mod acls;
 mod charts;
@@ -19,7 +19,7 @@ use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
 use crate::project::TestProject;
 
-/// A console of a project, on a port of its own.
+/// A running console on its own port.
 pub(crate) struct Console {
     process: ChildGuard,
     address: String,
@@ -30,63 +30,63 @@ impl Console {
         Self::start_with(project, &[], variables)
     }
 
-    fn start_with(project: &TestProject, words: &[&str], variables: &[(&str, &str)]) -> Self {
-        Self::start_in(project.path(), words, &[&project.variables(), variables].concat())
+    fn start_with(project: &TestProject, args: &[&str], variables: &[(&str, &str)]) -> Self {
+        Self::start_in(project.path(), args, &[&project.variables(), variables].concat())
     }
 
-    fn start_in(folder: &std::path::Path, words: &[&str], variables: &[(&str, &str)]) -> Self {
-        let console::Console { address, process } = console::Console::start(folder, words, variables);
+    fn start_in(folder: &std::path::Path, args: &[&str], variables: &[(&str, &str)]) -> Self {
+        let console::Console { address, process } = console::Console::start(folder, args, variables);
         assert!(address.starts_with("http") && address.contains("://127.0.0.1:"), "{address}");
         Self { process, address }
     }
 
-    /// The status and the text of an answer.
+    /// The status and the body of the response to a `GET`. Asserts that the response has a content security policy.
     pub(crate) fn get(&self, path: &str, host: Option<&str>) -> (u16, String) {
         let config = ureq::Agent::config_builder().http_status_as_error(false);
         let agent: ureq::Agent = config.timeout_global(Some(std::time::Duration::from_secs(30))).build().into();
         let request = agent.get(format!("{}{path}", self.address));
         let request = if let Some(host) = host { request.header("Host", host) } else { request };
-        let mut answer = request.call().expect("the console answers");
-        let policy = answer.headers().get("content-security-policy").and_then(|policy| policy.to_str().ok());
+        let mut response = request.call().expect("the console responds");
+        let policy = response.headers().get("content-security-policy").and_then(|policy| policy.to_str().ok());
         assert!(policy.is_some_and(|policy| policy.starts_with("default-src 'none';")), "{policy:?}");
-        (answer.status().as_u16(), answer.body_mut().read_to_string().expect("it is a text"))
+        (response.status().as_u16(), response.body_mut().read_to_string().expect("valid UTF-8"))
     }
 
-    /// Sends a form, as a page of this origin would.
+    /// Posts a form, as a page of this origin would.
     fn post(&self, path: &str, origin: &str, form: &[(&str, &str)]) -> (u16, String) {
         let agent: ureq::Agent = ureq::Agent::config_builder().http_status_as_error(false).build().into();
         let request = agent.post(format!("{}{path}", self.address)).header("Origin", origin);
-        let mut answer = request.send_form(form.iter().copied()).expect("the console answers");
-        (answer.status().as_u16(), answer.body_mut().read_to_string().expect("it is a text"))
+        let mut response = request.send_form(form.iter().copied()).expect("the console responds");
+        (response.status().as_u16(), response.body_mut().read_to_string().expect("valid UTF-8"))
     }
 
     pub(crate) fn document(&self, path: &str) -> Value {
-        serde_json::from_str(&self.get(path, None).1).expect("it is JSON")
+        serde_json::from_str(&self.get(path, None).1).expect("valid JSON")
     }
 
-    /// Waits until a page says something, and gives it.
+    /// Waits until a page contains `text`, and returns the page.
     #[track_caller]
-    fn says(&self, path: &str, told: &str) -> String {
-        poll::until(&format!("{path} says {told}"), 60, || {
+    fn wait_for_text(&self, path: &str, text: &str) -> String {
+        poll::until(&format!("{path} contains {text}"), 60, || {
             let page = self.get(path, None).1;
-            if page.contains(told) { Ok(page) } else { Err(page) }
+            if page.contains(text) { Ok(page) } else { Err(page) }
         })
     }
 
-    /// Waits until billing has this verdict.
+    /// Waits until the group of `billing` has this status (`verdict` in the API), and returns `/api/system`.
     #[track_caller]
-    fn billing_is(&self, verdict: &str) -> Value {
+    fn wait_for_billing_status(&self, verdict: &str) -> Value {
         poll::until(&format!("billing: {verdict}"), 60, || {
             let system = self.document("/api/system");
             let mut groups = system["groups"].as_array().into_iter().flatten();
-            let is_told = groups.any(|group| group["group"] == "shop-billing" && group["verdict"] == verdict);
-            if is_told { Ok(system) } else { Err(format!("{:#}", system["groups"])) }
+            let is_present = groups.any(|group| group["group"] == "shop-billing" && group["verdict"] == verdict);
+            if is_present { Ok(system) } else { Err(format!("{:#}", system["groups"])) }
         })
     }
 }
 
 #[test]
-fn the_console_says_which_groups_do_not_keep_up() {
+fn the_console_reports_the_status_of_lagging_groups() {
     let project = TestProject::start();
     project.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
     let console = Console::start_with(&project, &["--allow-writes"], &[]);
@@ -94,53 +94,53 @@ fn the_console_says_which_groups_do_not_keep_up() {
     assert!(status == 200 && page.contains(">No problems<"), "{page}");
 
     project.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
-    let system = console.billing_is("stopped");
+    let system = console.wait_for_billing_status("stopped");
     assert_eq!(system["attention"][0]["what"], "group shop-billing: stopped, lag 20");
     assert!(console.get("/", None).1.contains("1 problem needs attention"));
-    has_metrics_for_every_alert(&project, &console);
+    assert_every_alert_has_its_metrics(&project, &console);
     project.run(&["offsets", "reset", "billing", "--to", "latest"]).expect_code(0);
-    console.billing_is("keeps-up");
-    moves_a_group_once_it_is_confirmed(&project, &console);
-    console.billing_is("rewound");
+    console.wait_for_billing_status("keeps-up");
+    assert_a_reset_needs_confirmation(&project, &console);
+    console.wait_for_billing_status("rewound");
     assert!(console.get("/groups", None).1.contains("lag 20, maximum 20 in the last"));
     let history = &console.document("/api/groups/shop-billing")["group"]["history"];
     let lags: Vec<&Value> = history["recent"].as_array().into_iter().flatten().map(|point| &point["lag"]).collect();
-    assert!(lags.windows(2).any(|two| two[0] == 0 && two[1] == 20), "{history:#}");
+    assert!(lags.windows(2).any(|pair| pair[0] == 0 && pair[1] == 20), "{history:#}");
     assert_eq!(console.get("/api/groups/nobody", None).0, 404);
 }
 
-/// The page says what would happen, and only its own form makes it happen.
-fn moves_a_group_once_it_is_confirmed(project: &TestProject, console: &Console) {
-    let before = project.positions("billing");
+/// Checks that the preview describes the reset, and that only the console's own form can confirm it.
+fn assert_a_reset_needs_confirmation(project: &TestProject, console: &Console) {
+    let before = project.offsets("billing");
     let page = console.get("/actions/move?name=billing&to=earliest", None).1;
-    for told in
+    for text in
         ["would reset the offsets of billing in 2 of 2 partitions", "topology offsets reset --restart --to=earliest"]
     {
-        assert!(page.contains(told), "{told}: {page}");
+        assert!(page.contains(text), "{text}: {page}");
     }
     let token = page.split("name=\"token\" value=\"").nth(1).and_then(|rest| rest.split('"').next());
     let token = token.expect("the form has a token");
     let form = |token| [("name", "billing"), ("to", "earliest"), ("token", token)];
     for (origin, token) in [("http://example.com", token), ("null", token), (console.address.as_str(), "guessed")] {
-        let (status, why) = console.post("/actions/move", origin, &form(token));
-        assert!(status == 403 && why.contains("Nothing was done"), "{origin}: {status} {why}");
+        let (status, body) = console.post("/actions/move", origin, &form(token));
+        assert!(status == 403 && body.contains("Nothing was done"), "{origin}: {status} {body}");
     }
-    assert_eq!(project.positions("billing"), before);
+    assert_eq!(project.offsets("billing"), before);
     let (status, page) = console.post("/actions/move", &console.address, &form(token));
     assert!(status == 200 && page.contains("reset the offsets of billing in 2 of 2 partitions"), "{status} {page}");
     let elect = console.get("/actions/elect?name=orders", None).1;
-    for told in ["every eligible preferred replica is already the leader", "topology topic elect --yes"] {
-        assert!(elect.contains(told), "{told}: {elect}");
+    for text in ["every eligible preferred replica is already the leader", "topology topic elect --yes"] {
+        assert!(elect.contains(text), "{text}: {elect}");
     }
     let (status, page) =
         console.post("/actions/move", &console.address, &[("name", "biling"), ("to", "earliest"), ("token", token)]);
     assert!(status == 409 && page.contains("billing"), "{status} {page}");
 }
 
-/// What is exported for Grafana and Prometheus asks for nothing that neither the console nor a service tells.
-fn has_metrics_for_every_alert(project: &TestProject, console: &Console) {
-    let metrics = console.says("/metrics", "topology_broker_up{");
-    for told in [
+/// Checks that the exported dashboard and alerts use only metrics that the console or a service exposes.
+fn assert_every_alert_has_its_metrics(project: &TestProject, console: &Console) {
+    let metrics = console.wait_for_text("/metrics", "topology_broker_up{");
+    for expected in [
         "kminion_exporter_up{version=",
         "kminion_kafka_consumer_group_topic_lag{group_id=\"shop-billing\",topic_name=\"orders\"} 20\n",
         "topology_consumer_group_verdict{group_id=\"shop-billing\",verdict=\"stopped\"} 1\n",
@@ -148,25 +148,25 @@ fn has_metrics_for_every_alert(project: &TestProject, console: &Console) {
         "topology_registry_up 1\n",
         "topology_broker_up{broker_id=\"1\"} 1\n",
     ] {
-        assert!(metrics.contains(told), "{told}: {metrics}");
+        assert!(metrics.contains(expected), "{expected}: {metrics}");
     }
     assert!(metrics.ends_with("\n# EOF\n"), "{metrics}");
     project.run(&["export", "grafana", "monitoring"]).expect_code(0);
-    let of_services =
-        std::fs::read_to_string(binary::repository().join("docs/reference/monitoring.md")).expect("it is a text");
+    let service_metrics =
+        std::fs::read_to_string(binary::repository().join("docs/reference/monitoring.md")).expect("valid UTF-8");
     for file in ["monitoring/dashboard.json", "monitoring/alerts.yaml"] {
-        let text = std::fs::read_to_string(project.path().join(file)).expect("it was written");
-        let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
-        for name in words.filter(|word| word.starts_with("kminion_") || word.starts_with("topology_")) {
+        let text = std::fs::read_to_string(project.path().join(file)).expect("the file was written");
+        let tokens = text.split(|character: char| !character.is_ascii_alphanumeric() && character != '_');
+        for name in tokens.filter(|word| word.starts_with("kminion_") || word.starts_with("topology_")) {
             let name = name.trim_end_matches("_bucket");
-            let is_told = metrics.contains(&format!("# TYPE {} ", name.trim_end_matches("_total")));
-            assert!(is_told || of_services.contains(&format!("`{name}`")), "{file}: {name}");
+            let is_present = metrics.contains(&format!("# TYPE {} ", name.trim_end_matches("_total")));
+            assert!(is_present || service_metrics.contains(&format!("`{name}`")), "{file}: {name}");
         }
     }
 }
 
 #[test]
-fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
+fn the_console_compares_topics_with_the_manifest_and_escapes_records() {
     let project = TestProject::start();
     let markup = "<script>alert('a')</script>";
     project.run(&["topic", "produce", "notes", "--key", "<b>", markup]).expect_code(0);
@@ -180,17 +180,17 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
     assert_eq!(records["records"].as_array().map(Vec::len), Some(tailed.len()));
     assert!(tailed.iter().all(|record| records["records"].as_array().is_some_and(|all| all.contains(record))));
 
-    new_records_come_by_themselves(&project, &console);
-    console.says("/topics?search=orders", " B</td>");
+    assert_a_live_page_shows_new_records(&project, &console);
+    console.wait_for_text("/topics?search=orders", " B</td>");
     let page = console.get("/topics?search=note", None).1;
     assert!([">1 topic<", ">archive</a></td>", ">web</a></td>"].iter().all(|text| page.contains(text)), "{page}");
-    for (path, told) in [
+    for (path, expected) in [
         ("/topics/nots", "the cluster has no topic `nots`; did you mean `notes`?"),
         ("/topics/notes?from=soon", "`soon` is not a valid start position"),
         ("/topics/notes?filter=value..a", "a field name is missing"),
     ] {
         let page = console.get(path, None).1;
-        assert!(page.contains(told), "{page}");
+        assert!(page.contains(expected), "{page}");
     }
     let order = project.path().join("schemas/order.avsc");
     edit(&order, r#""count", "type": "int""#, r#""count", "type": "long""#);
@@ -210,16 +210,17 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
     assert_eq!(cluster["topics"]["orders"]["1"]["leader"], cluster["controllers"]["leader"], "{cluster:#}");
 
     assert_eq!(console.get("/nothing", None).0, 404);
-    for (status, why) in [console.get("/actions/move", None), console.post("/actions/restart", &console.address, &[])] {
-        assert!(status == 403 && why.contains("--allow-writes"), "{status} {why}");
+    for (status, body) in [console.get("/actions/move", None), console.post("/actions/restart", &console.address, &[])]
+    {
+        assert!(status == 403 && body.contains("--allow-writes"), "{status} {body}");
     }
     assert_eq!(console.get("/", Some("example.com")).0, 403);
     console.process.signal(Signal::INT);
     assert_eq!(console.process.wait().code(), Some(0));
 }
 
-/// A page that shows itself anew has what was written since, the newest first.
-fn new_records_come_by_themselves(project: &TestProject, console: &Console) {
+/// Checks that a live page shows newly produced records, the newest first.
+fn assert_a_live_page_shows_new_records(project: &TestProject, console: &Console) {
     let live = || console.get("/topics/notes?live=yes", None).1;
     let page = live();
     assert!(page.contains("data-live") && page.contains("1 so far") && !page.contains("a later one"), "{page}");
@@ -232,29 +233,30 @@ fn new_records_come_by_themselves(project: &TestProject, console: &Console) {
 }
 
 #[test]
-fn the_console_lets_others_in_with_a_token_only() {
+fn remote_access_to_the_console_needs_a_token() {
     let project = TestProject::start();
     let refused = project.run(&["console", "--listen", "0.0.0.0"]).expect_code(2);
     assert!(refused.stderr.contains("TOPOLOGY_CONSOLE_TOKEN"), "{}", refused.transcript());
     let console = Console::start(&project, &[("TOPOLOGY_CONSOLE_TOKEN", "a token of the tests")]);
     let (status, page) = console.get("/", None);
     assert!(status == 401 && !page.contains("orders"), "{page}");
-    let asked =
+    let request =
         ureq::get(format!("{}/api/system", console.address)).header("Authorization", "Bearer a token of the tests");
-    assert_eq!(asked.call().map(|answer| answer.status().as_u16()).ok(), Some(200));
-    encrypts_with_a_certificate(&project);
+    assert_eq!(request.call().map(|response| response.status().as_u16()).ok(), Some(200));
+    assert_tls_is_served(&project);
 }
 
-fn encrypts_with_a_certificate(project: &TestProject) {
-    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate can be made");
-    for (file, text) in [("console.pem", made.cert.pem()), ("console.key", made.signing_key.serialize_pem())] {
-        std::fs::write(project.path().join(file), text).expect("the folder is writable");
+fn assert_tls_is_served(project: &TestProject) {
+    let certified = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate is generated");
+    for (file, text) in [("console.pem", certified.cert.pem()), ("console.key", certified.signing_key.serialize_pem())]
+    {
+        std::fs::write(project.path().join(file), text).expect("the directory is writable");
     }
     let console = Console::start_with(project, &["--tls-cert", "console.pem", "--tls-key", "console.key"], &[]);
-    let roots = RootCerts::new_with_certs(&[Certificate::from_der(made.cert.der()).to_owned()]);
+    let roots = RootCerts::new_with_certs(&[Certificate::from_der(certified.cert.der()).to_owned()]);
     let tls = TlsConfig::builder().root_certs(roots).build();
     let trusting: ureq::Agent = ureq::Agent::config_builder().tls_config(tls).build().into();
     assert!(console.address.starts_with("https://"), "{}", console.address);
-    assert_eq!(trusting.get(&console.address).call().expect("it is trusted").status(), 200);
+    assert_eq!(trusting.get(&console.address).call().expect("the certificate is trusted").status(), 200);
     assert!(ureq::get(console.address.replace("https:", "http:")).call().is_err());
 }

@@ -1,8 +1,7 @@
-//! `dlq`: dead letters as services write them, listed, shown, handled again and deleted.
+//! Tests `dlq`: it lists, shows, replays and purges dead letters in the format that services write.
 
 use std::time::Duration;
 
-use rdkafka::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::message::{Header, Message as _, OwnedHeaders};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
@@ -14,7 +13,7 @@ use topology_tests::{binary, poll};
 use crate::console::Console;
 use crate::project::TestProject;
 
-/// A record that billing has given up: where it was, how it failed, and its bytes.
+/// A failed record: its original offset, the failure, and its value.
 struct Failed<'a> {
     offset: i64,
     kind: &'a str,
@@ -22,30 +21,29 @@ struct Failed<'a> {
     value: &'a [u8],
 }
 
-/// A project where billing has given up three orders, one of them a poison record.
+/// A project in which `billing` has dead-lettered three orders, one of them a poison record.
 fn project() -> TestProject {
     let project = TestProject::start();
     project.run(&["topic", "produce", "orders", "--sample", "3", "--partition", "1"]).expect_code(0);
     let values = values(&project);
-    let client: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", &project.servers).create().expect("a client can be made");
+    let client: BaseProducer = project.client().create().expect("a valid client config");
     for failed in [
         Failed { offset: 0, kind: "rejected", error: "the customer is unknown", value: &values[0] },
         Failed { offset: 1, kind: "failed", error: "the mail server is down\nit said: busy", value: &values[1] },
         Failed { offset: 2, kind: "poison", error: "there is no frame", value: b"no frame" },
     ] {
-        give_up(&client, &failed);
+        dead_letter_order(&client, &failed);
     }
-    client.flush(Duration::from_secs(10)).expect("the cluster takes them");
+    client.flush(Duration::from_secs(10)).expect("the records are delivered");
     project
 }
 
-/// Writes a dead letter as the runtime does.
-fn give_up(client: &BaseProducer, failed: &Failed<'_>) {
+/// Writes a dead letter of `billing` for a record of `orders`.
+fn dead_letter_order(client: &BaseProducer, failed: &Failed<'_>) {
     dead_letter(client, ("billing", "orders"), failed);
 }
 
-/// The same for any service, and any topic that it reads.
+/// Writes a dead letter as the runtime does, for a service and one of its input topics.
 fn dead_letter(client: &BaseProducer, (service, topic): (&str, &str), failed: &Failed<'_>) {
     let queue = format!("shop-{service}-dead-letters");
     let offset = failed.offset.to_string();
@@ -67,14 +65,12 @@ fn dead_letter(client: &BaseProducer, (service, topic): (&str, &str), failed: &F
     client.send(letter).map_err(|(error, _)| error).expect("the queue has room");
 }
 
-/// The bytes of the orders.
+/// The encoded values of the three orders.
 fn values(project: &TestProject) -> Vec<Vec<u8>> {
-    let mut config = ClientConfig::new();
-    let client: BaseConsumer =
-        config.set("bootstrap.servers", &project.servers).set("group.id", "t").create().expect("a client can be made");
+    let client: BaseConsumer = project.client().set("group.id", "t").create().expect("a valid client config");
     let mut partitions = TopicPartitionList::new();
-    partitions.add_partition_offset("orders", 1, Offset::Beginning).expect("it is a place");
-    client.assign(&partitions).expect("it can be read");
+    partitions.add_partition_offset("orders", 1, Offset::Beginning).expect("a valid offset");
+    client.assign(&partitions).expect("the partition is assigned");
     let mut values = Vec::new();
     poll::until("all orders are read", 30, || {
         let next = client.poll(Duration::from_millis(100));
@@ -89,18 +85,18 @@ fn dead_letters_are_listed_and_shown_with_their_reasons() {
     let project = project();
     insta::assert_snapshot!("list", project.transcript(&["dlq", "list"]));
     insta::assert_snapshot!("show", project.transcript(&["dlq", "show", "billing"]));
-    let shown = project.lines(&["dlq", "show", "billing", "orders:1:1"]);
-    assert_eq!((shown.len(), &shown[0]["kind"]), (1, &"failed".into()));
-    assert!(shown[0]["value"]["id"].is_string() && shown[0]["headers"]["trace"] == "t1", "{:#}", shown[0]);
+    let output = project.lines(&["dlq", "show", "billing", "orders:1:1"]);
+    assert_eq!((output.len(), &output[0]["kind"]), (1, &"failed".into()));
+    assert!(output[0]["value"]["id"].is_string() && output[0]["headers"]["trace"] == "t1", "{:#}", output[0]);
     assert_eq!(project.lines(&["dlq", "list", "billing", "--kind", "poison"]).len(), 1);
 
     let console = Console::start(&project, &[]);
     let letters = &console.document("/api/dead-letters")["services"][0];
     assert_eq!((&letters["count"], &letters["waiting"]), (&3.into(), &3.into()), "{letters:#}");
-    assert_eq!(letters["last"][1], shown[0], "the newest comes first");
+    assert_eq!(letters["last"][1], output[0], "the newest comes first");
     let page = console.get("/dead-letters", None).1;
-    for told in ["the customer is unknown", "name=\"letter\" value=\"orders:1:0\"", "<p>As a record with a schema: "] {
-        assert!(page.contains(told), "{told}: {page}");
+    for text in ["the customer is unknown", "name=\"letter\" value=\"orders:1:0\"", "<p>As a record with a schema: "] {
+        assert!(page.contains(text), "{text}: {page}");
     }
     insta::assert_snapshot!(
         "dlq_usage",
@@ -110,16 +106,16 @@ fn dead_letters_are_listed_and_shown_with_their_reasons() {
             vec!["dlq", "replay", "web"],
             vec!["dlq", "purge", "billing"],
         ]
-        .map(|words| project.transcript(&words))
+        .map(|args| project.transcript(&args))
         .join("\n")
     );
 }
 
 #[test]
-fn a_letter_is_handled_again_once_unless_asked_for_more() {
+fn a_dead_letter_is_replayed_once_unless_again_is_passed() {
     let project = project();
     let retried = || project.lines(&["topic", "tail", "shop-billing-retry", "--until-end"]);
-    let replay = |words: &[&str]| project.run(&[&["dlq", "replay", "billing"], words].concat()).expect_code(0).stdout;
+    let replay = |args: &[&str]| project.run(&[&["dlq", "replay", "billing"], args].concat()).expect_code(0).stdout;
     insta::assert_snapshot!("replay_one", replay(&["orders:1:1"]));
     assert_eq!(retried().len(), 1);
     insta::assert_snapshot!("replay_dry_run", replay(&["--dry-run"]));
@@ -155,15 +151,14 @@ consumers:
 fn a_stateful_processor_is_sent_only_the_records_that_it_can_process() {
     let project = TestProject::start();
     project.redeclare(&[("consumers:\n", STATEFUL)]);
-    let client: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", &project.servers).create().expect("a client can be made");
+    let client: BaseProducer = project.client().create().expect("a valid client config");
     let fail = |topic| {
         dead_letter(&client, ("tally", topic), &Failed { offset: 0, kind: "rejected", error: "no", value: b"x" });
-        client.flush(Duration::from_secs(10)).expect("the cluster takes it");
+        client.flush(Duration::from_secs(10)).expect("the record is delivered");
     };
     let retried = || project.lines(&["topic", "tail", "shop-tally-retry", "--until-end"]);
-    let expect_refusal = |words: &[&str]| {
-        let outcome = project.run(words).expect_code(2);
+    let expect_refusal = |args: &[&str]| {
+        let outcome = project.run(args).expect_code(2);
         assert!(outcome.stderr.contains("stateful") && outcome.stderr.contains("rebuild"), "{}", outcome.transcript());
     };
     fail("notes");
@@ -189,7 +184,7 @@ fn a_stateful_processor_is_sent_only_the_records_that_it_can_process() {
 }
 
 #[test]
-fn a_new_project_keeps_the_records_that_fail() {
+fn a_new_project_has_a_dead_letter_queue() {
     let project = TestProject::start();
     binary::run(project.path(), &["new", "store"]).expect_code(0);
     let three = "replication_factor: 3, config: { min.insync.replicas: 2 }";
@@ -198,71 +193,68 @@ fn a_new_project_keeps_the_records_that_fail() {
     assert!(planned.stdout.contains("+ topic store-billing-dead-letters"), "{}", planned.transcript());
 }
 
-/// A project where billing has given up so many orders, by turns as each of `kinds` has it.
+/// A project in which `billing` has dead-lettered `count` orders, whose failure kinds cycle through `kinds`.
 fn flooded(count: i64, kinds: &[&str]) -> TestProject {
     let project = TestProject::start();
-    let client: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", &project.servers).create().expect("a client can be made");
+    let client: BaseProducer = project.client().create().expect("a valid client config");
     for (offset, kind) in (0..count).zip(kinds.iter().cycle()) {
-        give_up(&client, &Failed { offset, kind, error: "no", value: b"x" });
+        dead_letter_order(&client, &Failed { offset, kind, error: "no", value: b"x" });
     }
-    client.flush(Duration::from_mins(1)).expect("the cluster takes them");
+    client.flush(Duration::from_mins(1)).expect("the records are delivered");
     project
 }
 
-/// How many records wait in the retry topic of billing.
-fn sent_back(project: &TestProject) -> i64 {
-    let shown = project.run(&["offsets", "show", "billing", "--format", "json"]).expect_code(0).stdout;
-    let shown: Value = serde_json::from_str(&shown).expect("it is JSON");
-    let partitions = shown["groups"][0]["partitions"].as_array().cloned().unwrap_or_default();
+/// The number of records in the retry topic of `billing`.
+fn retry_count(project: &TestProject) -> i64 {
+    let output = project.run(&["offsets", "show", "billing", "--format", "json"]).expect_code(0).stdout;
+    let output: Value = serde_json::from_str(&output).expect("valid JSON");
+    let partitions = output["groups"][0]["partitions"].as_array().cloned().unwrap_or_default();
     let waiting = partitions.iter().filter(|partition| partition["topic"] == "shop-billing-retry");
-    waiting.map(|partition| partition["end"].as_i64().expect("it is a number")).sum()
+    waiting.map(|partition| partition["end"].as_i64().expect("a number")).sum()
 }
 
 #[test]
-fn thousands_of_letters_between_others_are_sent_once() {
+fn thousands_of_interleaved_dead_letters_are_replayed_once() {
     let project = flooded(4000, &["failed", "rejected"]);
     for _ in 0..2 {
         project.run(&["dlq", "replay", "billing", "--kind", "rejected"]).expect_code(0);
-        assert_eq!(sent_back(&project), 2000);
+        assert_eq!(retry_count(&project), 2000);
     }
     project.run(&["dlq", "replay", "billing"]).expect_code(0);
-    assert_eq!(sent_back(&project), 4000);
+    assert_eq!(retry_count(&project), 4000);
 }
 
 #[test]
-fn letters_of_transactions_are_remembered_together() {
+fn replay_progress_advances_over_transaction_markers() {
     let project = TestProject::start();
-    let mut config = ClientConfig::new();
-    let config = config.set("bootstrap.servers", &project.servers).set("transactional.id", "t");
-    let client: BaseProducer = config.create().expect("a client can be made");
-    let limit = Duration::from_secs(30);
-    client.init_transactions(limit).expect("the cluster has transactions");
-    // The commit of each takes an offset: the letters are at 0, 2 and 4.
+    let client: BaseProducer = project.client().set("transactional.id", "t").create().expect("a valid client config");
+    let timeout = Duration::from_secs(30);
+    client.init_transactions(timeout).expect("transactions initialize");
+    // Each commit marker takes an offset, so the dead letters are at 0, 2 and 4.
     for offset in 0..3 {
-        client.begin_transaction().expect("it can begin");
-        give_up(&client, &Failed { offset, kind: "failed", error: "no", value: b"x" });
-        client.commit_transaction(limit).expect("it is committed");
+        client.begin_transaction().expect("a transaction begins");
+        dead_letter_order(&client, &Failed { offset, kind: "failed", error: "no", value: b"x" });
+        client.commit_transaction(timeout).expect("the transaction commits");
     }
     project.run(&["dlq", "replay", "billing"]).expect_code(0);
-    assert_eq!(project.positions("shop-billing-dead-letters-replay"), [5], "nothing is left out before that");
+    assert_eq!(project.offsets("shop-billing-dead-letters-replay"), [5], "all three are replayed");
 }
 
 #[test]
-fn letters_that_cannot_be_remembered_are_not_sent_and_the_help_makes_room() {
+fn replay_stops_when_its_progress_cannot_be_stored_and_the_help_unblocks_it() {
     let project = flooded(18_000, &["failed", "failed", "rejected", "rejected"]);
     let replay = ["dlq", "replay", "billing", "--kind", "rejected"];
     insta::assert_snapshot!("replay_full", project.transcript(&replay));
-    let sent = sent_back(&project);
+    let sent = retry_count(&project);
     assert!(sent > 8000, "{sent}");
     project.run(&replay).expect_code(3);
-    assert_eq!(sent_back(&project), sent, "nothing is sent twice");
+    assert_eq!(retry_count(&project), sent, "nothing is sent twice");
     project.run(&["dlq", "replay", "billing"]).expect_code(0);
-    assert_eq!(sent_back(&project), 18_000);
+    assert_eq!(retry_count(&project), 18_000);
 }
 
 #[test]
-fn purged_letters_are_gone() {
+fn purge_deletes_the_dead_letters() {
     let project = project();
     insta::assert_snapshot!("purged", project.transcript(&["dlq", "purge", "billing", "--yes"]));
     assert!(project.lines(&["dlq", "list"]).is_empty());

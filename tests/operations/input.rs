@@ -1,4 +1,4 @@
-//! The input of `topic produce`: keys, arrays, times, and the schema that encodes it.
+//! Tests the input of `topic produce`: keys, arrays, timestamps, and the choice of the writer schema.
 
 use std::fs;
 
@@ -14,17 +14,17 @@ fn tailed(project: &TestProject, topic: &str, pointer: &str) -> Vec<Value> {
 }
 
 #[test]
-fn a_record_without_its_key_is_refused_or_else_listed_as_unreadable() {
+fn a_record_without_its_key_is_rejected_or_else_listed_as_unreadable() {
     let project = TestProject::start();
     project.redeclare(&[("topics:\n", "topics:\n  logs: { key: string, value: string }\n")]);
-    let said = project.run(&["topic", "produce", "logs", "keyless"]).expect_code(1).stderr;
-    assert!(said.contains("it has no key") && said.contains("`--key KEY`"), "{said}");
+    let stderr = project.run(&["topic", "produce", "logs", "keyless"]).expect_code(1).stderr;
+    assert!(stderr.contains("it has no key") && stderr.contains("`--key KEY`"), "{stderr}");
     let two = "{\"key\": \"a\", \"value\": \"one\"}\n{\"value\": \"two\"}\n";
-    let said = project.feed(&["topic", "produce", "logs", "--records"], two).expect_code(1).stderr;
-    assert!(said.contains("line 2 of stdin"), "{said}");
+    let stderr = project.feed(&["topic", "produce", "logs", "--records"], two).expect_code(1).stderr;
+    assert!(stderr.contains("line 2 of stdin"), "{stderr}");
     assert!(tailed(&project, "logs", "").is_empty());
-    let said = project.run(&["topic", "produce", "visits", "--key", "k", r#"{"page": "a"}"#]).expect_code(1).stderr;
-    assert!(said.contains("`visits` declares no key"), "{said}");
+    let stderr = project.run(&["topic", "produce", "visits", "--key", "k", r#"{"page": "a"}"#]).expect_code(1).stderr;
+    assert!(stderr.contains("`visits` declares no key"), "{stderr}");
 
     project.run(&["topic", "produce", "logs", "--allow-null-key", "keyless"]).expect_code(0);
     for topic in ["notes", "orders"] {
@@ -40,9 +40,9 @@ fn a_record_without_its_key_is_refused_or_else_listed_as_unreadable() {
 }
 
 #[test]
-fn an_array_or_values_over_several_lines_are_records() {
+fn arrays_and_multi_line_values_are_read_as_records() {
     let project = TestProject::start();
-    let produce = |words: &[&str], input: &str| project.feed(&[&["topic", "produce"], words].concat(), input);
+    let produce = |args: &[&str], input: &str| project.feed(&[&["topic", "produce"], args].concat(), input);
     let visits = json!([{ "page": "a" }, { "page": "b, ]" }]);
     for input in
         [visits.to_string(), format!("{visits:#}\r\n"), format!("{:#}\n\n{:#}", visits[0], visits[1]), "[ ]".into()]
@@ -50,8 +50,8 @@ fn an_array_or_values_over_several_lines_are_records() {
         produce(&["visits"], &input).expect_code(0);
     }
     for input in ["[]\n", ""] {
-        let said = produce(&["visits"], input).expect_code(0).stderr;
-        assert!(said.contains("the input has no records"), "{said}");
+        let stderr = produce(&["visits"], input).expect_code(0).stderr;
+        assert!(stderr.contains("the input has no records"), "{stderr}");
     }
     for (input, reason) in [
         ("[{\"page\": \"c\"}, {\"page\": 7}]", "element 2 of the array in line 1 of stdin"),
@@ -59,8 +59,8 @@ fn an_array_or_values_over_several_lines_are_records() {
         ("{\"page\": \"c\"}\n\n{\"page\": \n", "line 3 of stdin"),
         ("{\"page\": \"c\"} 7", "more after the value"),
     ] {
-        let said = produce(&["visits"], input).expect_code(1).stderr;
-        assert!(said.contains(reason), "{said}");
+        let stderr = produce(&["visits"], input).expect_code(1).stderr;
+        assert!(stderr.contains(reason), "{stderr}");
     }
     assert_eq!(tailed(&project, "visits", "/value/page"), ["a", "b, ]"].repeat(3));
 
@@ -71,7 +71,7 @@ fn an_array_or_values_over_several_lines_are_records() {
 }
 
 #[test]
-fn times_are_read_with_any_offset_and_never_replaced() {
+fn timestamps_accept_any_utc_offset_and_invalid_ones_are_rejected() {
     let project = TestProject::start();
     let proto = "syntax = \"proto3\";\nimport \"google/protobuf/timestamp.proto\";\n\
                  message Stop { map<string, google.protobuf.Timestamp> times = 1; }\n";
@@ -91,7 +91,7 @@ fn times_are_read_with_any_offset_and_never_replaced() {
 }
 
 #[test]
-fn a_reverted_schema_is_written_and_not_the_withdrawn_one() {
+fn a_reverted_schema_is_used_instead_of_the_latest_version() {
     let project = TestProject::start();
     let (schema, field) = (project.path().join("schemas/order.avsc"), r#"{ "name": "id", "type": "string" },"#);
     let extended = format!(r#"{field} {{ "name": "note", "type": "string", "default": "" }},"#);

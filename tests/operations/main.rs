@@ -1,6 +1,6 @@
-//! Records and positions by hand: `topic`, `offsets`, `replay`, `dlq`, `console` and `cost` on a cluster and a registry of their own.
+//! Tests `topic`, `offsets`, `replay`, `dlq`, `console` and `cost`. Each test has its own cluster and registry.
 //!
-//! Snapshots hold whole runs: exit code, stdout, stderr. Times are filtered.
+//! Snapshots record whole runs: exit code, stdout and stderr. Timestamps are filtered out.
 
 mod apache;
 mod console;

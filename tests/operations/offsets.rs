@@ -1,8 +1,7 @@
-//! `offsets`: positions of services that do not run, and of groups with members.
+//! Tests `offsets`, on stopped services and on groups with active members.
 
 use std::time::Duration;
 
-use rdkafka::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::{Value, json};
@@ -10,7 +9,7 @@ use topology_tests::poll;
 
 use crate::project::TestProject;
 
-/// A processor that hands records on to itself, before the consumers.
+/// A processor with a repartition topic. It replaces the manifest's key `consumers:`, with which it ends.
 const COUNT: &str = "processors:
   count:
     flow:
@@ -30,19 +29,19 @@ fn project() -> TestProject {
 }
 
 #[test]
-fn a_service_is_sent_to_other_places_and_shown_before_and_after() {
+fn reset_moves_the_offsets_and_shows_them_before_and_after() {
     let project = project();
     insta::assert_snapshot!("fresh", project.transcript(&["offsets", "show", "billing"]));
     insta::assert_snapshot!(
         "dry_run",
         project.transcript(&["offsets", "reset", "billing", "--to", "latest", "--dry-run"])
     );
-    assert_eq!(project.positions("billing"), [Value::Null, Value::Null]);
+    assert_eq!(project.offsets("billing"), [Value::Null, Value::Null]);
     insta::assert_snapshot!("reset", project.transcript(&["offsets", "reset", "billing", "--to", "latest"]));
     insta::assert_snapshot!("again", project.transcript(&["offsets", "reset", "billing", "--to", "latest"]));
     let reset = |to: &[&str]| {
         project.run(&[&["offsets", "reset", "billing", "--to"], to].concat()).expect_code(0);
-        project.positions("billing")
+        project.offsets("billing")
     };
     assert_eq!(reset(&["-3"]), [7, 7]);
     assert_eq!(reset(&["+1", "--topic", "orders", "--partition", "1"]), [7, 8]);
@@ -54,10 +53,10 @@ fn a_service_is_sent_to_other_places_and_shown_before_and_after() {
 }
 
 #[test]
-fn a_place_that_is_not_there_is_told_and_nothing_moves() {
+fn an_invalid_target_is_reported_and_no_offset_moves() {
     let project = project();
     project.run(&["offsets", "reset", "billing", "--to", "+5"]).expect_code(0);
-    let before = project.positions("billing");
+    let before = project.offsets("billing");
     let wrong: [&[&str]; 8] = [
         &["offsets", "reset", "billing", "--to", "11", "--topic", "orders", "--partition", "0"],
         &["offsets", "reset", "billing", "--to", "3"],
@@ -68,39 +67,38 @@ fn a_place_that_is_not_there_is_told_and_nothing_moves() {
         &["offsets", "skip", "billing", "orders:0:10"],
         &["offsets", "skip", "billing", "orders:3"],
     ];
-    insta::assert_snapshot!("nowhere", wrong.map(|words| project.transcript(words)).join("\n"));
-    assert_eq!(project.positions("billing"), before);
+    insta::assert_snapshot!("nowhere", wrong.map(|args| project.transcript(args)).join("\n"));
+    assert_eq!(project.offsets("billing"), before);
 }
 
 #[test]
-fn one_record_is_skipped_and_only_the_next_one() {
+fn skip_accepts_only_the_next_record() {
     let project = project();
     project.run(&["offsets", "reset", "billing", "--to", "4", "--topic", "orders", "--partition", "1"]).expect_code(0);
     insta::assert_snapshot!("skip_later", project.transcript(&["offsets", "skip", "billing", "orders:1:6"]));
     insta::assert_snapshot!("skip", project.transcript(&["offsets", "skip", "billing", "orders:1:4"]));
     insta::assert_snapshot!("skip_again", project.transcript(&["offsets", "skip", "billing", "orders:1:4"]));
-    let words = ["offsets", "skip", "billing", "--topic", "orders", "--partition", "1", "--offset", "5"];
-    project.run(&words).expect_code(0);
-    assert_eq!(project.positions("billing"), [Value::Null, json!(6)]);
+    let args = ["offsets", "skip", "billing", "--topic", "orders", "--partition", "1", "--offset", "5"];
+    project.run(&args).expect_code(0);
+    assert_eq!(project.offsets("billing"), [Value::Null, json!(6)]);
 }
 
 #[test]
-fn the_first_record_of_a_topic_that_a_service_has_for_itself_is_skipped() {
+fn skip_works_on_the_first_record_of_an_internal_topic() {
     let project = TestProject::start();
     project.redeclare(&[
         ("producers:", "  counts: { key: string, value: long }\nproducers:"),
         ("on_error: { then: dead_letter }", "start: latest, on_error: { retry_topics: [1m], then: stop }"),
         ("consumers:", COUNT),
     ]);
-    let client: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", &project.servers).create().expect("a client can be made");
+    let client: BaseProducer = project.client().create().expect("a valid client config");
     for (service, topic) in [("billing", "shop-billing-retry-1m"), ("count", "shop-count-by-text-repartition")] {
         client.send(BaseRecord::to(topic).partition(0).key("a").payload("b")).expect("the queue has room");
-        client.flush(Duration::from_secs(10)).expect("the cluster takes it");
-        let shown = || project.run(&["offsets", "show", service]).expect_code(0).stdout;
-        assert!(shown().contains(topic), "a record waits: {}", shown());
+        client.flush(Duration::from_secs(10)).expect("the record is delivered");
+        let output = || project.run(&["offsets", "show", service]).expect_code(0).stdout;
+        assert!(output().contains(topic), "a record is unconsumed: {}", output());
         project.run(&["offsets", "skip", service, &format!("{topic}:0:0")]).expect_code(0);
-        let line = shown()
+        let line = output()
             .lines()
             .find(|line| line.contains(topic))
             .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
@@ -109,64 +107,60 @@ fn the_first_record_of_a_topic_that_a_service_has_for_itself_is_skipped() {
 }
 
 #[test]
-fn an_offset_without_a_record_is_told_and_stepped_over_with_the_next_one() {
+fn an_offset_without_a_record_is_reported_and_skipped_with_the_next_record() {
     let project = TestProject::start();
-    let producer: BaseProducer = ClientConfig::new()
-        .set("bootstrap.servers", &project.servers)
-        .set("transactional.id", "t")
-        .create()
-        .expect("a client can be made");
-    let limit = Duration::from_secs(30);
-    producer.init_transactions(limit).expect("the cluster has transactions");
-    // The commit of each takes an offset: the records are at 0 and 2.
+    let producer: BaseProducer = project.client().set("transactional.id", "t").create().expect("a valid client config");
+    let timeout = Duration::from_secs(30);
+    producer.init_transactions(timeout).expect("transactions initialize");
+    // Each commit marker takes an offset, so the records are at 0 and 2.
     for _ in 0..2 {
-        producer.begin_transaction().expect("it can begin");
+        producer.begin_transaction().expect("a transaction begins");
         producer.send(BaseRecord::to("orders").partition(0).key("a").payload("b")).expect("the queue has room");
-        producer.commit_transaction(limit).expect("it is committed");
+        producer.commit_transaction(timeout).expect("the transaction commits");
     }
     project.run(&["offsets", "skip", "billing", "orders:0:0"]).expect_code(0);
     insta::assert_snapshot!("gap", project.transcript(&["offsets", "skip", "billing", "orders:0:1"]));
     project.run(&["offsets", "skip", "billing", "orders:0:2"]).expect_code(0);
-    assert_eq!(project.positions("billing")[0], 3);
+    assert_eq!(project.offsets("billing")[0], 3);
     assert_eq!(project.lines(&["topic", "tail", "orders", "--until-end"]).len(), 2, "the end may have no record");
 }
 
 #[test]
-fn positions_are_saved_and_taken_back() {
+fn offsets_are_exported_and_imported() {
     let project = project();
     project.run(&["offsets", "reset", "billing", "--to", "+6"]).expect_code(0);
     let saved = project.run(&["offsets", "export"]).expect_code(0).stdout;
     insta::assert_snapshot!("saved", saved);
     project.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
     project.feed(&["offsets", "import", "billing"], &saved).expect_code(0);
-    assert_eq!(project.positions("billing"), [6, 6]);
+    assert_eq!(project.offsets("billing"), [6, 6]);
     let beyond = saved.replace("\"1\": 6", "\"1\": 60");
     let refused = project.feed(&["offsets", "import"], &beyond).expect_code(2);
     assert!(refused.stderr.contains("offset 60 is beyond the end"), "{}", refused.stderr);
     project.feed(&["offsets", "import"], "{}").expect_code(2);
-    assert_eq!(project.positions("billing"), [6, 6]);
+    assert_eq!(project.offsets("billing"), [6, 6]);
 }
 
 #[test]
-fn nothing_moves_while_somebody_reads_and_they_are_named() {
+fn reset_fails_and_names_the_active_members() {
     let project = project();
-    let consumer: BaseConsumer = ClientConfig::new()
-        .set("bootstrap.servers", &project.servers)
+    let consumer: BaseConsumer = project
+        .client()
         .set("group.id", "shop-billing")
         .set("client.id", "somebody")
         .create()
-        .expect("a client can be made");
+        .expect("a valid client config");
     consumer.subscribe(&["orders"]).expect("a client can subscribe");
-    poll::until("somebody is in the group", 30, || {
+    poll::until("the consumer has joined the group", 30, || {
         drop(consumer.poll(Duration::from_millis(100)));
-        let shown = project.run(&["offsets", "show", "billing"]).stdout;
-        if shown.contains("somebody on 127.0.0.1") { Ok(()) } else { Err(shown) }
+        let output = project.run(&["offsets", "show", "billing"]).stdout;
+        if output.contains("somebody on 127.0.0.1") { Ok(()) } else { Err(output) }
     });
     let reset = ["offsets", "reset", "billing", "--to", "latest"];
     insta::assert_snapshot!("occupied", project.transcript(&reset));
     let restart = project.run(&[&reset[..], &["--restart"]].concat()).expect_code(3);
     assert!(restart.stderr.contains("somebody on 127.0.0.1"), "{}", restart.stderr);
-    assert_eq!(project.positions("billing"), [Value::Null, Value::Null]);
+    assert_eq!(project.offsets("billing"), [Value::Null, Value::Null]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! A project on a cluster and a registry of its own; both processes end with the value that holds them.
+//! A test project with its own cluster and registry. Dropping the project kills both processes.
 
 use std::fs;
 use std::io::Write as _;
@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use insta::internals::SettingsBindDropGuard;
+use rdkafka::ClientConfig;
 use serde_json::Value;
 use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
@@ -32,7 +33,7 @@ consumers:
   archive: { topics: [orders, refunds, visits, notes] }
 ";
 
-/// A cluster that somebody else runs; its addresses are given by the environment of the process.
+/// An external cluster. Environment variables override its addresses.
 const EXTERNAL: &str = r#"{ provider: external, bootstrap_servers: "127.0.0.1:1",
   security: { protocol: sasl_plaintext, mechanism: plain, username: alice, password: "${SHOP_PASSWORD}" } },
   registry: { url: "http://127.0.0.1:1" }"#;
@@ -56,12 +57,12 @@ pub(crate) struct TestProject {
     pub(crate) registry: Registry,
     pub(crate) folder: TempDir,
     pub(crate) servers: String,
-    /// Takes times out of snapshots.
+    /// Filters timestamps out of snapshots.
     _filters: SettingsBindDropGuard,
 }
 
 impl TestProject {
-    /// On the embedded cluster. Everything runs, and topics and schemas are applied.
+    /// Starts an embedded cluster and a registry, and applies the manifest.
     pub(crate) fn start() -> Self {
         let folder = write_project(MANIFEST);
         let cluster = Cluster::in_memory(&folder.path().join("data"));
@@ -69,7 +70,7 @@ impl TestProject {
         Self::applied(folder, Some(cluster), (&servers, &servers))
     }
 
-    /// The same on Apache Kafka, where clients log in.
+    /// Like [`Self::start`], on Apache Kafka with SASL authentication.
     pub(crate) fn apache(kafka: &Kafka) -> Self {
         let manifest = MANIFEST
             .replace("{ provider: embedded, brokers: 1 }", EXTERNAL)
@@ -78,7 +79,7 @@ impl TestProject {
         Self::applied(write_project(&manifest), None, (&kafka.addresses().join(","), &servers))
     }
 
-    /// Starts the registry and applies the manifest. The registry and the commands reach the cluster at addresses of their own.
+    /// Starts the registry and applies the manifest. The registry connects to `plain`, and commands to `servers`.
     fn applied(folder: TempDir, cluster: Option<Cluster>, (plain, servers): (&str, &str)) -> Self {
         let registry = Registry::spawn(plain, &[]);
         let mut filters = insta::Settings::clone_current();
@@ -98,34 +99,41 @@ impl TestProject {
         self.run(&["apply", "--yes"]).expect_code(0);
     }
 
-    /// Where a service is in each partition that it reads.
-    pub(crate) fn positions(&self, service: &str) -> Vec<Value> {
-        let shown = self.run(&["offsets", "show", service, "--format", "json"]).expect_code(0).stdout;
-        let shown: Value = serde_json::from_str(&shown).expect("it is JSON");
-        let partitions = shown["groups"][0]["partitions"].as_array().cloned().unwrap_or_default();
+    /// The committed offset of a service in each partition that it consumes.
+    pub(crate) fn offsets(&self, service: &str) -> Vec<Value> {
+        let output = self.run(&["offsets", "show", service, "--format", "json"]).expect_code(0).stdout;
+        let output: Value = serde_json::from_str(&output).expect("valid JSON");
+        let partitions = output["groups"][0]["partitions"].as_array().cloned().unwrap_or_default();
         partitions.iter().map(|partition| partition["position"].clone()).collect()
     }
 
     /// Runs a command on the project.
-    pub(crate) fn run(&self, words: &[&str]) -> Outcome {
-        binary::run_with(self.path(), words, &self.variables())
+    pub(crate) fn run(&self, args: &[&str]) -> Outcome {
+        binary::run_with(self.path(), args, &self.variables())
     }
 
-    /// Runs a command that reads `input`.
-    pub(crate) fn feed(&self, words: &[&str], input: &str) -> Outcome {
-        feed(self.path(), words, &self.variables(), input)
+    /// Runs a command with `input` on its stdin.
+    pub(crate) fn feed(&self, args: &[&str], input: &str) -> Outcome {
+        feed(self.path(), args, &self.variables(), input)
     }
 
-    /// What a command prints, as a JSON value for each line.
-    pub(crate) fn lines(&self, words: &[&str]) -> Vec<Value> {
-        let outcome = self.run(&[words, &["--format", "json"]].concat()).expect_code(0);
+    /// Runs a command with `--format json`, and parses each line of its output.
+    pub(crate) fn lines(&self, args: &[&str]) -> Vec<Value> {
+        let outcome = self.run(&[args, &["--format", "json"]].concat()).expect_code(0);
         outcome.stdout.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
     }
 
-    /// A run as a snapshot has it.
-    pub(crate) fn transcript(&self, words: &[&str]) -> String {
-        // The target has this run's ports and cluster id.
-        self.run(words).transcript().split_inclusive('\n').filter(|line| !line.starts_with("Target: ")).collect()
+    /// Runs a command, and returns its transcript for a snapshot.
+    pub(crate) fn transcript(&self, args: &[&str]) -> String {
+        // The line with the target has the ports and the cluster id, which differ between runs.
+        self.run(args).transcript().split_inclusive('\n').filter(|line| !line.starts_with("Target: ")).collect()
+    }
+
+    /// The configuration of a client of the project's cluster.
+    pub(crate) fn client(&self) -> ClientConfig {
+        let mut config = ClientConfig::new();
+        config.set("bootstrap.servers", &self.servers);
+        config
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -141,27 +149,27 @@ impl TestProject {
     }
 }
 
-/// Runs a command that reads `input`.
-pub(crate) fn feed(folder: &Path, words: &[&str], variables: &[(&str, &str)], input: &str) -> Outcome {
+/// Runs a command with `input` on its stdin.
+pub(crate) fn feed(folder: &Path, args: &[&str], variables: &[(&str, &str)], input: &str) -> Outcome {
     let mut command = binary::command();
-    command.args(words).current_dir(folder).envs(variables.iter().copied());
+    command.args(args).current_dir(folder).envs(variables.iter().copied());
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().expect("the binary starts");
     let mut stdin = child.stdin.take().expect("stdin is piped");
-    stdin.write_all(input.as_bytes()).expect("it is read");
+    stdin.write_all(input.as_bytes()).expect("the write succeeds");
     drop(stdin);
-    let output = child.wait_with_output().expect("it ends");
+    let output = child.wait_with_output().expect("the process exits");
     Outcome {
-        code: output.status.code().expect("no signal ends it"),
+        code: output.status.code().expect("no signal kills the process"),
         stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
         stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
     }
 }
 
-/// A folder with a manifest and its schemas.
+/// Creates a directory with a manifest and its schemas.
 fn write_project(manifest: &str) -> TempDir {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
-    fs::create_dir(folder.path().join("schemas")).expect("the folder is writable");
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    fs::create_dir(folder.path().join("schemas")).expect("the directory is writable");
     let files = [
         ("topology.yaml", manifest),
         ("schemas/order.avsc", ORDER),
@@ -169,7 +177,7 @@ fn write_project(manifest: &str) -> TempDir {
         ("schemas/visit.json", VISIT),
     ];
     for (name, text) in files {
-        fs::write(folder.path().join(name), text).expect("the folder is writable");
+        fs::write(folder.path().join(name), text).expect("the directory is writable");
     }
     folder
 }

@@ -1,4 +1,4 @@
-//! `replay`: up to the end by moving the service back, a range by its retry topic.
+//! Tests `replay`, which rewinds a service to replay up to the end, and uses its retry topic to replay a range.
 
 use serde_json::{Value, json};
 use topology_tests::latin1_header;
@@ -6,7 +6,7 @@ use topology_tests::latin1_header;
 use crate::project::TestProject;
 
 #[test]
-fn a_service_goes_back_and_never_ahead() {
+fn replay_only_rewinds_a_service() {
     let project = TestProject::start();
     project.run(&["topic", "produce", "orders", "--sample", "10", "--partition", "0"]).expect_code(0);
     project.run(&["offsets", "reset", "billing", "--to", "6", "--topic", "orders", "--partition", "0"]).expect_code(0);
@@ -15,10 +15,10 @@ fn a_service_goes_back_and_never_ahead() {
 }
 
 #[test]
-fn a_range_is_copied_to_the_retry_topic_of_the_service_alone() {
+fn a_range_is_copied_only_to_the_retry_topic_of_the_service() {
     let project = TestProject::start();
-    let made = ["topic", "produce", "orders", "--sample", "10", "--partition", "1", "--header", "trace=t1"];
-    project.run(&made).expect_code(0);
+    let produce = ["topic", "produce", "orders", "--sample", "10", "--partition", "1", "--header", "trace=t1"];
+    project.run(&produce).expect_code(0);
     project.run(&["offsets", "reset", "billing", "--to", "8", "--topic", "orders", "--partition", "1"]).expect_code(0);
     let range = ["replay", "billing", "--topic", "orders", "--partition", "1", "--from", "5", "--to", "latest"];
     let without = ["replay", "archive", "--from", "earliest", "--to", "latest"];
@@ -29,30 +29,30 @@ fn a_range_is_copied_to_the_retry_topic_of_the_service_alone() {
         project.lines(&["topic", "tail", "orders", "--partition", "1", "--from", "5", "--until-end", "--limit", "3"]);
     let keys = |records: &[Value]| records.iter().map(|record| record["headers"]["trace"].clone()).collect::<Vec<_>>();
     assert_eq!((copies.len(), keys(&copies)), (3, keys(&originals)));
-    // The retry topic has partitions of its own.
+    // The retry topic is partitioned independently, so the copies can be in any order.
     let mut offsets: Vec<&Value> = copies.iter().map(|copy| &copy["headers"]["topology-offset"]).collect();
     offsets.sort_by_key(std::string::ToString::to_string);
     assert_eq!(offsets, ["5", "6", "7"]);
     assert!(copies.iter().all(|copy| copy["headers"]["topology-tries"] == "0"), "{copies:#?}");
-    assert_eq!(project.positions("billing")[..2], [Value::Null, json!(8)]);
+    assert_eq!(project.offsets("billing")[..2], [Value::Null, json!(8)]);
 }
 
 #[test]
-fn a_range_of_several_topics_is_copied_whole_however_soon_one_of_them_ends() {
+fn a_range_of_several_topics_is_copied_completely_even_if_one_ends_early() {
     let project = TestProject::start();
     project.redeclare(&[("refunds, visits, notes] }\n", "refunds], on_error: { then: dead_letter } }\n")]);
     project.run(&["topic", "produce", "refunds", "--key", "1", "--sample", "1", "--partition", "0"]).expect_code(0);
-    // So much that it does not come with one answer of the broker.
+    // These records do not fit into one fetch response.
     let order = format!("{}\n", json!({ "id": "o".repeat(100_000), "amount": 1.0 }));
     project.feed(&["topic", "produce", "orders", "--key", "o", "--partition", "0"], &order.repeat(60)).expect_code(0);
     project.run(&["offsets", "reset", "archive", "--to", "latest"]).expect_code(0);
     let range = ["replay", "archive", "--from", "earliest", "--to", "latest", "--format", "json"];
-    let replayed: Value = serde_json::from_str(&project.run(&range).expect_code(0).stdout).expect("it is JSON");
+    let replayed: Value = serde_json::from_str(&project.run(&range).expect_code(0).stdout).expect("valid JSON");
     assert_eq!(replayed["records"], 61);
 }
 
 #[test]
-fn a_header_whose_name_is_no_text_keeps_its_bytes() {
+fn a_header_name_that_is_not_utf8_keeps_its_bytes() {
     let project = TestProject::start();
     latin1_header::write(&project.servers, "orders", "odd");
     project.run(&["offsets", "reset", "billing", "--to", "latest"]).expect_code(0);

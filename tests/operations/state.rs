@@ -1,16 +1,15 @@
-//! What `plan` learns from records: of what processors keep, and of where keys are.
+//! Tests the checks of `plan` that read records: the state of processors, and the partitioning of keys.
 
 use std::time::Duration;
 
 use codec::state_schema::{Definition, Layout, RowType, StateSchema};
-use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::Value;
 use topology_tests::project::edit;
 
 use crate::project::TestProject;
 
-/// It keeps the notes, and puts orders beside them.
+/// A processor that joins orders with a table of notes.
 const PROCESSOR: &str = "\
 processors:
   match:
@@ -41,7 +40,7 @@ fn a_plan_names_a_joined_topic_whose_keys_are_in_other_partitions() {
 }
 
 #[test]
-fn a_plan_names_a_stage_that_cannot_read_what_is_kept_for_it() {
+fn a_plan_names_a_stage_that_cannot_read_its_state() {
     let project = project();
     let changelog = ["topic", "produce", "shop-match-notes-changelog", "--key", "tea", "of another flow"];
     assert!(!project.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
@@ -55,8 +54,8 @@ fn a_plan_names_a_stage_that_cannot_read_what_is_kept_for_it() {
     assert!(!project.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
 }
 
-/// It counts the notes of each order, by a key with a schema. The merge puts the count into one sub-topology with `notes`, whose
-/// keys are strings and have no bearing on its partitions.
+/// A processor that counts the notes of each order, by a key with a schema. The merge puts the count into one
+/// sub-topology with `notes`, whose keys are strings and do not affect the partitioning of the count.
 const COUNTER: &str = "\
 processors:
   count:
@@ -96,14 +95,14 @@ fn a_plan_refuses_to_strand_unread_records_but_not_watermarks() {
 }
 
 #[test]
-fn the_first_change_of_a_key_schema_pins_its_id_for_good() {
+fn the_first_change_of_a_key_schema_pins_its_id_permanently() {
     const PIN: &str = "shop-count-shop.Order-partitioning";
     let project = TestProject::start();
     project.redeclare(&[("consumers:\n", COUNTER)]);
     let latest = |subject: &str| -> Option<Value> {
-        let mut answer =
+        let mut response =
             ureq::get(format!("{}/subjects/{subject}/versions/latest", project.registry.url)).call().ok()?;
-        serde_json::from_str(&answer.body_mut().read_to_string().ok()?).ok()
+        serde_json::from_str(&response.body_mut().read_to_string().ok()?).ok()
     };
     let id = || latest(&format!("{REPARTITION}-key")).expect("the key has a subject")["id"].clone();
     let first = id();
@@ -112,14 +111,15 @@ fn the_first_change_of_a_key_schema_pins_its_id_for_good() {
         edit(&project.path().join("schemas/order.avsc"), old, new);
         project.run(&["apply", "--yes", "--delete"]).expect_code(0);
         let pin = latest(PIN).expect("the id is pinned");
-        let pin: Value = serde_json::from_str(pin["schema"].as_str().expect("it has a schema")).expect("it is JSON");
+        let pin: Value =
+            serde_json::from_str(pin["schema"].as_str().expect("the response has a schema")).expect("valid JSON");
         assert_eq!(pin["fields"][0]["default"], first);
         assert_ne!(id(), first);
     }
 }
 
 #[test]
-fn a_plan_warns_when_keys_of_a_declared_topic_leave_their_state() {
+fn a_plan_warns_when_keys_of_a_declared_topic_no_longer_match_their_state() {
     let project = project();
     project.redeclare(&[
         ("orders:  { key: string", "orders:  { key: order"),
@@ -134,13 +134,12 @@ fn a_plan_warns_when_keys_of_a_declared_topic_leave_their_state() {
 fn a_plan_refuses_new_state_over_records_of_an_earlier_partition_count() {
     let project = TestProject::start();
     project.redeclare(&[("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
-    let (manifest, bootstrap) = (project.path().join("topology.yaml"), project.variables()[0].1.to_owned());
+    let manifest = project.path().join("topology.yaml");
     let write = |partitioner: &str, topic: &str| {
-        let mut config = ClientConfig::new();
         let producer: BaseProducer =
-            config.set("bootstrap.servers", &bootstrap).set("partitioner", partitioner).create().expect("it is valid");
+            project.client().set("partitioner", partitioner).create().expect("a valid client config");
         (0..100).for_each(|key| {
-            producer.send(BaseRecord::to(topic).key(&key.to_string()).payload("tea")).expect("it fits");
+            producer.send(BaseRecord::to(topic).key(&key.to_string()).payload("tea")).expect("the queue has room");
         });
         producer.flush(Duration::from_mins(1)).expect("the records are written");
     };
@@ -182,11 +181,10 @@ fn a_plan_refuses_to_drop_an_alias_that_stored_values_need() {
     let schema = project.path().join("schemas/order.avsc");
     edit(&schema, r#""type": "double""#, r#""type": "double", "default": 0"#);
     project.redeclare(&[("consumers:\n", LOOKUP), ("cleanup: compact,", "cleanup: compact, partitions: 2,")]);
-    let producer: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", project.variables()[0].1).create().expect("it is valid");
+    let producer: BaseProducer = project.client().create().expect("a valid client config");
     let write = |partition, key: &[u8], value: Option<&[u8]>| {
         let record = BaseRecord::to("shop-view-orders-changelog").partition(partition).key(key);
-        producer.send(BaseRecord { payload: value, ..record }).expect("it fits");
+        producer.send(BaseRecord { payload: value, ..record }).expect("the queue has room");
         producer.flush(Duration::from_mins(1)).expect("the record is written");
     };
     // Only partition 1 was written while the field had its alias.

@@ -1,4 +1,4 @@
-//! `topic tail` and `topic produce`.
+//! Tests `topic tail` and `topic produce`.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader};
@@ -14,8 +14,8 @@ use crate::project::{TestProject, feed};
 fn records_of_every_format_are_written_and_read_as_json() {
     let project = TestProject::start();
     let order = r#"{"id": "o1", "amount": 12.5, "lines": [{"sku": "x"}]}"#;
-    let words = ["topic", "produce", "orders", "--key", "o1", "--header", "trace=t1", "--partition", "1", order];
-    insta::assert_snapshot!("produced", project.transcript(&words));
+    let args = ["topic", "produce", "orders", "--key", "o1", "--header", "trace=t1", "--partition", "1", order];
+    insta::assert_snapshot!("produced", project.transcript(&args));
     project.run(&["topic", "produce", "refunds", "--key", "7", r#"{"order": "o1", "cents": 1250}"#]).expect_code(0);
     project.run(&["topic", "produce", "visits", r#"{"page": "/", "seconds": 3}"#]).expect_code(0);
     project.run(&["topic", "produce", "notes", "--key", "a", "to be kept"]).expect_code(0);
@@ -29,7 +29,7 @@ fn records_of_every_format_are_written_and_read_as_json() {
 }
 
 #[test]
-fn values_that_do_not_fit_are_told_with_their_place_and_nothing_is_written() {
+fn invalid_values_are_reported_with_their_location_and_nothing_is_written() {
     let project = TestProject::start();
     let wrong = [
         ("orders", r#"{"id": "o1", "amount": 1, "lines": [{"sku": "x", "count": "two"}]}"#),
@@ -39,8 +39,8 @@ fn values_that_do_not_fit_are_told_with_their_place_and_nothing_is_written() {
         ("orders", "{"),
         ("ordres", "{}"),
     ];
-    let told = wrong.map(|(topic, value)| project.transcript(&["topic", "produce", topic, value]));
-    insta::assert_snapshot!("refused", told.join("\n"));
+    let transcripts = wrong.map(|(topic, value)| project.transcript(&["topic", "produce", topic, value]));
+    insta::assert_snapshot!("refused", transcripts.join("\n"));
 
     let two = "{\"id\": \"o1\", \"amount\": 1}\n\n{\"id\": \"o2\"}\n";
     let outcome = project.feed(&["topic", "produce", "orders"], two).expect_code(1);
@@ -49,13 +49,13 @@ fn values_that_do_not_fit_are_told_with_their_place_and_nothing_is_written() {
 }
 
 #[test]
-fn poison_records_are_shown_as_what_they_are_and_do_not_end_the_tail() {
+fn poison_records_are_marked_and_do_not_stop_the_tail() {
     let project = TestProject::start();
-    // Without a manifest and a registry, what is given is written as it is.
-    let strangers = tempfile::tempdir().expect("a temporary folder can be made");
+    // Without a manifest and a registry, the input is written as raw bytes.
+    let no_project = tempfile::tempdir().expect("a temporary directory");
     let raw =
         ["topic", "produce", "orders", "--key", "o0", "--partition", "0", "--bootstrap-servers", &project.servers];
-    let outcome = feed(strangers.path(), &raw, &[], "no frame\n\0\0\0\u{3}\u{7}unknown\n");
+    let outcome = feed(no_project.path(), &raw, &[], "no frame\n\0\0\0\u{3}\u{7}unknown\n");
     outcome.expect_code(0);
     let good = r#"{"id": "o1", "amount": 1}"#;
     project.run(&["topic", "produce", "orders", "--partition", "0", "--key", "o1", good]).expect_code(0);
@@ -66,12 +66,12 @@ fn poison_records_are_shown_as_what_they_are_and_do_not_end_the_tail() {
 }
 
 #[test]
-fn a_tail_begins_and_ends_where_it_is_told_to() {
+fn a_tail_respects_its_start_limit_and_filter() {
     let project = TestProject::start();
-    let made = project.run(&["topic", "produce", "orders", "--sample", "40", "--partition", "1"]).expect_code(0);
-    assert_eq!(made.stdout.lines().last(), Some("orders:1:39"));
-    let offsets = |words: &[&str]| -> Vec<i64> {
-        let records = project.lines(&[&["topic", "tail", "orders", "--until-end"], words].concat());
+    let produced = project.run(&["topic", "produce", "orders", "--sample", "40", "--partition", "1"]).expect_code(0);
+    assert_eq!(produced.stdout.lines().last(), Some("orders:1:39"));
+    let offsets = |args: &[&str]| -> Vec<i64> {
+        let records = project.lines(&[&["topic", "tail", "orders", "--until-end"], args].concat());
         records.iter().filter_map(|record| record["offset"].as_i64()).collect()
     };
     assert_eq!(offsets(&["--from", "-3"]), [37, 38, 39]);
@@ -95,7 +95,7 @@ fn a_tail_begins_and_ends_where_it_is_told_to() {
             vec!["topic", "tail", "orders", "--from", "soon"],
             vec!["topic", "tail", "orders", "--filter", "amount > 10"],
         ]
-        .map(|words| project.transcript(&words))
+        .map(|args| project.transcript(&args))
         .join("\n")
     );
 }
@@ -106,43 +106,42 @@ fn a_tail_follows_until_it_is_interrupted() {
     let mut command = binary::command();
     command.args(["topic", "tail", "notes"]).current_dir(project.path()).envs(project.variables());
     let mut tail = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary starts");
-    let mut said = BufReader::new(tail.stderr.take().expect("stderr is piped")).lines();
-    let following = said.next().and_then(Result::ok).expect("it says that it follows");
+    let mut stderr = BufReader::new(tail.stderr.take().expect("stderr is piped")).lines();
+    let following = stderr.next().and_then(Result::ok).expect("the tail prints its banner");
     assert!(following.contains("Following"), "{following}");
     project.run(&["topic", "produce", "notes", "--key", "a", "news"]).expect_code(0);
     let mut lines = BufReader::new(tail.stdout.take().expect("stdout is piped")).lines();
-    let line = lines.next().and_then(Result::ok).expect("the record comes");
+    let line = lines.next().and_then(Result::ok).expect("the record arrives");
     assert!(line.starts_with("notes:0:0") && line.ends_with("  a  news"), "{line}");
-    kill_process(Pid::from_child(&tail), Signal::INT).expect("it runs");
-    assert_eq!(tail.wait().expect("it ends").code(), Some(0));
+    kill_process(Pid::from_child(&tail), Signal::INT).expect("the process is running");
+    assert_eq!(tail.wait().expect("the process exits").code(), Some(0));
 }
 
 #[test]
-fn a_tail_shows_partitions_that_are_added_meanwhile() {
+fn a_tail_follows_partitions_that_are_added_later() {
     let project = TestProject::start();
     let mut command = binary::command();
     command.args(["topic", "tail", "orders", "--limit", "2"]).current_dir(project.path()).envs(project.variables());
     let mut tail = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary starts");
-    let mut said = BufReader::new(tail.stderr.take().expect("stderr is piped")).lines();
-    assert!(said.next().and_then(Result::ok).expect("it says that it follows").contains("2 partitions"));
+    let mut stderr = BufReader::new(tail.stderr.take().expect("stderr is piped")).lines();
+    assert!(stderr.next().and_then(Result::ok).expect("the tail prints its banner").contains("2 partitions"));
     let manifest = project.path().join("topology.yaml");
-    let text = fs::read_to_string(&manifest).expect("the manifest is there");
-    fs::write(manifest, text.replace("partitions: 2", "partitions: 4")).expect("the folder is writable");
+    let text = fs::read_to_string(&manifest).expect("the manifest exists");
+    fs::write(manifest, text.replace("partitions: 2", "partitions: 4")).expect("the directory is writable");
     project.run(&["apply", "--yes"]).expect_code(0);
-    // The first is there before the tail knows of its partition.
+    // The first record arrives before the tail discovers its partition.
     project.run(&["topic", "produce", "orders", "--partition", "3", "--sample", "2"]).expect_code(0);
     let lines = BufReader::new(tail.stdout.take().expect("stdout is piped")).lines();
-    let places: Vec<String> = lines.map_while(Result::ok).map(|line| line.chars().take(10).collect()).collect();
-    assert_eq!(places, ["orders:3:0", "orders:3:1"]);
-    assert_eq!(tail.wait().expect("it ends").code(), Some(0));
+    let record_ids: Vec<String> = lines.map_while(Result::ok).map(|line| line.chars().take(10).collect()).collect();
+    assert_eq!(record_ids, ["orders:3:0", "orders:3:1"]);
+    assert_eq!(tail.wait().expect("the process exits").code(), Some(0));
 }
 
 #[test]
-fn records_are_copied_with_their_keys_headers_and_times() {
+fn records_are_copied_with_their_keys_headers_and_timestamps() {
     let project = TestProject::start();
-    let words =
-        ["topic", "produce", "notes", "--key", "a", "--header", "trace=t1", "--timestamp", "2026-03-01", "text"];
-    project.run(&words).expect_code(0);
+    let args = ["topic", "produce", "notes", "--key", "a", "--header", "trace=t1", "--timestamp", "2026-03-01", "text"];
+    project.run(&args).expect_code(0);
     let tail = ["topic", "tail", "notes", "--until-end", "--format", "json"];
     let printed = project.run(&tail).expect_code(0).stdout;
     project.feed(&["topic", "produce", "notes", "--records"], &printed).expect_code(0);
@@ -157,7 +156,7 @@ fn records_are_copied_with_their_keys_headers_and_times() {
 }
 
 #[test]
-fn a_registry_that_does_not_answer_ends_the_tail_and_says_so() {
+fn an_unreachable_registry_stops_the_tail_with_an_error() {
     let project = TestProject::start();
     project.run(&["topic", "produce", "orders", "--sample", "1"]).expect_code(0);
     let elsewhere = ["topic", "tail", "orders", "--until-end", "--registry-url", "http://127.0.0.1:1"];
@@ -166,15 +165,15 @@ fn a_registry_that_does_not_answer_ends_the_tail_and_says_so() {
 }
 
 #[test]
-fn a_broker_that_refuses_a_record_says_what_to_do() {
+fn a_record_that_the_broker_rejects_is_reported_with_help() {
     let project = TestProject::start();
-    let strangers = tempfile::tempdir().expect("a temporary folder can be made");
+    let no_project = tempfile::tempdir().expect("a temporary directory");
     let raw = ["topic", "produce", "visits", "no frame", "--bootstrap-servers", &project.servers];
-    insta::assert_snapshot!("refused_by_broker", binary::run(strangers.path(), &raw).transcript());
+    insta::assert_snapshot!("refused_by_broker", binary::run(no_project.path(), &raw).transcript());
 }
 
 #[test]
-fn input_may_have_a_byte_order_mark_and_whole_numbers_a_fraction() {
+fn input_may_have_a_byte_order_mark_and_integers_may_have_a_zero_fraction() {
     let project = TestProject::start();
     project.feed(&["topic", "produce", "notes", "--key", "a"], "\u{feff}hello\r\n").expect_code(0);
     assert_eq!(project.lines(&["topic", "tail", "notes", "--until-end"])[0]["value"], "hello");
@@ -185,11 +184,12 @@ fn input_may_have_a_byte_order_mark_and_whole_numbers_a_fraction() {
 }
 
 #[test]
-fn types_with_the_same_fields_are_told_apart_and_survive_a_copy() {
+fn types_with_the_same_fields_are_distinguished_and_survive_a_copy() {
     let project = TestProject::start();
     for name in ["Reserved", "Released"] {
         let schema = json!({ "type": "record", "name": name, "namespace": "shop", "fields": [{ "name": "seat", "type": "int" }] });
-        fs::write(project.path().join(format!("schemas/{name}.avsc")), schema.to_string()).expect("it is writable");
+        fs::write(project.path().join(format!("schemas/{name}.avsc")), schema.to_string())
+            .expect("the file is writable");
     }
     project.redeclare(&[
         ("schemas: { ", "schemas: { reserved: schemas/Reserved.avsc, released: schemas/Released.avsc, "),

@@ -1,16 +1,11 @@
-//! `/acls`: its decisions are those of the cluster's authorizer.
-
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+//! Checks that the page `/acls` decides as the cluster's authorizer does.
 
 use broker::{Cluster, Listener, Protocol};
-use bytes::Bytes;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{
-    MetadataRequest, RequestHeader, ResponseHeader, SaslAuthenticateRequest, SaslHandshakeRequest, TopicName,
-};
-use kafka_protocol::protocol::{Decodable as _, Encodable as _, HeaderVersion as _, Request, StrBytes};
+use kafka_protocol::messages::{MetadataRequest, TopicName};
+use kafka_protocol::protocol::StrBytes;
 use serde_json::{Value, json};
+use topology_tests::protocol::Connection;
 use topology_tests::scenarios::permissions::acls;
 use topology_tests::team::Team;
 
@@ -59,7 +54,8 @@ fn the_acl_page_decides_as_the_authorizer_does() {
         .listener(Listener::new(Protocol::SaslPlaintext))
         .config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
         .config("super.users", "User:ANONYMOUS");
-    let cluster = USERS.iter().fold(builder, |builder, user| builder.user(user, "secret")).start().expect("it starts");
+    let cluster =
+        USERS.iter().fold(builder, |builder, user| builder.user(user, "secret")).start().expect("a cluster starts");
     let (admin, sasl) = (cluster.bootstrap_servers(), cluster.bootstrap_servers_of("SASL_PLAINTEXT"));
     let topics = TOPICS.map(|topic| format!("{topic}: {{ value: string }}")).join(", ");
     let other = Team::new("other", &admin, &format!("topics: {{ {topics} }}\n{}", acls(&ACLS)));
@@ -72,17 +68,17 @@ fn the_acl_page_decides_as_the_authorizer_does() {
         let access = console.document(&format!("/api/acls?topic={topic}"));
         for user in USERS {
             let authorized = authorized_operations(&sasl, user, topic);
-            // Without Describe, the broker reports nothing else.
+            // Without Describe, the broker reports no other operation.
             for (operation, bit) in OPERATIONS.iter().filter(|(name, _)| authorized.is_some() || *name == "describe") {
                 let expected = authorized.is_some_and(|bits| bits >> bit & 1 == 1);
                 assert_eq!(allows(&access, user, operation), expected, "{user} {operation} {topic}: {access:#}");
             }
         }
     }
-    // The DENY rules of `User:*` override none of her ALLOW rules.
-    console.says("/acls?principal-search=alice", "1 DENY");
-    // His three, and both of `User:*`.
-    console.says("/acls?principal-search=bob", "5 DENY");
+    // The DENY rules of `User:*` override none of Alice's ALLOW rules.
+    console.wait_for_text("/acls?principal-search=alice", "1 DENY");
+    // Bob's three DENY rules, and both of `User:*`.
+    console.wait_for_text("/acls?principal-search=bob", "5 DENY");
     let page = console.get("/acls?topic=payments", None).1;
     for text in ["only from 10.0.0.7", "except from 127.0.0.1", "User:&lt;img src=x&gt;", "super.users", "Undeclared"] {
         assert!(page.contains(text) && !page.contains("<img"), "{text}: {page}");
@@ -103,7 +99,7 @@ fn the_acl_page_decides_as_the_authorizer_does() {
 
 #[test]
 fn without_an_authorizer_anyone_has_access() {
-    let cluster = Cluster::builder().brokers(1).start().expect("it starts");
+    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
     let servers = cluster.bootstrap_servers();
     let services = "consumers: { billing: { topics: [orders] }, archive: { topics: [orders] } }";
     let shop = Team::new("shop", &servers, &format!("topics: {{ orders: {{ value: string }} }}\n{services}\n"));
@@ -115,7 +111,7 @@ fn without_an_authorizer_anyone_has_access() {
     let page = console.get("/acls?search=BILLING", None).1;
     assert!(page.contains("User:shop-billing") && !page.contains("User:shop-archive"), "{page}");
 
-    let nowhere = tempfile::tempdir().expect("a temporary folder can be made");
+    let nowhere = tempfile::tempdir().expect("a temporary directory");
     let console = Console::start_in(nowhere.path(), &["--bootstrap-servers", &servers], &[]);
     for path in ["/acls", "/drift", "/cost"] {
         let (status, page) = console.get(path, None);
@@ -123,7 +119,7 @@ fn without_an_authorizer_anyone_has_access() {
     }
 }
 
-/// What the console says of a user who connects from this machine.
+/// Whether the console shows the operation as allowed for a user who connects from this machine.
 fn allows(access: &Value, user: &str, operation: &str) -> bool {
     let rows = access["acls"]["principals"].as_array().expect("there is a list of principals");
     let row = |principal: &str| rows.iter().find(|row| row["principal"] == principal);
@@ -138,31 +134,13 @@ fn allows(access: &Value, user: &str, operation: &str) -> bool {
     }
 }
 
-/// The operations that the broker authorizes for a user (KIP-430); `None` if it may not describe the topic.
+/// The operations that the broker authorizes for a user (KIP-430), or `None` if the user may not describe the topic.
 fn authorized_operations(server: &str, user: &str, topic: &'static str) -> Option<i32> {
-    let mut stream = TcpStream::connect(server).expect("the broker listens");
-    exchange(&mut stream, 1, &SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str("PLAIN")));
-    let login = SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from(format!("\0{user}\0secret")));
-    assert_eq!(exchange(&mut stream, 1, &login).error_code, 0);
+    let mut connection = Connection::connect(server, user);
+    assert_eq!(connection.authenticate(user, "secret").expect("the broker responds").error_code, 0);
     let topic = MetadataRequestTopic::default().with_name(Some(TopicName(StrBytes::from_static_str(topic))));
     let request =
         MetadataRequest::default().with_topics(Some(vec![topic])).with_include_topic_authorized_operations(true);
-    let topic = exchange(&mut stream, 8, &request).topics.remove(0);
+    let topic = connection.request(8, &request).expect("the broker responds").topics.remove(0);
     (topic.error_code == 0).then_some(topic.topic_authorized_operations)
-}
-
-fn exchange<R: Request>(stream: &mut TcpStream, version: i16, request: &R) -> R::Response {
-    let header = RequestHeader::default().with_request_api_key(R::KEY).with_request_api_version(version);
-    let mut frame = Vec::new();
-    header.encode(&mut frame, R::header_version(version)).expect("the header is valid");
-    request.encode(&mut frame, version).expect("the request is valid");
-    let size = u32::try_from(frame.len()).expect("the request is small").to_be_bytes();
-    stream.write_all(&[&size[..], &frame].concat()).expect("the broker reads");
-    let mut size = [0; 4];
-    stream.read_exact(&mut size).expect("the broker responds");
-    let mut frame = vec![0; u32::from_be_bytes(size) as usize];
-    stream.read_exact(&mut frame).expect("the response is complete");
-    let mut frame = Bytes::from(frame);
-    ResponseHeader::decode(&mut frame, R::Response::header_version(version)).expect("the header is valid");
-    R::Response::decode(&mut frame, version).expect("the response is valid")
 }

@@ -1,4 +1,4 @@
-//! Charts and their markers, sorted tables, the global search, and the configuration of undeclared topics.
+//! Tests charts and their markers, sorted tables, the global search, and the configuration of undeclared topics.
 
 use serde_json::Value;
 use topology_tests::poll;
@@ -10,14 +10,14 @@ use crate::project::TestProject;
 fn chart(console: &Console, path: &str) -> Value {
     let page = console.get(path, None).1;
     let attribute = page.split("data-chart=\"").nth(1).and_then(|rest| rest.split('"').next());
-    serde_json::from_str(&attribute.unwrap_or("null").replace("&quot;", "\"")).expect("it is JSON")
+    serde_json::from_str(&attribute.unwrap_or("null").replace("&quot;", "\"")).expect("valid JSON")
 }
 
-/// The area under a rate, whose points each cover the time since the previous one.
+/// Integrates a series of rates. Each point covers the time since the previous point.
 fn area(series: &Value) -> f64 {
     let point = |point: &str| point.split_once(':').and_then(|(at, rate)| at.parse().ok().zip(rate.parse().ok()));
     let points: Vec<(f64, f64)> = series[1].as_str().unwrap_or_default().split(' ').filter_map(point).collect();
-    points.windows(2).map(|two| (two[1].0 - two[0].0) * two[1].1).sum()
+    points.windows(2).map(|pair| (pair[1].0 - pair[0].0) * pair[1].1).sum()
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn charts_show_what_was_produced_and_mark_an_apply() {
     let page = console.get("/topics?sort=-records-in", None).1;
     let first = page.split("<tbody>").nth(1).and_then(|rows| rows.split("</tr>").next()).unwrap_or_default();
     assert!(first.contains(">orders<"), "{first}");
-    console.says("/topics?search=orders", "<td>3 d</td>");
+    console.wait_for_text("/topics?search=orders", "<td>3 d</td>");
     let found = console.get("/search?q=ORDER", None).1;
     assert!(
         ["/topics/orders", "/schemas/orders-value", "/follow?key=ORDER"].iter().all(|link| found.contains(link)),
@@ -60,8 +60,8 @@ fn charts_show_what_was_produced_and_mark_an_apply() {
 fn a_topic_outside_the_manifest_shows_its_configuration() {
     let project = TestProject::start();
     project.redeclare(&[("partitions: 2", "partitions: 2, retention: 3d")]);
-    let elsewhere = tempfile::tempdir().expect("a temporary folder can be made");
+    let elsewhere = tempfile::tempdir().expect("a temporary directory");
     let console = Console::start_in(elsewhere.path(), &["--bootstrap-servers", &project.servers], &[]);
-    console.says("/topics/orders/config", "3 d <small class=\"mono\">259200000</small>");
-    console.says("/topics/orders/overview", "<dt>Retention</dt><dd>3 d");
+    console.wait_for_text("/topics/orders/config", "3 d <small class=\"mono\">259200000</small>");
+    console.wait_for_text("/topics/orders/overview", "<dt>Retention</dt><dd>3 d");
 }

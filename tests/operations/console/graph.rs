@@ -1,4 +1,4 @@
-//! The live data-flow graph.
+//! Tests the live data-flow graph.
 
 use serde_json::Value;
 
@@ -16,21 +16,21 @@ fn every_node_links_to_its_page_and_shows_its_health() {
     project.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
     project.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
     let console = Console::start(&project, &[]);
-    console.says("/graph", "data-name=\"broker ");
-    let (page, overview) = (console.says("/graph", ">lag 20<"), console.get("/", None).1);
+    console.wait_for_text("/graph", "data-name=\"broker ");
+    let (page, overview) = (console.wait_for_text("/graph", ">lag 20<"), console.get("/", None).1);
 
     let declared = project.run(&["graph", "--view", "data-flow", "--format", "json"]).expect_code(0).stdout;
-    let declared: Value = serde_json::from_str(&declared).expect("it is JSON");
-    for expected in declared["nodes"].as_array().expect("it is a list") {
-        let name = expected["name"].as_str().expect("it is a string");
+    let declared: Value = serde_json::from_str(&declared).expect("valid JSON");
+    for expected in declared["nodes"].as_array().expect("an array") {
+        let name = expected["name"].as_str().expect("a string");
         let path = format!("/{}/{name}", if expected["kind"] == "topic" { "topics" } else { "services" });
         for page in [&page, &overview] {
             assert!(node(page, name).is_some_and(|node| node.contains(&format!("href=\"{path}\""))), "{name}: {page}");
         }
         assert_eq!(console.get(&path, None).0, 200, "{path}");
     }
-    let billing = node(&page, "billing").expect("it is declared");
+    let billing = node(&page, "billing").expect("a declared name");
     assert!(billing.contains("data-health=\"critical\"") && billing.contains(">no members<"), "{billing}");
-    assert!(node(&page, "web").is_some_and(|web| !web.contains("data-health")), "nothing is known of a producer");
+    assert!(node(&page, "web").is_some_and(|web| !web.contains("data-health")), "the health of a producer is unknown");
     assert!(node(&page, "schema registry").is_some() && node(&overview, "schema registry").is_none());
 }

@@ -1,4 +1,4 @@
-//! `/drift` and `/cost`: they agree with `plan`, `drift`, `runs` and `cost`.
+//! Checks that the pages `/drift` and `/cost` agree with the commands `plan`, `drift`, `runs` and `cost`.
 
 use serde_json::Value;
 use topology_tests::project::edit;
@@ -11,7 +11,7 @@ fn the_drift_page_shows_the_warnings_of_a_schema_change() {
     let project = TestProject::start();
     edit(&project.path().join("schemas/order.avsc"), r#""default": 1"#, r#""default": 2"#);
     assert!(project.run(&["plan"]).stderr.contains("DEFAULT_CHANGED"));
-    Console::start(&project, &[]).says("/drift", "DEFAULT_CHANGED");
+    Console::start(&project, &[]).wait_for_text("/drift", "DEFAULT_CHANGED");
 }
 
 #[test]
@@ -78,8 +78,8 @@ fn compare(project: &TestProject, (page, document): (&str, &Value), command: &st
             assert_eq!(document["cost"]["estimates"][index][field], estimate[field], "{field} of {index}");
         }
     }
-    let words: Vec<&str> = command.split(' ').collect();
-    let (text, page) = (project.run(&words).expect_code(0).stdout, page.replace("<code>", "`").replace("</code>", "`"));
+    let args: Vec<&str> = command.split(' ').collect();
+    let (text, page) = (project.run(&args).expect_code(0).stdout, page.replace("<code>", "`").replace("</code>", "`"));
     let sections: Vec<&str> = text.split("\n\n").collect();
     let cells = sections[1].lines().skip(1).flat_map(|row| row.split("  ").map(str::trim));
     for figure in cells.filter(|cell| cell.contains('$') || cell.starts_with("20") || *cell == "no price") {
@@ -91,6 +91,6 @@ fn compare(project: &TestProject, (page, document): (&str, &Value), command: &st
 }
 
 fn output(project: &TestProject, command: &str) -> Value {
-    let words: Vec<&str> = command.split(' ').chain(["--format", "json"]).collect();
-    serde_json::from_str(&project.run(&words).expect_code(0).stdout).expect("it is JSON")
+    let args: Vec<&str> = command.split(' ').chain(["--format", "json"]).collect();
+    serde_json::from_str(&project.run(&args).expect_code(0).stdout).expect("valid JSON")
 }

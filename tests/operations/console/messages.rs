@@ -1,9 +1,8 @@
-//! The message browser, producing a record, following a key, and dead letters, compared with the command line.
+//! Compares the message browser, producing a record, following a key, and dead letters with the command line.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use rdkafka::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::{Value, json};
 use topology_tests::poll;
@@ -13,7 +12,7 @@ use crate::project::TestProject;
 
 const DEAD_LETTERS: &str = "shop-billing-dead-letters";
 
-/// Requests a scan and follows it to its end.
+/// Starts a scan, and polls it until it finishes.
 fn scan(console: &Console, path: &str) -> Value {
     let id = console.document(path)["scan"].as_str().map(str::to_owned).unwrap_or_default();
     poll::until("the scan ends", 60, || {
@@ -22,23 +21,23 @@ fn scan(console: &Console, path: &str) -> Value {
     })
 }
 
-fn places<'a>(records: impl IntoIterator<Item = &'a Value>) -> Vec<String> {
-    let place = |record: &Value| {
+fn record_ids<'a>(records: impl IntoIterator<Item = &'a Value>) -> Vec<String> {
+    let id = |record: &Value| {
         format!("{}:{}:{}", record["topic"].as_str().unwrap_or_default(), record["partition"], record["offset"])
     };
-    records.into_iter().map(place).collect()
+    records.into_iter().map(id).collect()
 }
 
 fn records(scan: &Value) -> &[Value] {
     scan["records"].as_array().unwrap_or_else(|| panic!("the scan has no records: {scan:#}"))
 }
 
-/// The places of all pages of a scan, sorted.
+/// The sorted `topic:partition:offset` of the records on all pages of a scan.
 fn all_pages(console: &Console, path: &str) -> Vec<String> {
     let (mut found, mut cursor) = (Vec::new(), String::new());
     loop {
         let page = scan(console, &format!("{path}&cursor={cursor}"));
-        found.extend(places(records(&page)));
+        found.extend(record_ids(records(&page)));
         let Some(next) = page["topics"][0]["next"].as_str() else { break };
         assert_eq!(page["is_complete"], false);
         next.clone_into(&mut cursor);
@@ -74,12 +73,12 @@ fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
         ("from=5&partition=1", "partition == 1 && offset >= 5"),
         ("key=o3", "key == 'o3'"),
     ] {
-        let mut expected = places(&project.lines(&["topic", "tail", "orders", "--until-end", "--filter", filter]));
+        let mut expected = record_ids(&project.lines(&["topic", "tail", "orders", "--until-end", "--filter", filter]));
         expected.sort();
         assert!(!expected.is_empty(), "{filter}");
         assert_eq!(all_pages(&console, &format!("/api/topics/orders/scan?limit=25&{query}")), expected, "{query}");
     }
-    let page = console.says("/topics/orders?partition=1&offset=0", "orders-value, version 1");
+    let page = console.wait_for_text("/topics/orders?partition=1&offset=0", "orders-value, version 1");
     assert!(page.contains("<details open>") && page.contains("&amp;topic=orders"), "{page}");
     for (query, message) in [
         ("filter=value.amont%3E1", "No scanned record has <code>value.amont</code>"),
@@ -89,11 +88,12 @@ fn paging_returns_every_record_once_even_if_timestamps_are_out_of_order() {
         ("cursor=1.x", "the page cursor in the URL is malformed"),
         ("partition=0&offset=9999", "No record at this offset"),
     ] {
-        console.says(&format!("/topics/orders?{query}"), message);
+        console.wait_for_text(&format!("/topics/orders?{query}"), message);
     }
 
     project.registry.process.kill();
-    let page = console.says("/topics/orders?filter=value.amount%3E40", "90 of the scanned records cannot be decoded");
+    let page =
+        console.wait_for_text("/topics/orders?filter=value.amount%3E40", "90 of the scanned records cannot be decoded");
     assert!(page.contains("The schema registry is unavailable"), "{page}");
     assert_eq!(scan(&console, "/api/topics/orders/scan?filter=value.amount%3E40")["is_complete"], false);
 }
@@ -121,7 +121,7 @@ fn a_scan_reaches_the_oldest_record_and_downloads_are_exact() {
     let csv = console.get("/topics/notes/download?limit=1&format=csv", None).1;
     assert!(csv.contains(",\"n4999\",\"a \"\"b\"\", c\","), "{csv}");
     for path in ["/topics/refunds?", "/topics/refunds/download?format=json&", "/topics/refunds/download?format=csv&"] {
-        console.says(&format!("{path}key=9007199254740993"), "9007199254740993");
+        console.wait_for_text(&format!("{path}key=9007199254740993"), "9007199254740993");
     }
     assert!(records(&scan(&console, "/api/topics/refunds/scan?key=9007199254740992")).is_empty());
 }
@@ -154,7 +154,9 @@ fn a_record_is_produced_only_if_it_is_valid_and_confirmed() {
         [scope.spawn(confirm), scope.spawn(confirm)].map(std::thread::ScopedJoinHandle::join)
     });
     let reload = confirm();
-    assert!(reload.0 == 200 && double_click.iter().all(|response| response.as_ref().is_ok_and(|it| *it == reload)));
+    assert!(
+        reload.0 == 200 && double_click.iter().all(|response| response.as_ref().is_ok_and(|click| *click == reload))
+    );
     let written = project.lines(&["topic", "tail", "orders", "--until-end"]);
     assert_eq!((written.len(), &written[0]["headers"]), (1, &json!({ "a": "b=c" })));
     assert_eq!(written[0]["value"], json!({ "id": "<b>", "amount": 2.5, "lines": [] }));
@@ -167,13 +169,13 @@ fn a_json_number_is_never_rounded() {
     let refused = project.run(&["topic", "produce", "visits", &value]).expect_code(1);
     assert!(refused.stderr.contains("would be rounded"), "{}", refused.stderr);
     let id = ureq::get(format!("{}/subjects/visits-value/versions/1", project.registry.url)).call();
-    let id: Value = id.and_then(|mut response| response.body_mut().read_json()).expect("it is registered");
-    let id = u32::try_from(id["id"].as_u64().expect("it has an id")).expect("it is small");
-    let producer: BaseProducer =
-        ClientConfig::new().set("bootstrap.servers", &project.servers).create().expect("valid");
+    let id: Value =
+        id.and_then(|mut response| response.body_mut().read_json()).expect("the registry accepts the request");
+    let id = u32::try_from(id["id"].as_u64().expect("an id")).expect("the number fits");
+    let producer: BaseProducer = project.client().create().expect("a valid client config");
     let bytes = [&[0][..], &id.to_be_bytes(), value.as_bytes()].concat();
-    producer.send(BaseRecord::<(), _>::to("visits").payload(&bytes)).expect("there is room");
-    producer.flush(Duration::from_secs(30)).expect("it is written");
+    producer.send(BaseRecord::<(), _>::to("visits").payload(&bytes)).expect("the queue has room");
+    producer.flush(Duration::from_secs(30)).expect("the record is delivered");
     assert_eq!(
         records(&scan(&Console::start(&project, &[]), "/api/topics/visits/scan?"))[0]["value"]["seconds"],
         number
@@ -184,10 +186,10 @@ fn a_json_number_is_never_rounded() {
 fn a_live_tail_finds_an_integer_key_without_a_manifest() {
     let project = TestProject::start();
     project.run(&["topic", "produce", "refunds", "--key", "42", r#"{"order":"found"}"#]).expect_code(0);
-    let elsewhere = tempfile::tempdir().expect("a temporary directory can be created");
+    let elsewhere = tempfile::tempdir().expect("a temporary directory");
     let console = Console::start_in(elsewhere.path(), &["--bootstrap-servers", &project.servers], &[]);
     assert_eq!(records(&scan(&console, "/api/topics/refunds/scan?key=42")).len(), 1);
-    console.says("/topics/refunds?live=yes&key=42", "1 so far");
+    console.wait_for_text("/topics/refunds?live=yes&key=42", "1 so far");
 }
 
 fn dead_letter(offset: u32, error: &str) -> Value {
@@ -217,15 +219,15 @@ fn a_key_is_followed_through_every_partition_of_the_lineage() {
 
     let followed = scan(&console, "/api/follow?key=o1&topic=orders");
     let expected = ["orders:0:1", "orders:1:1", "copies:0:1", "shop-billing-dead-letters:0:0"];
-    assert_eq!(places(records(&followed)), expected, "{followed:#}");
+    assert_eq!(record_ids(records(&followed)), expected, "{followed:#}");
     assert_eq!(followed["is_complete"], true, "{followed:#}");
     let lineage = followed["lineage"].as_array().into_iter().flatten();
     let rekeyed: Vec<_> =
         lineage.filter(|topic| topic["key_changes"] != json!([])).map(|topic| &topic["topic"]).collect();
     assert_eq!(rekeyed, ["regrouped"]);
-    console.says("/follow?key=o1&topic=orders", "changes the key in stage <code>by-id</code>");
+    console.wait_for_text("/follow?key=o1&topic=orders", "changes the key in stage <code>by-id</code>");
     assert_eq!(records(&scan(&console, "/api/follow?key=o1")).len(), expected.len() + 1);
-    assert!(!console.says("/follow?key=%3Cb%3E&topic=gone", "The timeline is incomplete").contains("<b>"));
+    assert!(!console.wait_for_text("/follow?key=%3Cb%3E&topic=gone", "The timeline is incomplete").contains("<b>"));
 }
 
 #[test]
@@ -239,11 +241,11 @@ fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
     assert_eq!((&groups[1]["error"], &groups[1]["count"]), (&json!("order * timed out after * s"), &json!(2)));
     assert_eq!(groups[1]["first_failed_at"], "1970-01-01T00:00:01.000Z");
     assert_eq!(groups[1]["last_failed_at"], "1970-01-01T00:00:03.000Z");
-    assert!(!console.says("/dead-letters", "&lt;b&gt; is unknown").contains("<b>"));
+    assert!(!console.wait_for_text("/dead-letters", "&lt;b&gt; is unknown").contains("<b>"));
 
     let replayed = || {
         let letters = project.lines(&["dlq", "list", "billing"]);
-        places(letters.iter().filter(|letter| letter["replayed"] == true)).into_iter().collect::<BTreeSet<_>>()
+        record_ids(letters.iter().filter(|letter| letter["replayed"] == true)).into_iter().collect::<BTreeSet<_>>()
     };
     let confirm = |letter: &str, token: &str| {
         console
@@ -251,10 +253,10 @@ fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
             .0
     };
     let id = groups[1]["id"].as_str().unwrap_or_default();
-    let preview =
-        console.says(&format!("/dead-letters/replay?service=billing&error={id}"), "would replay 2 dead letters");
+    let preview = console
+        .wait_for_text(&format!("/dead-letters/replay?service=billing&error={id}"), "would replay 2 dead letters");
     assert!(preview.contains("action=\"/actions/replay\""), "{preview}");
-    assert_eq!(console.get("/dead-letters/replay?service=billing", None).0, 400, "an empty selection is not all");
+    assert_eq!(console.get("/dead-letters/replay?service=billing", None).0, 400, "an empty selection is rejected");
     assert_eq!(confirm(" ", input(&preview, "token")), 409);
     assert!(replayed().is_empty());
     produce(&project, DEAD_LETTERS, &[], [dead_letter(4, "order o-4 timed out after 30 s")]);
@@ -266,13 +268,14 @@ fn dead_letters_are_grouped_by_error_and_a_selection_is_replayed() {
     assert_eq!(project.lines(&["topic", "tail", "shop-billing-retry", "--from", "earliest", "--until-end"]).len(), 2);
     let group = poll::until("the group of the replay is listed", 30, || {
         let groups = console.document("/api/groups")["groups"].take();
-        let found = groups.as_array().into_iter().flatten().find(|it| it["group"] == format!("{DEAD_LETTERS}-replay"));
+        let found =
+            groups.as_array().into_iter().flatten().find(|group| group["group"] == format!("{DEAD_LETTERS}-replay"));
         found.cloned().ok_or_else(|| groups.to_string())
     });
     assert!(group["lag"].is_null(), "{group}");
     assert_eq!(replayed(), ["orders:0:0", "orders:0:2"].map(str::to_owned).into());
 
     let selection = "/dead-letters/replay?service=billing&letter=orders:0:1&letter=orders:0:3";
-    let page = Console::start(&project, &[]).says(selection, "topology dlq replay --env=local");
+    let page = Console::start(&project, &[]).wait_for_text(selection, "topology dlq replay --env=local");
     assert!(page.contains(" billing orders:0:1 orders:0:3<"), "{page}");
 }

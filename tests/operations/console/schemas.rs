@@ -1,4 +1,4 @@
-//! The pages of the schema registry.
+//! Tests the console's pages for the schema registry.
 
 use serde_json::{Value, json};
 use topology_tests::project::edit;
@@ -26,7 +26,7 @@ fn a_subject_has_a_field_table_and_a_diff() {
     assert_eq!(fields(&console, "/api/schemas/orders-value/fields?version=1")[4], "lines[].count int");
     assert_eq!(fields(&console, "/api/schemas/refunds-value/fields"), ["order string", "cents int64"]);
     assert_eq!(fields(&console, "/api/schemas/visits-value/fields"), ["page string", "seconds integer"]);
-    follows_references_and_escapes_documentation(&project, &console);
+    assert_references_are_followed_and_docs_escaped(&project, &console);
 
     for (path, expected) in [
         ("/schemas/orders-value?old=1&new=2", ">Breaks<"),
@@ -43,16 +43,18 @@ fn a_subject_has_a_field_table_and_a_diff() {
     }
 
     project.registry.process.kill();
-    console.says("/schemas", "Schema registry unavailable");
-    console.says("/schemas/orders-value", "Schema unavailable");
+    console.wait_for_text("/schemas", "Schema registry unavailable");
+    console.wait_for_text("/schemas/orders-value", "Schema unavailable");
 }
 
-fn follows_references_and_escapes_documentation(project: &TestProject, console: &Console) {
+fn assert_references_are_followed_and_docs_escaped(project: &TestProject, console: &Console) {
     let schema = json!({ "type": "record", "name": "Audit", "fields": [
         { "name": "order", "type": "shop.Order", "doc": "<script>alert(1)</script>" }] });
     let references = json!([{ "name": "shop.Order", "subject": "orders-value", "version": 1 }]);
     let request = ureq::post(format!("{}/subjects/audit/versions", project.registry.url));
-    request.send_json(json!({ "schema": schema.to_string(), "references": references })).expect("it is registered");
+    request
+        .send_json(json!({ "schema": schema.to_string(), "references": references }))
+        .expect("the registry accepts the request");
     assert_eq!(fields(console, "/api/schemas/audit/fields")[5], "order.lines[].count int");
     let page = console.get("/schemas/audit", None).1;
     assert!(page.contains("&lt;script&gt;alert") && page.contains("/schemas/orders-value?version=1"), "{page}");

@@ -1,4 +1,4 @@
-//! The console reads the metrics of services from configured addresses, and lists the events of aggregates.
+//! Checks that the console reads the metrics of services from configured addresses, and lists the events of aggregates.
 
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
@@ -13,7 +13,7 @@ use crate::project::TestProject;
 /// A service instance that consumes 100 records per second, and fails on 10.
 struct FakeInstance {
     address: String,
-    /// When it started, and its counter then; `None` while it drops every connection.
+    /// The start time and the initial value of the counter, or `None` while the instance drops every connection.
     start: Arc<Mutex<Option<(Instant, f64)>>>,
 }
 
@@ -22,7 +22,7 @@ impl FakeInstance {
         let start = Arc::new(Mutex::new(Some((Instant::now(), 1e9))));
         let shared = Arc::clone(&start);
         let server = MockServer::start(move |request| {
-            let (since, base) = (*shared.lock().expect("nothing panics"))?;
+            let (since, base) = (*shared.lock().expect("the lock is not poisoned"))?;
             Some(if request.head.starts_with("GET /ready") {
                 Response::new(200, r#"{"reasons":[],"last_error":"SMTP <timeout>"}"#)
             } else {
@@ -33,7 +33,7 @@ impl FakeInstance {
     }
 
     fn set(&self, start: Option<(Instant, f64)>) {
-        *self.start.lock().expect("nothing panics") = start;
+        *self.start.lock().expect("the lock is not poisoned") = start;
     }
 }
 
@@ -50,7 +50,7 @@ fn metrics(service: &str, consumed: f64) -> String {
 }
 
 #[track_caller]
-fn billing_when(console: &Console, what: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
+fn wait_for_billing(console: &Console, what: &str, is_expected: impl Fn(&Value) -> bool) -> Value {
     poll::until(what, 60, || {
         let billing = console.document("/api/services/billing")["service"].take();
         if is_expected(&billing) { Ok(billing) } else { Err(format!("{billing:#}")) }
@@ -58,33 +58,34 @@ fn billing_when(console: &Console, what: &str, is_expected: impl Fn(&Value) -> b
 }
 
 #[test]
-fn configured_instances_are_summed_and_an_unreachable_one_is_not_zero() {
+fn metrics_are_summed_over_instances_and_marked_partial_if_one_is_unreachable() {
     let project = TestProject::start();
     let [first, second, other] = ["billing", "billing", "web"].map(FakeInstance::start);
     let entries = [("billing", &first), ("billing", &first), ("billing", &second), ("archive", &other)];
     let addresses = entries.map(|(service, instance)| format!("{service}=http://{}", instance.address)).join(",");
     let console = Console::start(&project, &[("TOPOLOGY_CONSOLE_SERVICES", &addresses)]);
-    let is_near = |value: &Value, expected: f64| value.as_f64().is_some_and(|it| (it / expected - 1.0).abs() < 0.3);
+    let is_near =
+        |value: &Value, expected: f64| value.as_f64().is_some_and(|actual| (actual / expected - 1.0).abs() < 0.3);
 
-    let billing = billing_when(&console, "billing has a rate", |billing| billing["metrics"]["input_rate"].is_f64());
+    let billing = wait_for_billing(&console, "billing has a rate", |billing| billing["metrics"]["input_rate"].is_f64());
     let figures = &billing["metrics"];
     assert!(is_near(&figures["input_rate"], 200.0) && is_near(&figures["error_rate"], 20.0), "{billing:#}");
     assert!(is_near(&figures["latency_p50_seconds"], 0.03) && figures["is_partial"] == false, "{billing:#}");
-    console.says("/services/billing", "Last error: SMTP &lt;timeout&gt;");
-    console.says("/services/archive", "the address belongs to `web`, not `archive`");
-    console.says("/services/web", "--service web=http://HOST:PORT");
+    console.wait_for_text("/services/billing", "Last error: SMTP &lt;timeout&gt;");
+    console.wait_for_text("/services/archive", "the address belongs to `web`, not `archive`");
+    console.wait_for_text("/services/web", "--service web=http://HOST:PORT");
 
     first.set(Some((Instant::now(), 0.0)));
     second.set(None);
-    let billing = billing_when(&console, "an instance is missing", |billing| billing["status"] == "unreachable");
+    let billing = wait_for_billing(&console, "an instance is missing", |billing| billing["status"] == "unreachable");
     assert!(billing["metrics"]["is_partial"] == true && billing["metrics"]["input_rate"].as_f64() < Some(130.0));
-    let page = console.says("/services/billing", &format!("billing restarted at {}", first.address));
+    let page = console.wait_for_text("/services/billing", &format!("billing restarted at {}", first.address));
     assert!(page.contains("The metrics of 1 of 2 instances are missing") && page.contains("≥ "), "{page}");
     assert!(page.contains("/dead-letters?service=billing"), "{page}");
 }
 
 #[test]
-fn a_service_address_that_cannot_work_is_refused() {
+fn an_invalid_service_address_is_rejected() {
     let project = TestProject::start();
     for (address, expected) in [
         ("biling=127.0.0.1:1", "did you mean `billing`?"),
@@ -121,8 +122,8 @@ fn the_events_of_an_entity_are_listed_without_the_code_of_the_aggregate() {
     let own = records.iter().filter(|record| record["key"] == "ada");
     assert_eq!(listed, own.map(|record| (record["offset"].clone(), record["value"].clone())).collect::<Vec<_>>());
     assert_eq!(listed.len(), 2, "{history:#}");
-    console.says("/services/account?id=ada", "topology history account ada");
-    console.says("/services/account?id=%3Cb%3E", "No events.");
-    console.says("/processors", "aggregate");
+    console.wait_for_text("/services/account?id=ada", "topology history account ada");
+    console.wait_for_text("/services/account?id=%3Cb%3E", "No events.");
+    console.wait_for_text("/processors", "aggregate");
     assert_eq!(console.get("/api/services/billing/events?id=ada", None).0, 404);
 }
