@@ -1,6 +1,6 @@
-//! A fault at every call of an apply, one after the other: whatever is lost, applying again ends in the same state.
+//! Injects a fault into each Kafka request of an apply in turn, and checks that reapplying reaches the same state.
 //!
-//! The calls are made in this process, so that each apply costs milliseconds. Those to the registry are in `apply_registry_faults`.
+//! The applies run in this process, so that each takes only milliseconds. `apply_registry_faults` covers the registry.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -16,7 +16,7 @@ use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::{Value, json};
 
-/// What a cluster has, and whose that is.
+/// The topics, ACLs, users and quotas of a cluster, and their ownership records.
 type State = (BTreeMap<String, ObservedTopic>, BTreeSet<ObservedRight>, ObservedClients, BTreeMap<Claimed, Claim>);
 
 pub(crate) fn connection(cluster: &Cluster) -> Connection {
@@ -29,10 +29,10 @@ fn topic(partitions: u32, retention: &str) -> DesiredTopic {
     DesiredTopic { partitions, keeps_partitions: false, replication_factor: 1, config }
 }
 
-/// What the manifest `shop` declares. What left it goes, but not with records.
+/// The desired state of the manifest `shop`. Undeclared resources are deleted, except topics with records.
 pub(crate) fn desired(topics: &[(&str, DesiredTopic)]) -> Desired {
     let deletion = Some(Deletion { accepted: BTreeSet::new(), everything: false });
-    let topics = topics.iter().map(|(name, topic)| (name.parse().expect("it is a name"), topic.clone()));
+    let topics = topics.iter().map(|(name, topic)| (name.parse().expect("a valid name"), topic.clone()));
     Desired {
         topics: topics.collect(),
         claimant: Some(Claimant { manifest: "shop".into(), protected: BTreeSet::new(), deletion }),
@@ -47,15 +47,16 @@ pub(crate) async fn plan(connection: &Connection, desired: &Desired) -> Result<(
 }
 
 pub(crate) async fn apply(connection: &Connection, plan: &Plan) -> Result<provision::Report, provision::Error> {
-    let errand = Invocation { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() };
-    provision::apply_as(&errand, connection, plan, Parallelism::default(), |_| {}).await
+    let invocation =
+        Invocation { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() };
+    provision::apply_as(&invocation, connection, plan, Parallelism::default(), |_| {}).await
 }
 
-/// Applies until nothing is left to do, and returns what there is then.
+/// Plans and applies until the plan is empty, and returns the observed state.
 pub(crate) async fn finish(connection: &Connection, desired: &Desired) -> Observed {
     let deadline = Instant::now() + Duration::from_mins(1);
     loop {
-        // A request that was given up may still be carried out, and what is planned meanwhile may fail.
+        // A request that timed out may still take effect, so a plan that is made in the meantime may fail.
         let last = match plan(connection, desired).await {
             Ok((observed, plan))
                 if plan.steps.is_empty() && plan.mended.is_empty() && plan.notices.iter().all(is_about_others) =>
@@ -65,7 +66,7 @@ pub(crate) async fn finish(connection: &Connection, desired: &Desired) -> Observ
             Ok((_, plan)) => format!("{plan:?}: {:?}", apply(connection, &plan).await),
             Err(error) => error.to_string(),
         };
-        assert!(Instant::now() < deadline, "it is never finished: {last}");
+        assert!(Instant::now() < deadline, "the plan never becomes empty: {last}");
     }
 }
 
@@ -73,98 +74,103 @@ fn is_about_others(notice: &Notice) -> bool {
     matches!(notice, Notice::TopicsNotInManifest { .. })
 }
 
-/// What `shop` declares: numbered topics, rights of two principals and quotas, and maybe a user.
-fn system(topics: Range<u32>, partitions: u32, rights: Range<u32>, quotas: Range<u32>, users: &Value) -> Desired {
-    let right = |number: u32| {
+/// The desired state of `shop`: numbered topics, ACLs of two principals, quotas, and optionally a user.
+fn system(topics: Range<u32>, partitions: u32, acls: Range<u32>, quotas: Range<u32>, users: &Value) -> Desired {
+    let acl = |number: u32| {
         let (principal, name) = (format!("User:{}", number / 40), format!("topic-{number:02}"));
         json!({ "principal": principal, "resource": "topic", "name": name, "pattern": "literal", "operation": "read" })
     };
     let quota = |number| json!({ "clients": { "user": format!("{number}") }, "limits": { "request_percentage": 10 * partitions } });
     let access = json!({
-        "rights": rights.map(right).collect::<Vec<_>>(), "quotas": quotas.map(quota).collect::<Vec<_>>(), "users": users,
+        "rights": acls.map(acl).collect::<Vec<_>>(), "quotas": quotas.map(quota).collect::<Vec<_>>(), "users": users,
     });
     let declared = topic(partitions, &format!("{partitions}000000"));
-    let topics = topics.map(|number| (format!("topic-{number}").parse().expect("it is a name"), declared.clone()));
-    let access = Some(serde_json::from_value(access).expect("it is access"));
+    let topics = topics.map(|number| (format!("topic-{number}").parse().expect("a valid name"), declared.clone()));
+    let access = Some(serde_json::from_value(access).expect("valid access rules"));
     Desired { topics: topics.collect(), access, ..desired(&[]) }.revoking()
 }
 
-/// All that a cluster has and remembers, but for ids: of these only that claims have the right ones.
+/// Observes the cluster and its ownership records. Topic ids are random, so they are only checked against the ownership
+/// records, and then removed.
 async fn state(connection: &Connection, desired: &Desired) -> State {
     let (mut observed, claims) =
-        provision::observe_with_claims(connection, desired).await.expect("the cluster answers");
-    let ClaimLog::Told(mut claims) = claims.log else { panic!("claims are told") };
+        provision::observe_with_claims(connection, desired).await.expect("the cluster responds");
+    let ClaimLog::Told(mut claims) = claims.log else { panic!("the ownership records are readable") };
     observed.topics.retain(|name, _| !name.starts_with("__"));
     for (name, topic) in &mut observed.topics {
         let claimed = claims.get_mut(&Claimed::Topic(name.clone())).map(|claim| claim.topic_id.take());
         assert_eq!(claimed, (name != "foreign").then_some(topic.id.take()), "the id of {name}");
     }
-    let Some(ObservedAccess::Told(rights)) = observed.access else { panic!("rights are told") };
-    (observed.topics, rights.into_iter().collect(), observed.clients, claims)
+    let Some(ObservedAccess::Told(acls)) = observed.access else { panic!("the ACLs are readable") };
+    (observed.topics, acls.into_iter().collect(), observed.clients, claims)
 }
 
 fn write_record(cluster: &Cluster, topic: &str) {
     let mut config = ClientConfig::new();
     let writer: BaseProducer =
-        config.set("bootstrap.servers", cluster.bootstrap_servers()).create().expect("it can be made");
-    writer.send(BaseRecord::<(), _>::to(topic).payload("kept")).map_err(|(error, _)| error).expect("there is room");
-    writer.flush(Duration::from_secs(30)).expect("the cluster takes it");
+        config.set("bootstrap.servers", cluster.bootstrap_servers()).create().expect("a valid client config");
+    writer
+        .send(BaseRecord::<(), _>::to(topic).payload("kept"))
+        .map_err(|(error, _)| error)
+        .expect("the queue has room");
+    writer.flush(Duration::from_secs(30)).expect("the record is delivered");
 }
 
-/// Applies a hundred steps of every kind while the call of this number meets with a mishap. What there is in the end, and
-/// whether there was such a call.
-async fn with_fault(call: u32, mishap: &Mishap) -> (State, bool) {
+/// Applies a hundred steps of every kind, with a fault in the request with this number. Returns the final state, and
+/// whether the apply had that many requests.
+async fn with_fault(call: u32, effect: &Mishap) -> (State, bool) {
     let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let builder = Cluster::builder().brokers(1).config("authorizer.class.name", authorizer);
     let cluster = builder.config("super.users", "User:ANONYMOUS").start().expect("a cluster starts");
-    // Only the apply that meets the fault needs short timeouts. On a busy machine they would fail the preparation.
+    // Only the apply with the fault needs short timeouts. On a busy machine they would fail the setup.
     let direct = Connection::local(vec![cluster.bootstrap_servers()], None);
     let others = Desired { claimant: None, ..desired(&[("foreign", topic(1, "1000"))]) };
     let before = system(0..6, 1, 0..15, 0..4, &json!({}));
     for desired in [&others, &before] {
-        let (_, made) = plan(&direct, desired).await.expect("the cluster answers");
-        provision::apply(&direct, &made, Parallelism::default(), |_| {}).await.expect("the cluster answers");
+        let (_, setup) = plan(&direct, desired).await.expect("the cluster responds");
+        provision::apply(&direct, &setup, Parallelism::default(), |_| {}).await.expect("the cluster responds");
     }
     let user = json!({ "ana": { "credentials": { "scram-sha-256": 4096 }, "password": { "variable": "ANA" }, "revision": 1 } });
     let mut goal = system(3..16, 2, 10..75, 2..10, &user);
-    let (_, plan) = plan(&direct, &goal).await.expect("the cluster answers");
+    let (_, plan) = plan(&direct, &goal).await.expect("the cluster responds");
     assert_eq!(plan.steps.len(), 100, "{plan:?}");
-    let passwords = Passwords::of(&plan, |_| Ok("of ana".to_owned())).expect("it is a password");
+    let passwords = Passwords::of(&plan, |_| Ok("of ana".to_owned())).expect("a valid password");
     let connection = connection(&cluster).with_passwords(passwords);
-    // It is planned to go as an empty one, and nobody has accepted the loss of this.
+    // The plan deletes this topic as empty. The loss of this later record was not accepted, so the topic must survive.
     write_record(&cluster, "topic-0");
     goal.topics.extend(before.topics.into_iter().take(1));
 
-    let meets = |mishap: Mishap, times| {
-        let fault = RequestFault { client_id: Some("topology-provision".into()), ..RequestFault::any(mishap) };
-        cluster.inject(Fault::Requests(fault.times(times))).expect("it is a fault");
+    let inject = |effect: Mishap, times| {
+        let fault = RequestFault { client_id: Some("topology-provision".into()), ..RequestFault::any(effect) };
+        cluster.inject(Fault::Requests(fault.times(times))).expect("a valid fault");
     };
-    // The first fault that matches is the one that counts: this one lets the calls before pass.
+    // Only the first matching fault applies, so this delay of zero lets the earlier requests pass.
     if call > 1 {
-        meets(Mishap::Delay { millis: 0 }, call - 1);
+        inject(Mishap::Delay { millis: 0 }, call - 1);
     }
-    meets(mishap.clone(), 1);
-    // Whatever it says: the next run finds what is left.
+    inject(effect.clone(), 1);
+    // The result does not matter: the next run finds the remaining steps.
     drop(apply(&connection, &plan).await);
-    let is_met = cluster.faults().is_empty();
-    cluster.lift_all().expect("faults can be lifted");
+    let was_injected = cluster.faults().is_empty();
+    cluster.lift_all().expect("faults can be cleared");
     finish(&connection, &goal).await;
-    let logs = provision::logs(&direct, &["topic-0"].into()).await.expect("the cluster answers");
-    assert_eq!(logs["topic-0"].kept, 1, "{mishap:?} at call {call}");
-    (state(&direct, &goal).await, is_met)
+    let logs = provision::logs(&direct, &["topic-0"].into()).await.expect("the cluster responds");
+    assert_eq!(logs["topic-0"].kept, 1, "{effect:?} at call {call}");
+    (state(&direct, &goal).await, was_injected)
 }
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    runtime.expect("a runtime can be made").block_on(future)
+    runtime.expect("a runtime starts").block_on(future)
 }
 
-/// Every call of this many, from this one on, until there are no more.
-fn calls(from: u32, of: usize, mishap: &Mishap, expected: &State) {
-    for call in (from..).step_by(of) {
-        let (state, is_met) = block_on(with_fault(call, mishap));
-        assert_eq!(&state, expected, "{mishap:?} at call {call}");
-        if !is_met {
+/// Injects the fault into the request `from` and every `step` requests after it, one per apply, until the apply has no
+/// such request.
+fn try_fault(from: u32, step: usize, effect: &Mishap, expected: &State) {
+    for call in (from..).step_by(step) {
+        let (state, was_injected) = block_on(with_fault(call, effect));
+        assert_eq!(&state, expected, "{effect:?} at call {call}");
+        if !was_injected {
             assert!(call > 30, "an apply has more than {call} calls");
             return;
         }
@@ -172,29 +178,30 @@ fn calls(from: u32, of: usize, mishap: &Mishap, expected: &State) {
 }
 
 #[test]
-fn a_fault_at_any_call_changes_nothing_in_the_end() {
+fn a_fault_at_any_call_leads_to_the_same_final_state() {
     try_faults(1);
 }
 
 #[test]
-fn a_fault_at_every_fourth_call_changes_nothing_in_the_end() {
+fn a_fault_at_every_fourth_call_leads_to_the_same_final_state() {
     try_faults(4);
 }
 
-/// Tries each kind of fault at one of every `stride` calls. Each kind starts at another call, so that every call meets one.
+/// Injects each kind of fault into one of every `stride` requests. Each kind starts at another request, so that every
+/// request gets a fault.
 fn try_faults(stride: u32) {
     let (expected, _) = &block_on(with_fault(u32::MAX, &Mishap::Disconnect));
-    let (topics, rights, _, claims) = expected;
-    assert_eq!((topics.len(), rights.len(), claims.len()), (15, 65, 14 + 65 + 8 + 1));
-    let refused = Mishap::Fail { error: "REQUEST_TIMED_OUT".into() };
-    let mishaps = [Mishap::Disconnect, Mishap::LoseAnswer, refused, Mishap::Delay { millis: 600 }];
+    let (topics, acls, _, claims) = expected;
+    assert_eq!((topics.len(), acls.len(), claims.len()), (15, 65, 14 + 65 + 8 + 1));
+    let timeout = Mishap::Fail { error: "REQUEST_TIMED_OUT".into() };
+    let effects = [Mishap::Disconnect, Mishap::LoseAnswer, timeout, Mishap::Delay { millis: 600 }];
     std::thread::scope(|scope| {
-        for (index, mishap) in (0..).zip(&mishaps) {
-            // Those that are delayed mostly wait.
-            let threads = if matches!(mishap, Mishap::Delay { .. }) { 4_u32 } else { 2 }.div_ceil(stride);
+        for (index, effect) in (0..).zip(&effects) {
+            // Runs with a delay mostly wait, so they get more threads.
+            let threads = if matches!(effect, Mishap::Delay { .. }) { 4_u32 } else { 2 }.div_ceil(stride);
             for thread in 0..threads {
                 scope.spawn(move || {
-                    calls(1 + index % stride + thread * stride, (threads * stride) as usize, mishap, expected);
+                    try_fault(1 + index % stride + thread * stride, (threads * stride) as usize, effect, expected);
                 });
             }
         }

@@ -1,5 +1,5 @@
-//! A fault at every request of an apply to the registry, one after the other: whatever is lost, applying again ends in the same
-//! state, and registers nothing twice.
+//! Injects a fault into each registry request of an apply in turn, and checks that applying again always reaches the
+//! same state and registers nothing twice.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -11,16 +11,16 @@ use provision::{Connection, Desired};
 use serde_json::{Value, json};
 
 use crate::apply_cluster_faults::{apply, connection, desired, finish, plan};
-use crate::client::Ask;
+use crate::client::Request;
 use crate::fault_proxy::{FaultEffect, FaultProxy};
 use crate::fixtures::shared;
 
-/// What a registry has of each subject: its versions, its settings and its mode.
+/// The versions, the config and the mode of each subject.
 type Subjects = BTreeMap<String, [Value; 3]>;
 
-/// What the manifest declares for the registry, and nothing for the cluster.
+/// A desired state with these subjects and no topics.
 fn subjects(subjects: Value) -> Desired {
-    let subjects: BTreeMap<Subject, DesiredSubject> = serde_json::from_value(subjects).expect("they are subjects");
+    let subjects: BTreeMap<Subject, DesiredSubject> = serde_json::from_value(subjects).expect("valid subjects");
     Desired { subjects, ..desired(&[]) }
 }
 
@@ -29,7 +29,7 @@ fn record(name: &str, fields: &[&str]) -> String {
     json!({ "type": "record", "name": name, "fields": fields.iter().map(field).collect::<Vec<_>>() }).to_string()
 }
 
-/// What there is before, and what there is to be: a change of every kind.
+/// The initial and the desired state, which differ by a change of every kind.
 fn before_and_after() -> [Desired; 2] {
     let line = json!({ "type": "record", "name": "Line", "fields": [{ "name": "item", "type": "Item" }] }).to_string();
     let references = json!([{ "name": "Item", "subject": "items-value" }]);
@@ -47,49 +47,49 @@ fn before_and_after() -> [Desired; 2] {
     [subjects(before), subjects(after)]
 }
 
-/// Applies them while the request of this number meets with a fault. What the registry has in the end, and whether there was such
-/// a request.
+/// Applies the changes, with a fault in the request with this number. Returns the final subjects, and whether the apply
+/// had that many requests.
 async fn with_fault(registry: SocketAddr, number: u32, effect: FaultEffect) -> (Subjects, bool) {
     let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
     let proxy = FaultProxy::start(registry);
-    // Each try has a part of the registry for itself.
+    // Each attempt has its own context in the registry.
     let context = format!("/contexts/.{effect:?}{number}");
     let endpoint = RegistryEndpoint::new(&format!("http://{}{context}", proxy.address), None);
     let connection: Connection = connection(&cluster).with_registry(endpoint);
     let [before, after] = before_and_after();
     finish(&connection, &before).await;
-    let (_, planned) = plan(&connection, &after).await.expect("the registry answers");
+    let (_, planned) = plan(&connection, &after).await.expect("the registry responds");
     assert_eq!(planned.steps.len(), 7, "{planned:?}");
 
     proxy.inject(number, effect);
-    // Whatever it says: the next run finds what is left.
+    // The result does not matter: the next run finds the remaining steps.
     drop(apply(&connection, &planned).await);
-    let is_met = proxy.lift();
+    let was_injected = proxy.lift();
     finish(&connection, &after).await;
 
-    let get = |path: String| Ask::new("GET", &format!("{context}{path}")).of(registry).json();
-    let listed: Vec<String> = serde_json::from_value(get("/subjects".into())).expect("it is a list of names");
-    // A registry lists them with their context.
+    let get = |path: String| Request::new("GET", &format!("{context}{path}")).send(registry).json();
+    let listed: Vec<String> = serde_json::from_value(get("/subjects".into())).expect("an array of names");
+    // The registry lists the subjects with their context as a prefix.
     let names = listed.iter().filter_map(|name| name.rsplit(':').next().map(str::to_owned));
     let names: Vec<String> = names.collect();
     let state = |name: &String| {
         [format!("/subjects/{name}/versions"), format!("/config/{name}"), format!("/mode/{name}")].map(get)
     };
-    (names.iter().map(|name| (name.clone(), state(name))).collect(), is_met)
+    (names.iter().map(|name| (name.clone(), state(name))).collect(), was_injected)
 }
 
 #[test]
-fn a_fault_at_any_request_to_the_registry_changes_nothing_in_the_end() {
+fn a_fault_at_any_registry_request_leads_to_the_same_final_state() {
     let registry = shared();
     let registry = registry.address;
     std::thread::scope(|scope| {
         for effect in [FaultEffect::Refuse, FaultEffect::Delay, FaultEffect::CutBefore, FaultEffect::CutAfter] {
             scope.spawn(move || {
                 let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-                let runtime = runtime.expect("a runtime can be made");
+                let runtime = runtime.expect("a runtime starts");
                 let mut number = 1;
                 loop {
-                    let (state, is_met) = runtime.block_on(with_fault(registry, number, effect));
+                    let (state, was_injected) = runtime.block_on(with_fault(registry, number, effect));
                     let versions = state.iter().map(|(name, [versions, ..])| (name.as_str(), versions.clone()));
                     let expected =
                         [("items-value", json!([1])), ("lines-value", json!([1])), ("orders-value", json!([1, 2]))];
@@ -97,7 +97,7 @@ fn a_fault_at_any_request_to_the_registry_changes_nothing_in_the_end() {
                     let [_, settings, mode] = &state["orders-value"];
                     assert_eq!(*settings, json!({ "compatibilityLevel": "FULL", "normalize": true }));
                     assert_eq!(*mode, json!({ "mode": "READONLY" }));
-                    if !is_met {
+                    if !was_injected {
                         assert!(number > 7, "an apply has more than {number} requests");
                         return;
                     }

@@ -1,4 +1,4 @@
-//! `registry export` and `registry import` between two registries: nothing is lost, nothing is changed by surprise.
+//! Checks that `registry export` and `registry import` copy a registry completely, and stop at conflicts.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,13 +10,13 @@ use tempfile::TempDir;
 use topology_tests::binary::{self, Outcome};
 use topology_tests::poll;
 
-use crate::client::Ask;
+use crate::client::Request;
 use crate::fixtures::Standalone;
 
 const GLOBAL: &str = ":.__GLOBAL:";
 
 #[test]
-fn what_is_exported_and_imported_is_the_same_registry() {
+fn an_export_and_import_reproduce_the_registry() {
     let (source, target, home) = (filled(), Standalone::start(&[]), home());
     export(&source, &home, "source");
 
@@ -30,52 +30,52 @@ fn what_is_exported_and_imported_is_the_same_registry() {
     export(&target, &home, "target");
     assert_eq!(files(&home, "target"), files(&home, "source"));
     let list = "/schemas?subjectPrefix=:*:&deleted=true";
-    let told = |registry: &Standalone| {
+    let versions_of = |registry: &Standalone| {
         let versions = registry.get(list).json();
-        let versions = versions.as_array().expect("it is a list").iter().cloned().map(|mut version| {
-            // When a record was written is the target's own.
-            version.as_object_mut().expect("it is an object").remove("ts");
+        let versions = versions.as_array().expect("an array").iter().cloned().map(|mut version| {
+            // The target sets its own timestamps.
+            version.as_object_mut().expect("an object").remove("ts");
             version
         });
         versions.collect::<Vec<_>>()
     };
-    assert_eq!(told(&target), told(&source));
-    assert_eq!(told(&source).len(), 9);
+    assert_eq!(versions_of(&target), versions_of(&source));
+    assert_eq!(versions_of(&source).len(), 9);
     for path in
         ["/subjects/orders-value/versions", "/schemas/ids/3/versions", "/subjects/status/versions/1/referencedby"]
     {
         assert_eq!(target.get(path).body, source.get(path).body, "{path}");
     }
-    assert_eq!(target.get("/mode/orders-value").refusal(), (404, 40409), "the mode IMPORT was taken away");
+    assert_eq!(target.get("/mode/orders-value").api_error(), (404, 40409), "the mode IMPORT is removed");
     assert_eq!(target.get("/mode/status").json(), json!({ "mode": "READONLY" }));
     assert_eq!(target.get("/config/old").json(), json!({ "alias": "status" }), "an alias has no versions");
-    assert_eq!(target.get("/mode").json(), json!({ "mode": "READONLY" }), "it did not stand in the way of the others");
+    assert_eq!(target.get("/mode").json(), json!({ "mode": "READONLY" }), "the global mode did not block the import");
     for registry in [&source, &target] {
-        put(registry, "PUT", "/mode", r#"{"mode":"READWRITE"}"#);
+        send_ok(registry, "PUT", "/mode", r#"{"mode":"READWRITE"}"#);
     }
     let next = |registry: &Standalone| registry.post("/subjects/next/versions", &schema("Next")).json()["id"].clone();
-    assert_eq!(next(&target), next(&source), "ids go on where they did");
-    put(&target, "PUT", "/mode", r#"{"mode":"READONLY"}"#);
+    assert_eq!(next(&target), next(&source), "both registries assign the same next id");
+    send_ok(&target, "PUT", "/mode", r#"{"mode":"READONLY"}"#);
 
     let again = import(&target, &home, "source", &["--dry-run"]).expect_code(0);
     assert_eq!(again.stdout, "", "nothing is missing");
 }
 
 #[test]
-fn an_import_that_was_broken_off_goes_on() {
+fn an_interrupted_import_resumes() {
     let (source, target, home) = (Standalone::start(&[]), Standalone::start(&[]), home());
-    put(&source, "PUT", "/config", r#"{"compatibility":"NONE"}"#);
+    send_ok(&source, "PUT", "/config", r#"{"compatibility":"NONE"}"#);
     for number in 1..=VERSIONS {
-        put(&source, "POST", "/subjects/long/versions", &schema(&format!("V{number}")));
+        send_ok(&source, "POST", "/subjects/long/versions", &schema(&format!("V{number}")));
     }
-    // What refers to others is deleted last when it comes back, so this is what a broken import has not done yet.
-    put(&source, "POST", "/subjects/short/versions", &schema("Short"));
-    put(&source, "POST", "/subjects/short/versions", &schema("Shorter"));
-    put(&source, "DELETE", "/subjects/short/versions/1", "");
-    put(&source, "DELETE", "/subjects/long/versions/1", "");
+    // An import restores soft deletions last, so an interrupted import has not applied these yet.
+    send_ok(&source, "POST", "/subjects/short/versions", &schema("Short"));
+    send_ok(&source, "POST", "/subjects/short/versions", &schema("Shorter"));
+    send_ok(&source, "DELETE", "/subjects/short/versions/1", "");
+    send_ok(&source, "DELETE", "/subjects/long/versions/1", "");
     export(&source, &home, "source");
 
-    // The versions of a subject are written one after another, so that there is a middle.
+    // The versions of a subject are written sequentially, so the import can be killed halfway.
     let mut command = binary::command();
     command.args(["registry", "import", "source", "--yes", "--registry-url", target.url()]).current_dir(home.path());
     let mut importing = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the binary starts");
@@ -83,24 +83,24 @@ fn an_import_that_was_broken_off_goes_on() {
         found if found >= 3 => Ok(()),
         found => Err(found.to_string()),
     });
-    importing.kill().expect("it runs");
-    importing.wait().expect("it was started");
+    importing.kill().expect("the process is running");
+    importing.wait().expect("the process exits");
     let found = count(&target);
-    assert!(found < VERSIONS, "{found} versions are there: the import was broken off too late");
+    assert!(found < VERSIONS, "{found} versions are imported: the import was killed too late");
     assert_eq!(target.get("/mode/long").json(), json!({ "mode": "IMPORT" }));
 
     import(&target, &home, "source", &["--yes"]).expect_code(0);
     export(&target, &home, "target");
     assert_eq!(files(&home, "target"), files(&home, "source"));
-    assert_eq!(target.get("/mode/long").refusal(), (404, 40409));
+    assert_eq!(target.get("/mode/long").api_error(), (404, 40409));
 }
 
 #[test]
-fn an_import_that_contradicts_what_is_there_writes_nothing() {
+fn an_import_with_conflicts_writes_nothing() {
     let (source, target, home) = (filled(), Standalone::start(&[]), home());
     export(&source, &home, "source");
-    put(&target, "POST", "/subjects/mine/versions", &schema("Mine"));
-    put(&target, "POST", "/subjects/orders-value/versions", &schema("Other"));
+    send_ok(&target, "POST", "/subjects/mine/versions", &schema("Mine"));
+    send_ok(&target, "POST", "/subjects/orders-value/versions", &schema("Other"));
     export(&target, &home, "before");
 
     let refused = import(&target, &home, "source", &["--yes"]).expect_code(1);
@@ -115,54 +115,59 @@ fn an_import_that_contradicts_what_is_there_writes_nothing() {
     assert_eq!(files(&home, "after"), files(&home, "before"));
 }
 
-/// How many versions the long subject has.
+/// The number of versions of the subject `long`.
 const VERSIONS: usize = 120;
 
-/// Subjects in two contexts in all three formats, with references, deleted versions, settings and what is kept beside
-/// schemas.
+/// A registry with subjects in two contexts and all three formats, with references, soft-deleted versions, configs,
+/// modes, metadata and rules.
 fn filled() -> Standalone {
     let registry = Standalone::start(&[]);
-    let of = |schema: &str, kind: &str, name: &str, subject: &str| {
+    let referring = |schema: &str, kind: &str, name: &str, subject: &str| {
         let reference = json!([{ "name": name, "subject": subject, "version": 1 }]);
         json!({ "schema": schema, "schemaType": kind, "references": reference }).to_string()
     };
-    put(&registry, "POST", "/subjects/status/versions", &schema("shop.Status"));
-    put(
+    send_ok(&registry, "POST", "/subjects/status/versions", &schema("shop.Status"));
+    send_ok(
         &registry,
         "POST",
         "/subjects/unit.proto/versions",
         &format!(r#"{{"schema":"{UNIT}","schemaType":"PROTOBUF"}}"#),
     );
     let order = json!({ "type": "record", "name": "Order", "fields": [{ "name": "status", "type": "shop.Status" }] });
-    let mut order = of(&order.to_string(), "AVRO", "shop.Status", "status");
-    put(&registry, "POST", "/subjects/orders-value/versions", &order);
+    let mut order = referring(&order.to_string(), "AVRO", "shop.Status", "status");
+    send_ok(&registry, "POST", "/subjects/orders-value/versions", &order);
     order = order.replace(r#"\"Order\","#, r#"\"Order\",\"doc\":\"again\","#);
     let extras = json!({ "metadata": { "properties": { "owner": "a" } }, "ruleSet": { "domainRules": [
         { "name": "r", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "true" } ] } });
-    let mut ruled: serde_json::Value = serde_json::from_str(&order).expect("it is JSON");
-    ruled.as_object_mut().expect("it is an object").extend(extras.as_object().expect("it is one").clone());
-    put(&registry, "POST", "/subjects/orders-value/versions", &ruled.to_string());
-    put(&registry, "DELETE", "/subjects/orders-value/versions/1", "");
+    let mut with_rules: serde_json::Value = serde_json::from_str(&order).expect("valid JSON");
+    with_rules.as_object_mut().expect("an object").extend(extras.as_object().expect("an object").clone());
+    send_ok(&registry, "POST", "/subjects/orders-value/versions", &with_rules.to_string());
+    send_ok(&registry, "DELETE", "/subjects/orders-value/versions/1", "");
     let customer = r#"syntax = "proto3"; import "unit.proto"; message Customer { Unit unit = 1; }"#;
-    put(&registry, "POST", "/subjects/customers-value/versions", &of(customer, "PROTOBUF", "unit.proto", "unit.proto"));
-    put(&registry, "POST", "/subjects/gone/versions", &schema("Gone"));
-    put(&registry, "DELETE", "/subjects/gone", "");
-    put(
+    send_ok(
+        &registry,
+        "POST",
+        "/subjects/customers-value/versions",
+        &referring(customer, "PROTOBUF", "unit.proto", "unit.proto"),
+    );
+    send_ok(&registry, "POST", "/subjects/gone/versions", &schema("Gone"));
+    send_ok(&registry, "DELETE", "/subjects/gone", "");
+    send_ok(
         &registry,
         "POST",
         "/subjects/:.team:clicks%2F1%20%25/versions",
         r#"{"schema":"{\"type\":\"object\"}","schemaType":"JSON"}"#,
     );
-    put(&registry, "POST", "/subjects/:.team:status/versions", &schema("shop.Status"));
-    put(&registry, "POST", "/subjects/same/versions", &schema("shop.Status"));
-    put(&registry, "PUT", "/config", r#"{"compatibility":"FULL","normalize":true}"#);
-    put(&registry, "PUT", "/config/:.team:", r#"{"compatibility":"NONE"}"#);
-    put(&registry, "PUT", &format!("/config/{GLOBAL}"), r#"{"compatibility":"FORWARD"}"#);
-    put(&registry, "PUT", "/config/orders-value", r#"{"compatibilityGroup":"owner","alias":"orders"}"#);
-    put(&registry, "PUT", "/mode/status", r#"{"mode":"READONLY"}"#);
-    put(&registry, "PUT", "/config/old", r#"{"alias":"status"}"#);
-    put(&registry, "PUT", "/config/:.team:old", r#"{"alias":"status"}"#);
-    put(&registry, "PUT", "/mode", r#"{"mode":"READONLY"}"#);
+    send_ok(&registry, "POST", "/subjects/:.team:status/versions", &schema("shop.Status"));
+    send_ok(&registry, "POST", "/subjects/same/versions", &schema("shop.Status"));
+    send_ok(&registry, "PUT", "/config", r#"{"compatibility":"FULL","normalize":true}"#);
+    send_ok(&registry, "PUT", "/config/:.team:", r#"{"compatibility":"NONE"}"#);
+    send_ok(&registry, "PUT", &format!("/config/{GLOBAL}"), r#"{"compatibility":"FORWARD"}"#);
+    send_ok(&registry, "PUT", "/config/orders-value", r#"{"compatibilityGroup":"owner","alias":"orders"}"#);
+    send_ok(&registry, "PUT", "/mode/status", r#"{"mode":"READONLY"}"#);
+    send_ok(&registry, "PUT", "/config/old", r#"{"alias":"status"}"#);
+    send_ok(&registry, "PUT", "/config/:.team:old", r#"{"alias":"status"}"#);
+    send_ok(&registry, "PUT", "/mode", r#"{"mode":"READONLY"}"#);
     registry
 }
 
@@ -174,9 +179,9 @@ fn schema(name: &str) -> String {
 }
 
 #[track_caller]
-fn put(registry: &Standalone, method: &str, path: &str, body: &str) {
-    let answer = Ask::new(method, path).json(body).of(registry.address);
-    assert_eq!(answer.status, 200, "{method} {path}: {}", answer.body);
+fn send_ok(registry: &Standalone, method: &str, path: &str, body: &str) {
+    let response = Request::new(method, path).json(body).send(registry.address);
+    assert_eq!(response.status, 200, "{method} {path}: {}", response.body);
 }
 
 fn count(registry: &Standalone) -> usize {
@@ -185,30 +190,30 @@ fn count(registry: &Standalone) -> usize {
 }
 
 fn home() -> TempDir {
-    tempfile::tempdir().expect("a temporary folder can be made")
+    tempfile::tempdir().expect("a temporary directory")
 }
 
 #[track_caller]
 fn export(registry: &Standalone, home: &TempDir, folder: &str) {
-    let words = ["registry", "export", folder, "--registry-url", registry.url()];
-    binary::run(home.path(), &words).expect_code(0);
+    let args = ["registry", "export", folder, "--registry-url", registry.url()];
+    binary::run(home.path(), &args).expect_code(0);
 }
 
 fn import(registry: &Standalone, home: &TempDir, folder: &str, more: &[&str]) -> Outcome {
-    let words = ["registry", "import", folder, "--registry-url", registry.url()];
-    binary::run(home.path(), &[&words, more].concat())
+    let args = ["registry", "import", folder, "--registry-url", registry.url()];
+    binary::run(home.path(), &[&args, more].concat())
 }
 
-/// Every file of an export, by its path.
+/// The content of every file of an export, by path.
 fn files(home: &TempDir, folder: &str) -> BTreeMap<String, String> {
     fn walk(root: &Path, folder: &Path, files: &mut BTreeMap<String, String>) {
-        for entry in fs::read_dir(folder).expect("the export is a folder") {
-            let path = entry.expect("it can be listed").path();
+        for entry in fs::read_dir(folder).expect("the export is a directory") {
+            let path = entry.expect("the directory can be listed").path();
             if path.is_dir() {
                 walk(root, &path, files);
             } else {
-                let name = path.strip_prefix(root).expect("it is below").display().to_string();
-                files.insert(name, fs::read_to_string(&path).expect("an export is text"));
+                let name = path.strip_prefix(root).expect("the path is in the export").display().to_string();
+                files.insert(name, fs::read_to_string(&path).expect("valid UTF-8"));
             }
         }
     }

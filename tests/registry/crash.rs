@@ -1,7 +1,8 @@
-//! `kill -9` of the leader while clients register through every registry.
+//! Kills the leader with `kill -9` while clients register schemas through every registry.
 //!
-//! At the end ids are unique for their content, versions are dense, everything acknowledged is there with the id that
-//! was acknowledged, and all registries answer alike. `TOPOLOGY_REGISTRY_KILLS` sets the number of kills. Default: 3.
+//! Afterwards, ids and schemas must correspond one to one, versions must have no gaps, every acknowledged registration
+//! must exist with its acknowledged id, and all registries must respond alike. `TOPOLOGY_REGISTRY_KILLS` sets the
+//! number of kills. Default: 3.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -18,25 +19,25 @@ use crate::fixtures::{record, start_registry};
 const CLIENTS: usize = 4;
 const SUBJECTS: usize = 3;
 
-/// Schemas that several clients register at the same time under different subjects.
+/// One in this many schemas is registered by all clients concurrently, under different subjects.
 const SHARED: usize = 3;
 
-/// What a client was told: subject, schema, id.
-pub(crate) type Told = Vec<(String, String, u64)>;
+/// The acknowledged registrations: subject, schema and id.
+pub(crate) type Registrations = Vec<(String, String, u64)>;
 
 #[test]
-fn killed_leaders_lose_nothing_and_fork_no_id() {
+fn killed_leaders_lose_no_schema_and_reuse_no_id() {
     let kills = std::env::var("TOPOLOGY_REGISTRY_KILLS").ok().and_then(|text| text.parse().ok()).unwrap_or(3);
-    survive(&Cluster::start().servers, kills);
+    survive_kills(&Cluster::start().servers, kills);
 }
 
-#[expect(clippy::print_stdout, reason = "the figures are what the long form is run for")]
-pub(crate) fn survive(servers: &str, kills: usize) {
+#[expect(clippy::print_stdout, reason = "the soak run reports its counts")]
+pub(crate) fn survive_kills(servers: &str, kills: usize) {
     let mut registries: Vec<Registry> = (0..3).map(|_| start_registry(servers, &[])).collect();
     let urls: Vec<String> = registries.iter().map(|registry| registry.url.clone()).collect();
     registries[0].send("PUT", "/config", Some(&json!({ "compatibility": "NONE" })));
     let (stop, count) = (AtomicBool::new(false), AtomicUsize::new(0));
-    let told: Told = thread::scope(|scope| {
+    let acknowledged: Registrations = thread::scope(|scope| {
         let clients: Vec<_> = (0..CLIENTS)
             .map(|client| {
                 scope.spawn({
@@ -51,35 +52,35 @@ pub(crate) fn survive(servers: &str, kills: usize) {
                 let now = count.load(Ordering::Relaxed);
                 if now >= before + 10 { Ok(()) } else { Err(format!("{before} {now}")) }
             });
-            // The moment of the kill is what is tried: each comes elsewhere in what the leader does.
-            thread::sleep(Duration::from_micros(u64::try_from(kill * 377 % 2900).expect("it is small")));
+            // The delay varies, so that each kill hits the leader at another point of its work.
+            thread::sleep(Duration::from_micros(u64::try_from(kill * 377 % 2900).expect("the number fits")));
             let leader = leader(&registries).unwrap_or(kill % 3);
             registries[leader].restart();
         }
         stop.store(true, Ordering::Relaxed);
-        clients.into_iter().flat_map(|client| client.join().expect("a client comes through")).collect()
+        clients.into_iter().flat_map(|client| client.join().expect("a client does not panic")).collect()
     });
     registries.iter().for_each(Registry::wait_ready);
     let last = registries[1].register("last", &record("Last"));
     let views: Vec<Value> = registries.iter().map(|registry| view(registry, last)).collect();
     assert!(views.iter().all(|view| *view == views[0]), "the registries differ");
-    check(&views[0], &told);
-    println!("{kills} kills, {} registrations acknowledged, none lost", told.len());
+    check(&views[0], &acknowledged);
+    println!("{kills} kills, {} registrations acknowledged, none lost", acknowledged.len());
 }
 
-/// The registry that says in its log that it leads and said nothing else since.
+/// The index of the first registry whose latest logged role is leader.
 fn leader(registries: &[Registry]) -> Option<usize> {
     let last = |registry: &Registry| {
-        let said = registry.log();
-        let leads = said.rfind("this registry is now the leader")?;
-        (said.rfind("this registry is now a follower").is_none_or(|follows| follows < leads)).then_some(())
+        let log = registry.log();
+        let leads = log.rfind("this registry is now the leader")?;
+        (log.rfind("this registry is now a follower").is_none_or(|follows| follows < leads)).then_some(())
     };
     registries.iter().position(|registry| last(registry).is_some())
 }
 
-/// Registers schemas through one registry after another until told to stop; every one is acknowledged in the end.
-fn register(client: usize, urls: &[String], stop: &AtomicBool, count: &AtomicUsize) -> Told {
-    let mut told = Told::new();
+/// Registers schemas through each registry in turn until `stop` is set. Retries each until it is acknowledged.
+fn register(client: usize, urls: &[String], stop: &AtomicBool, count: &AtomicUsize) -> Registrations {
+    let mut acknowledged = Registrations::new();
     for number in 0.. {
         if stop.load(Ordering::Relaxed) {
             break;
@@ -93,19 +94,19 @@ fn register(client: usize, urls: &[String], stop: &AtomicBool, count: &AtomicUsi
             for url in std::iter::once(url).chain(others) {
                 let body = json!({ "schema": schema });
                 match request("POST", &format!("{url}/subjects/{subject}/versions"), Some(&body)) {
-                    Ok((200, answer)) => return Ok(answer["id"].as_u64().expect("an id is a number")),
+                    Ok((200, response)) => return Ok(response["id"].as_u64().expect("an id is a number")),
                     other => last = format!("{other:?}"),
                 }
             }
             Err(last)
         });
-        told.push((subject, schema, id));
+        acknowledged.push((subject, schema, id));
         count.fetch_add(1, Ordering::Relaxed);
     }
-    told
+    acknowledged
 }
 
-/// Everything that a registry knows, once it knows the schema that was registered last.
+/// Waits until a registry has the schema id `last`, and returns all versions of all its subjects.
 pub(crate) fn view(registry: &Registry, last: u64) -> Value {
     poll::until("the registry has read the log", 20, || {
         match request("GET", &registry.endpoint(&format!("/schemas/ids/{last}")), None) {
@@ -124,23 +125,28 @@ pub(crate) fn view(registry: &Registry, last: u64) -> Value {
     Value::Object(subjects.collect())
 }
 
-pub(crate) fn check(view: &Value, told: &Told) {
+pub(crate) fn check(view: &Value, acknowledged: &Registrations) {
     let mut ids: BTreeMap<u64, &str> = BTreeMap::new();
     let mut contents: BTreeMap<&str, u64> = BTreeMap::new();
     let mut known = BTreeMap::new();
-    for (subject, versions) in view.as_object().expect("it was made as one") {
-        for (index, version) in versions.as_array().expect("it was made as one").iter().enumerate() {
-            let (id, schema) = (version["id"].as_u64().expect("a number"), version["schema"].as_str().expect("a text"));
-            assert_eq!(version["version"].as_u64(), u64::try_from(index + 1).ok(), "versions of {subject} are dense");
-            assert_eq!(*ids.entry(id).or_insert(schema), schema, "id {id} is of one schema");
+    for (subject, versions) in view.as_object().expect("an object") {
+        for (index, version) in versions.as_array().expect("an array").iter().enumerate() {
+            let (id, schema) =
+                (version["id"].as_u64().expect("a number"), version["schema"].as_str().expect("a string"));
+            assert_eq!(
+                version["version"].as_u64(),
+                u64::try_from(index + 1).ok(),
+                "versions of {subject} have no gaps"
+            );
+            assert_eq!(*ids.entry(id).or_insert(schema), schema, "id {id} belongs to one schema");
             assert_eq!(*contents.entry(schema).or_insert(id), id, "a schema has one id");
-            let name = serde_json::from_str::<Value>(schema).expect("it is JSON")["name"].clone();
+            let name = serde_json::from_str::<Value>(schema).expect("valid JSON")["name"].clone();
             let again = known.insert((subject.clone(), name.to_string()), id);
-            assert_eq!(again, None, "{name} has one version of {subject}");
+            assert_eq!(again, None, "{name} is only one version of {subject}");
         }
     }
-    for (subject, schema, id) in told {
-        let name = serde_json::from_str::<Value>(schema).expect("it is JSON")["name"].to_string();
+    for (subject, schema, id) in acknowledged {
+        let name = serde_json::from_str::<Value>(schema).expect("valid JSON")["name"].to_string();
         assert_eq!(known.get(&(subject.clone(), name.clone())), Some(id), "{name} of {subject} was acknowledged");
     }
 }

@@ -8,7 +8,7 @@ use topology_tests::mock_server::{MockServer, Request, Response};
 
 use crate::client;
 
-/// What happens to a request.
+/// The effect of a fault on a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FaultEffect {
     /// The proxy responds with a store error, and does not forward the request.
@@ -27,7 +27,7 @@ struct Fault {
     effect: FaultEffect,
     /// How many more requests pass before the fault applies.
     skip: u32,
-    /// The request to which it has applied. It also applies to every retry of that request.
+    /// The request that the fault has hit. The fault also applies to every retry of that request.
     matched: Option<Vec<u8>>,
 }
 

@@ -1,4 +1,4 @@
-//! What happens to registries when their cluster fails them, or when two of them want to write.
+//! Tests registries during cluster faults, and while several compete for the leadership.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
-use rdkafka::config::ClientConfig;
 use rustix::process::Signal;
 use serde_json::json;
 use topology_tests::cluster::Cluster;
@@ -14,20 +13,20 @@ use topology_tests::late_requests::{Proxy, Symptom};
 use topology_tests::poll;
 use topology_tests::registry::{Registry, request};
 
-use crate::crash::{Told, check, view};
-use crate::fixtures::{record, spawn_registry, start_registry};
+use crate::crash::{Registrations, check, view};
+use crate::fixtures::{client_config, record, spawn_registry, start_registry};
 
 #[test]
-fn a_follower_forwards_writes_and_knows_them_when_it_answers() {
+fn a_follower_forwards_writes_and_reads_its_own_writes() {
     let cluster = Cluster::start();
     let (leader, follower) = (start_registry(&cluster.servers, &[]), start_registry(&cluster.servers, &["--follow"]));
     for number in 0..20 {
         let schema = record(&format!("F{number}"));
         let subject = format!("s{number}");
         let id = follower.register(&subject, &schema);
-        let (status, answer) =
-            request("GET", &follower.endpoint(&format!("/schemas/ids/{id}")), None).expect("it answers");
-        assert_eq!(status, 200, "{answer}");
+        let (status, response) =
+            request("GET", &follower.endpoint(&format!("/schemas/ids/{id}")), None).expect("the registry responds");
+        assert_eq!(status, 200, "{response}");
         assert_eq!(leader.register(&subject, &schema), id, "the leader has it too");
     }
     assert_eq!(follower.get("/subjects"), leader.get("/subjects"));
@@ -35,20 +34,20 @@ fn a_follower_forwards_writes_and_knows_them_when_it_answers() {
 }
 
 #[test]
-fn without_a_leader_that_may_lead_a_write_is_refused_with_50004() {
+fn a_write_without_an_eligible_leader_fails_with_50004() {
     let cluster = Cluster::start();
     drop(start_registry(&cluster.servers, &[]));
     let follower = start_registry(&cluster.servers, &["--follow"]);
     let body = json!({ "schema": record("A") });
-    let (status, answer) =
-        request("POST", &follower.endpoint("/subjects/s/versions"), Some(&body)).expect("it answers");
-    assert_eq!((status, answer["error_code"].as_u64()), (500, Some(50004)), "{answer}");
+    let (status, response) =
+        request("POST", &follower.endpoint("/subjects/s/versions"), Some(&body)).expect("the registry responds");
+    assert_eq!((status, response["error_code"].as_u64()), (500, Some(50004)), "{response}");
 }
 
 #[test]
-fn two_registries_that_cannot_reach_each_other_fence_one_another_and_fork_nothing() {
+fn registries_that_cannot_reach_each_other_fence_each_other_and_reuse_no_id() {
     let cluster = Cluster::start();
-    // Both say that they are where nobody is, so that each takes the lead when it has to write.
+    // Both advertise an unreachable address, so each takes the leadership whenever it has to write.
     let nowhere = ["--advertise", "http://127.0.0.1:9"];
     let other = ["--advertise", "http://127.0.0.1:10"];
     let (one, two) = (start_registry(&cluster.servers, &nowhere), start_registry(&cluster.servers, &other));
@@ -59,7 +58,7 @@ fn two_registries_that_cannot_reach_each_other_fence_one_another_and_fork_nothin
     }
     ids.sort_unstable();
     ids.dedup();
-    assert_eq!(ids.len(), 6, "each schema has an id of its own: {ids:?}");
+    assert_eq!(ids.len(), 6, "each schema has its own id: {ids:?}");
     for number in 0..6 {
         let schema = record(&format!("T{number}"));
         let subject = format!("s{number}");
@@ -68,33 +67,33 @@ fn two_registries_that_cannot_reach_each_other_fence_one_another_and_fork_nothin
 }
 
 #[test]
-fn a_leader_that_was_stopped_and_goes_on_has_lost_the_lead_and_forks_nothing() {
+fn a_suspended_leader_loses_the_leadership_and_reuses_no_id() {
     let cluster = Cluster::start();
-    let (leader, others) = led(&cluster);
+    let (leader, others) = leader_and_followers(&cluster);
     leader.send("PUT", "/config", Some(&json!({ "compatibility": "NONE" })));
     let register = |registry: &Registry, name: String| {
         let (subject, schema) = (format!("s{}", name.len() % 3), record(&name));
         let id = registry.register(&subject, &schema);
         (subject, schema, id)
     };
-    let gone_on = AtomicBool::new(false);
-    let told: Told = thread::scope(|scope| {
-        // Some of these requests are with the leader when it stops, and are answered when it has lost the lead.
+    let resumed = AtomicBool::new(false);
+    let acknowledged: Registrations = thread::scope(|scope| {
+        // Some of these requests are in flight when the leader is suspended, and complete after its replacement.
         let clients: Vec<_> = (0..2)
             .map(|client| {
-                let (leader, gone_on) = (&leader, &gone_on);
+                let (leader, resumed) = (&leader, &resumed);
                 scope.spawn(move || {
-                    let mut told = Told::new();
-                    let mut left = 5;
-                    while left > 0 {
-                        left -= usize::from(gone_on.load(Ordering::Relaxed));
-                        told.push(register(leader, format!("L{client}N{}", told.len())));
+                    let mut acknowledged = Registrations::new();
+                    let mut remaining = 5;
+                    while remaining > 0 {
+                        remaining -= usize::from(resumed.load(Ordering::Relaxed));
+                        acknowledged.push(register(leader, format!("L{client}N{}", acknowledged.len())));
                     }
-                    told
+                    acknowledged
                 })
             })
             .collect();
-        poll::until("the clients are at it", 20, || {
+        poll::until("the clients have started", 20, || {
             if leader.get("/subjects").as_array().is_some_and(|all| !all.is_empty()) {
                 Ok(())
             } else {
@@ -102,28 +101,33 @@ fn a_leader_that_was_stopped_and_goes_on_has_lost_the_lead_and_forks_nothing() {
             }
         });
         leader.process.signal(Signal::STOP);
-        let meanwhile: Told = (0..10).map(|number| register(&others[number % 2], format!("Other{number}"))).collect();
-        gone_on.store(true, Ordering::Relaxed);
+        let meanwhile: Registrations =
+            (0..10).map(|number| register(&others[number % 2], format!("Other{number}"))).collect();
+        resumed.store(true, Ordering::Relaxed);
         leader.process.signal(Signal::CONT);
-        clients.into_iter().flat_map(|client| client.join().expect("a client comes through")).chain(meanwhile).collect()
+        clients
+            .into_iter()
+            .flat_map(|client| client.join().expect("a client does not panic"))
+            .chain(meanwhile)
+            .collect()
     });
     let last = leader.register("last", &record("Last"));
     let views = [&leader, &others[0], &others[1]].map(|registry| view(registry, last));
     assert!(views.iter().all(|view| *view == views[0]), "the registries differ");
-    check(&views[0], &told);
+    check(&views[0], &acknowledged);
 }
 
 #[test]
-fn registries_that_give_one_address_say_so_and_write_all_the_same() {
+fn registries_that_advertise_the_same_address_warn_and_still_write() {
     let cluster = Cluster::start();
     let shared = ["--advertise", "http://127.0.0.1:9"];
     let both = [start_registry(&cluster.servers, &shared), start_registry(&cluster.servers, &shared)];
-    poll::until("one of them says so", 30, || {
-        let said = both.each_ref().map(Registry::log);
-        if said.iter().any(|said| said.contains("start each with its own --advertise")) {
+    poll::until("a registry warns", 30, || {
+        let logs = both.each_ref().map(Registry::log);
+        if logs.iter().any(|log| log.contains("start each with its own --advertise")) {
             Ok(())
         } else {
-            Err(said.concat())
+            Err(logs.concat())
         }
     });
     let ids: Vec<_> = (0..4).map(|number| both[number % 2].register("s", &record("A"))).collect();
@@ -132,27 +136,27 @@ fn registries_that_give_one_address_say_so_and_write_all_the_same() {
 }
 
 #[test]
-fn two_logs_on_one_cluster_know_nothing_of_each_other() {
+fn two_schemas_topics_on_one_cluster_are_independent() {
     let cluster = Cluster::start();
     let [one, two] = ["one", "two"].map(|topic| start_registry(&cluster.servers, &["--topic", topic]));
     assert_eq!((one.register("a", &record("A")), two.register("b", &record("B"))), (1, 1));
     assert_eq!(
         (one.register("a2", &record("A2")), two.register("b2", &record("B2"))),
         (2, 2),
-        "no one fences the other"
+        "neither registry fences the other"
     );
     assert_eq!((one.get("/subjects"), two.get("/subjects")), (json!(["a", "a2"]), json!(["b", "b2"])));
 }
 
 #[test]
-fn requests_under_way_are_answered_when_the_registry_is_told_to_end() {
+fn requests_in_flight_complete_during_shutdown() {
     let cluster = Cluster::start();
     let mut registry = start_registry(&cluster.servers, &[]);
     registry.register("s", &record("A"));
     cluster.fault(&["delay", "1s", "--api", "Produce", "--times", "1"]);
     let body = json!({ "schema": record("B") });
     let url = registry.endpoint("/subjects/under-way/versions");
-    let answer = thread::scope(|scope| {
+    let response = thread::scope(|scope| {
         let client = scope.spawn(|| request("POST", &url, Some(&body)));
         poll::until("the request has begun", 60, || match registry.get("/metrics").as_str() {
             Some(text) if text.contains("topology_registry_requests_under_way 2") => Ok(()),
@@ -161,35 +165,35 @@ fn requests_under_way_are_answered_when_the_registry_is_told_to_end() {
         registry.process.signal(Signal::TERM);
         client.join().expect("the client does not panic")
     });
-    assert!(matches!(answer, Ok((200, _))), "{answer:?}\n{}", registry.log());
+    assert!(matches!(response, Ok((200, _))), "{response:?}\n{}", registry.log());
     assert_eq!(registry.wait_exit(20), 0, "{}", registry.log());
 }
 
 #[test]
-fn a_full_disk_refuses_writes_and_serves_reads_until_there_is_room() {
+fn a_full_disk_fails_writes_but_not_reads_until_space_is_freed() {
     let cluster = Cluster::start();
     let registry = start_registry(&cluster.servers, &[]);
     let id = registry.register("s", &record("A"));
     cluster.fault(&["fill-disk"]);
     let body = json!({ "schema": record("B") });
-    let (status, answer) =
-        request("POST", &registry.endpoint("/subjects/b/versions"), Some(&body)).expect("it answers");
-    assert_eq!(status, 500, "{answer}");
-    let code = answer["error_code"].as_u64();
-    assert!(matches!(code, Some(50001 | 50002)), "{answer}");
-    assert!(registry.get(&format!("/schemas/ids/{id}"))["schema"].is_string(), "reads go on");
+    let (status, response) =
+        request("POST", &registry.endpoint("/subjects/b/versions"), Some(&body)).expect("the registry responds");
+    assert_eq!(status, 500, "{response}");
+    let code = response["error_code"].as_u64();
+    assert!(matches!(code, Some(50001 | 50002)), "{response}");
+    assert!(registry.get(&format!("/schemas/ids/{id}"))["schema"].is_string(), "reads still work");
     cluster.fault(&["free-disk"]);
-    let next = poll::until("there is room", 60, || {
+    let next = poll::until("writes succeed again", 60, || {
         match request("POST", &registry.endpoint("/subjects/b/versions"), Some(&body)) {
-            Ok((200, answer)) => Ok(answer["id"].as_u64().expect("an id is a number")),
+            Ok((200, response)) => Ok(response["id"].as_u64().expect("an id is a number")),
             other => Err(format!("{other:?}")),
         }
     });
-    assert_eq!(next, id + 1, "nothing of what was refused is in the log");
+    assert_eq!(next, id + 1, "the failed write has used no id");
 }
 
 #[test]
-fn a_late_commit_cannot_end_a_later_write() {
+fn a_late_commit_cannot_complete_a_later_transaction() {
     let broker = broker::Cluster::builder().brokers(1).start().expect("a cluster starts");
     let proxy = Proxy::start(&broker.bootstrap_servers());
     let registry = start_registry(&proxy.servers(), &[]);
@@ -208,27 +212,27 @@ fn a_slow_broker_slows_writes_down_and_loses_none() {
     let ids: Vec<u64> = thread::scope(|scope| {
         let register = |number: usize| registry.register("s", &record("S").replace("\"a\"", &format!("\"a{number}\"")));
         let clients: Vec<_> = (0..8).map(|number| scope.spawn(move || register(number))).collect();
-        clients.into_iter().map(|client| client.join().expect("it is answered")).collect()
+        clients.into_iter().map(|client| client.join().expect("a response")).collect()
     });
     let mut sorted = ids.clone();
     sorted.sort_unstable();
-    assert_eq!(sorted, (sorted[0]..sorted[0] + 8).collect::<Vec<_>>(), "eight schemas, eight ids in a row");
+    assert_eq!(sorted, (sorted[0]..sorted[0] + 8).collect::<Vec<_>>(), "the ids are consecutive");
     assert_eq!(registry.get("/subjects/s/versions"), json!([1, 2, 3, 4, 5, 6, 7, 8]));
 }
 
 #[test]
-fn a_reader_that_lags_behind_its_own_writes_gives_no_id_twice() {
+fn a_registry_that_lags_behind_its_own_writes_reuses_no_id() {
     let cluster = Cluster::start();
     let registry = start_registry(&cluster.servers, &[]);
     registry.register("first", &record("First"));
-    // Longer than a write may take: what is written is not known before it is refused.
+    // The delay exceeds the write timeout, so a write fails before the registry has read it back.
     cluster.fault(&["delay", "12s", "--api", "Fetch", "--times", "1"]);
     let mut number = 0;
     poll::until("a write is not confirmed", 60, || {
         number += 1;
         let body = json!({ "schema": record(&format!("L{number}")) });
         match request("POST", &registry.endpoint(&format!("/subjects/lagging{number}/versions")), Some(&body)) {
-            Ok((500, answer)) if answer["error_code"] == json!(50002) => Ok(()),
+            Ok((500, response)) if response["error_code"] == json!(50002) => Ok(()),
             other => Err(format!("{other:?}")),
         }
     });
@@ -240,12 +244,12 @@ fn a_reader_that_lags_behind_its_own_writes_gives_no_id_twice() {
 }
 
 #[test]
-fn a_broker_that_restarts_keeps_nobody_from_writing_for_long() {
+fn writes_resume_while_each_broker_restarts() {
     let cluster = Cluster::start();
     let registry = start_registry(&cluster.servers, &[]);
     for (number, broker) in ["1", "2", "3"].into_iter().enumerate() {
         cluster.fault(&["stop", broker]);
-        poll::until("the others take over", 60, || {
+        poll::until("the other brokers take over", 60, || {
             let body = json!({ "schema": record(&format!("R{number}")) });
             match request("POST", &registry.endpoint(&format!("/subjects/r{number}/versions")), Some(&body)) {
                 Ok((200, _)) => Ok(()),
@@ -258,67 +262,61 @@ fn a_broker_that_restarts_keeps_nobody_from_writing_for_long() {
 }
 
 #[test]
-fn a_topic_that_is_deleted_ends_the_registry_and_is_not_made_again() {
+fn a_deleted_schemas_topic_stops_the_registry_and_is_not_recreated() {
     let cluster = Cluster::start();
     let mut registry = start_registry(&cluster.servers, &[]);
     registry.register("s", &record("A"));
     administer(&cluster, async |admin| {
-        let deleted = admin.delete_topics(&["_schemas"], &AdminOptions::new()).await.expect("the cluster answers");
+        let deleted = admin.delete_topics(&["_schemas"], &AdminOptions::new()).await.expect("the cluster responds");
         assert!(deleted.iter().all(Result::is_ok), "{deleted:?}");
     });
     assert_ne!(registry.wait_exit(60), 0);
     assert!(registry.log().contains("_schemas was deleted, recreated or truncated"), "{}", registry.log());
-    let admin: AdminClient<DefaultClientContext> = client(&cluster).create().expect("a client can be made");
-    let metadata = admin.inner().fetch_metadata(None, Duration::from_secs(10)).expect("the cluster answers");
-    assert!(metadata.topics().iter().all(|topic| topic.name() != "_schemas"), "it is not made again");
+    let admin: AdminClient<DefaultClientContext> = client_config(&cluster).create().expect("a valid client config");
+    let metadata = admin.inner().fetch_metadata(None, Duration::from_secs(10)).expect("the cluster responds");
+    assert!(metadata.topics().iter().all(|topic| topic.name() != "_schemas"), "the topic is not recreated");
 }
 
 #[test]
-fn topics_that_would_lose_schemas_are_refused_with_the_repair() {
+fn topics_that_would_lose_schemas_are_rejected_with_a_fix() {
     let cluster = Cluster::start();
     administer(&cluster, async |admin| {
         let topics = [
             NewTopic::new("forgetful", 1, TopicReplication::Fixed(1)).set("cleanup.policy", "compact,delete"),
             NewTopic::new("wide", 2, TopicReplication::Fixed(1)).set("cleanup.policy", "compact"),
         ];
-        let created = admin.create_topics(&topics, &AdminOptions::new()).await.expect("the cluster answers");
+        let created = admin.create_topics(&topics, &AdminOptions::new()).await.expect("the cluster responds");
         assert!(created.iter().all(Result::is_ok), "{created:?}");
     });
-    for (topic, repair) in [("forgetful", "--add-config cleanup.policy=compact"), ("wide", "needs exactly 1")] {
+    for (topic, fix) in [("forgetful", "--add-config cleanup.policy=compact"), ("wide", "needs exactly 1")] {
         let mut registry = spawn_registry(&cluster.servers, &["--topic", topic]);
         assert_ne!(registry.wait_exit(30), 0);
-        assert!(registry.log().contains(repair), "{}", registry.log());
+        assert!(registry.log().contains(fix), "{}", registry.log());
     }
 }
 
-/// A registry that leads, and two that follow it: they start when it has said so, and have no reason to try.
-fn led(cluster: &Cluster) -> (Registry, [Registry; 2]) {
+/// Starts a leader and two followers. The followers start only after the election, so they have no reason to compete.
+fn leader_and_followers(cluster: &Cluster) -> (Registry, [Registry; 2]) {
     let leader = start_registry(&cluster.servers, &[]);
-    poll::until("it leads", 30, || match leader.get("/health/ready") {
+    poll::until("the registry is the leader", 30, || match leader.get("/health/ready") {
         ready if ready["role"] == json!("leader") => Ok(()),
         ready => Err(ready.to_string()),
     });
     (leader, [start_registry(&cluster.servers, &[]), start_registry(&cluster.servers, &[])])
 }
 
-fn client(cluster: &Cluster) -> ClientConfig {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &cluster.servers);
-    config
-}
-
 fn administer(cluster: &Cluster, work: impl AsyncFnOnce(&AdminClient<DefaultClientContext>)) {
-    let admin: AdminClient<DefaultClientContext> = client(cluster).create().expect("a client can be made");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
+    let admin: AdminClient<DefaultClientContext> = client_config(cluster).create().expect("a valid client config");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
     runtime.block_on(work(&admin));
 }
 
-/// A coordinator reads its topic when that is new, and after every change of its leader.
+/// A transaction coordinator loads its topic when the topic is new, and after every leader change.
 #[test]
 fn a_write_waits_for_a_coordinator_that_is_still_loading() {
     let cluster = Cluster::start();
     let mut registry = start_registry(&cluster.servers, &[]);
-    // Whether the answer comes while a client still has patience is a matter of chance.
+    // Whether the response arrives before the client times out is a race, so this runs several times.
     for number in 1..=4 {
         registry.process.kill();
         cluster.fault(&["fail", "COORDINATOR_LOAD_IN_PROGRESS", "--api", "InitProducerId", "--times", "2"]);

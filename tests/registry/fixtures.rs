@@ -4,13 +4,14 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
+use rdkafka::ClientConfig;
 use serde_json::json;
 use tempfile::TempDir;
 use topology_tests::cluster::Cluster;
 use topology_tests::registry::Registry;
 use topology_tests::{poll, ports};
 
-use crate::client::{Answer, Ask};
+use crate::client::{Request, Response};
 use crate::security;
 
 /// A minimal container has no CA certificates, and a registry that does not use TLS must not need any.
@@ -37,13 +38,20 @@ pub(crate) fn wait_ready_over_tls(registry: &Registry, authority: &Path) {
     });
 }
 
+/// The configuration of a client of this cluster.
+pub(crate) fn client_config(cluster: &Cluster) -> ClientConfig {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", &cluster.servers);
+    config
+}
+
 /// An Avro record schema with this name.
 pub(crate) fn record(name: &str) -> String {
     json!({ "type": "record", "name": name, "fields": [{ "name": "a", "type": ["null", "int"], "default": null }] })
         .to_string()
 }
 
-/// A registry on a cluster of one in-memory broker. Its requests use the raw HTTP client, and may return any status.
+/// A registry on a cluster of one in-memory broker. Its methods use the raw HTTP client, and accept any status.
 #[derive(Debug)]
 pub(crate) struct Standalone {
     pub(crate) address: SocketAddr,
@@ -70,7 +78,7 @@ impl Standalone {
 
     /// Like [`start`](Self::start), but waits only until the registry listens, because the flags may enable TLS.
     pub(crate) fn listening(flags: &[&str]) -> Self {
-        let data = tempfile::tempdir().expect("a temporary directory can be created");
+        let data = tempfile::tempdir().expect("a temporary directory");
         Self::on(Arc::new((Cluster::in_memory(data.path()), data)), flags)
     }
 
@@ -107,12 +115,12 @@ impl Standalone {
     }
 
     #[track_caller]
-    pub(crate) fn get(&self, path: &str) -> Answer {
-        Ask::new("GET", path).of(self.address)
+    pub(crate) fn get(&self, path: &str) -> Response {
+        Request::new("GET", path).send(self.address)
     }
 
     #[track_caller]
-    pub(crate) fn post(&self, path: &str, body: &str) -> Answer {
-        Ask::new("POST", path).json(body).of(self.address)
+    pub(crate) fn post(&self, path: &str, body: &str) -> Response {
+        Request::new("POST", path).json(body).send(self.address)
     }
 }

@@ -1,12 +1,12 @@
-//! Logs that Confluent's registry, Karapace and Redpanda wrote, and what we add to them.
+//! Checks that the registry reads schemas topics written by Confluent's registry, Karapace and Redpanda, and appends
+//! records in Confluent's format.
 //!
-//! The records are written here by hand, as those registries write them.
+//! The test writes the records by hand, in the formats of those registries.
 
 use std::time::{Duration, Instant};
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
-use rdkafka::config::ClientConfig;
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::error::KafkaError;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
@@ -14,7 +14,7 @@ use rdkafka::{Message as _, Offset, TopicPartitionList};
 use serde_json::json;
 use topology_tests::cluster::Cluster;
 
-use crate::fixtures::start_registry;
+use crate::fixtures::{client_config, start_registry};
 
 /// Keys and values; `None` is a tombstone.
 const CONFLUENT: &[(&str, Option<&str>)] = &[
@@ -33,7 +33,7 @@ const CONFLUENT: &[(&str, Option<&str>)] = &[
 ];
 
 const KARAPACE: &[(&str, Option<&str>)] = &[
-    // Its old order of a key, and no subject in a configuration.
+    // Karapace's older order of key fields, and a config value without a subject.
     (
         r#"{"subject":"k","version":1,"magic":1,"keytype":"SCHEMA"}"#,
         Some(r#"{"subject":"k","version":1,"id":8,"schema":"\"int\"","deleted":false}"#),
@@ -43,7 +43,7 @@ const KARAPACE: &[(&str, Option<&str>)] = &[
         r#"{"subject":"gone","version":1,"magic":1,"keytype":"SCHEMA"}"#,
         Some(r#"{"subject":"gone","version":1,"id":9,"schema":"\"long\"","deleted":true}"#),
     ),
-    // Gone for good: an empty value where others write none.
+    // A permanent deletion: Karapace writes an empty value where the others write a tombstone.
     (r#"{"subject":"gone","version":1,"magic":1,"keytype":"SCHEMA"}"#, Some("")),
 ];
 
@@ -52,12 +52,12 @@ const REDPANDA: &[(&str, Option<&str>)] = &[(
     Some(r#"{"subject":"r","version":1,"id":10,"schema":"\"double\"","deleted":false}"#),
 )];
 
-/// What says nothing to anybody.
+/// Malformed records, which every registry must skip.
 const POISON: &[(&str, Option<&str>)] =
     &[("nonsense", None), (r#"{"keytype":"SCHEMA","subject":"p","version":1,"magic":1}"#, Some("[1"))];
 
 #[test]
-fn logs_of_other_registries_are_served_and_what_is_added_is_as_confluent_writes_it() {
+fn logs_of_other_registries_are_served_and_extended_in_confluents_format() {
     let cluster = Cluster::start();
     let all: Vec<_> = [CONFLUENT, POISON, KARAPACE, REDPANDA, POISON].concat();
     write(&cluster, &all);
@@ -69,7 +69,7 @@ fn logs_of_other_registries_are_served_and_what_is_added_is_as_confluent_writes_
     assert_eq!(registry.get("/subjects/r/versions")[0], json!(1));
     assert_eq!(registry.log().matches("skipped a record of the schemas topic").count(), 4, "{}", registry.log());
     assert_eq!(registry.register("new", r#""string""#), 7, "a schema that is known keeps its id");
-    assert_eq!(registry.register("new2", r#""boolean""#), 11, "the next id is after every one that was used");
+    assert_eq!(registry.register("new2", r#""boolean""#), 11, "the next id exceeds all used ids");
     registry.send("PUT", "/config/new", Some(&json!({ "compatibility": "NONE" })));
     registry.send("DELETE", "/subjects/k", None);
     registry.send("DELETE", "/subjects/k?permanent=true", None);
@@ -83,7 +83,7 @@ fn logs_of_other_registries_are_served_and_what_is_added_is_as_confluent_writes_
         ),
         (r#"{"keytype":"CONFIG","subject":"new","magic":0}"#, Some(r#"{"subject":"new","compatibilityLevel":"NONE"}"#)),
         (r#"{"keytype":"DELETE_SUBJECT","subject":"k","magic":0}"#, Some(r#"{"subject":"k","version":1}"#)),
-        // Both spellings of the key, so that compaction removes what Karapace wrote.
+        // Tombstones for both spellings of the key, so that compaction also removes Karapace's record.
         (r#"{"subject":"k","version":1,"magic":1,"keytype":"SCHEMA"}"#, None),
         (r#"{"keytype":"SCHEMA","subject":"k","version":1,"magic":1}"#, None),
         (r#"{"keytype":"NOOP","magic":0}"#, None),
@@ -94,19 +94,13 @@ fn logs_of_other_registries_are_served_and_what_is_added_is_as_confluent_writes_
     }
 }
 
-fn client(cluster: &Cluster) -> ClientConfig {
-    let mut config = ClientConfig::new();
-    config.set("bootstrap.servers", &cluster.servers);
-    config
-}
-
 fn write(cluster: &Cluster, records: &[(&str, Option<&str>)]) {
-    let admin: AdminClient<DefaultClientContext> = client(cluster).create().expect("a client can be made");
+    let admin: AdminClient<DefaultClientContext> = client_config(cluster).create().expect("a valid client config");
     let topic = NewTopic::new("_schemas", 1, TopicReplication::Fixed(3)).set("cleanup.policy", "compact");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-    let created = runtime.block_on(admin.create_topics(&[topic], &AdminOptions::new())).expect("the cluster answers");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
+    let created = runtime.block_on(admin.create_topics(&[topic], &AdminOptions::new())).expect("the cluster responds");
     assert!(created.iter().all(Result::is_ok), "{created:?}");
-    let producer: BaseProducer = client(cluster).create().expect("a client can be made");
+    let producer: BaseProducer = client_config(cluster).create().expect("a valid client config");
     for (key, value) in records {
         let mut record = BaseRecord::to("_schemas").partition(0).key(*key);
         if let Some(value) = value {
@@ -119,17 +113,17 @@ fn write(cluster: &Cluster, records: &[(&str, Option<&str>)]) {
 
 /// Every record of the log.
 fn read(cluster: &Cluster) -> Vec<(String, Option<String>)> {
-    let mut config = client(cluster);
+    let mut config = client_config(cluster);
     config.set("group.id", "test").set("enable.partition.eof", "true").set("enable.auto.commit", "false");
-    let consumer: BaseConsumer = config.create().expect("a client can be made");
+    let consumer: BaseConsumer = config.create().expect("a valid client config");
     let mut log = TopicPartitionList::new();
-    log.add_partition_offset("_schemas", 0, Offset::Offset(0)).expect("an offset is an offset");
+    log.add_partition_offset("_schemas", 0, Offset::Offset(0)).expect("a valid offset");
     consumer.assign(&log).expect("a partition can be assigned");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let mut records = Vec::new();
     let deadline = Instant::now() + Duration::from_secs(20);
     loop {
-        assert!(Instant::now() < deadline, "the log is not read to its end");
+        assert!(Instant::now() < deadline, "timed out before the end of the log");
         match consumer.poll(Duration::from_millis(200)) {
             Some(Ok(record)) => records.push((text(record.key().unwrap_or_default()), record.payload().map(text))),
             Some(Err(KafkaError::PartitionEOF(_))) => return records,

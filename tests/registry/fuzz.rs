@@ -1,31 +1,31 @@
-//! Requests made from the registry's own `OpenAPI` text: whatever is asked, the answer is one that the text announces.
+//! Generates requests from the registry's own `OpenAPI` document, and checks every response against it.
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 use serde_json::{Value, json};
 
-use crate::client::{Answer, Ask};
+use crate::client::{Request, Response};
 use crate::fixtures::shared;
 
-/// How many requests are made.
+/// The number of generated requests.
 const REQUESTS: u32 = 1500;
 
-/// A request to an operation of the text.
+/// A request to an operation of the document.
 #[derive(Clone, Debug)]
 struct Case {
     pattern: String,
     method: String,
-    ask: Ask,
+    request: Request,
 }
 
 #[test]
-fn every_answer_is_one_that_the_openapi_text_announces() {
+fn every_response_conforms_to_the_openapi_document() {
     let registry = shared();
-    let text = registry.get("/openapi.json").json();
+    let document = registry.get("/openapi.json").json();
     let mut runner = TestRunner::new(Config { cases: REQUESTS, failure_persistence: None, ..Config::default() });
-    let result = runner.run(&requests(&text), |case| {
-        let answer = case.ask.of(registry.address);
-        judge(&text, &case, &answer).map_err(TestCaseError::fail)
+    let result = runner.run(&requests(&document), |case| {
+        let response = case.request.send(registry.address);
+        check_response(&document, &case, &response).map_err(TestCaseError::fail)
     });
     if let Err(failure) = result {
         panic!("{failure}");
@@ -34,32 +34,33 @@ fn every_answer_is_one_that_the_openapi_text_announces() {
 }
 
 #[test]
-fn the_openapi_text_is_complete() {
+fn the_openapi_document_is_complete() {
     let registry = shared();
-    let text = registry.get("/openapi.json").json();
-    let paths = text["paths"].as_object().expect("there are paths");
+    let document = registry.get("/openapi.json").json();
+    let paths = document["paths"].as_object().expect("there are paths");
     for (pattern, item) in paths {
-        let allowed = Ask::new("OPTIONS", &pattern.replace(['{', '}'], "x")).of(registry.address);
-        let allowed = allowed.header("allow").expect("every path is answered").to_uppercase();
+        let allowed = Request::new("OPTIONS", &pattern.replace(['{', '}'], "x")).send(registry.address);
+        let allowed = allowed.header("allow").expect("every path has an Allow header").to_uppercase();
         for method in ["get", "post", "put", "delete"] {
             let served = allowed.split(", ").any(|name| name.eq_ignore_ascii_case(method));
             assert_eq!(item.get(method).is_some(), served, "{method} {pattern}");
         }
         for operation in operations(item) {
             let parameters = item["parameters"].as_array().into_iter().chain(operation["parameters"].as_array());
-            assert!(parameters.flatten().all(|parameter| resolved(&text, parameter)["name"].is_string()));
+            assert!(parameters.flatten().all(|parameter| resolved(&document, parameter)["name"].is_string()));
         }
     }
 }
 
-/// Any operation with values for its parameters that may fit or not.
-fn requests(text: &Value) -> BoxedStrategy<Case> {
+/// Generates requests to any operation, with valid and invalid parameter values.
+fn requests(document: &Value) -> BoxedStrategy<Case> {
     let mut cases = Vec::new();
-    for (pattern, item) in text["paths"].as_object().expect("there are paths") {
+    for (pattern, item) in document["paths"].as_object().expect("there are paths") {
         for method in ["get", "post", "put", "delete"] {
             let Some(operation) = item.get(method) else { continue };
             let parameters = item["parameters"].as_array().into_iter().chain(operation["parameters"].as_array());
-            let parameters: Vec<_> = parameters.flatten().map(|parameter| resolved(text, parameter).clone()).collect();
+            let parameters: Vec<_> =
+                parameters.flatten().map(|parameter| resolved(document, parameter).clone()).collect();
             let body = operation.get("requestBody").map_or_else(|| Just(Vec::new()).boxed(), |_| bodies());
             cases.push(case(pattern.clone(), method.to_uppercase(), &parameters, body));
         }
@@ -77,7 +78,7 @@ fn case(pattern: String, method: String, parameters: &[Value], body: BoxedStrate
             for (parameter, value) in parameters.iter().zip(values) {
                 let name = parameter["name"].as_str().unwrap_or_default();
                 match (parameter["in"].as_str(), value) {
-                    // Without a value a path is another path, so something stands there.
+                    // An empty path parameter would select another route, so it gets a placeholder.
                     (Some("path"), value) => {
                         path = path.replace(&format!("{{{name}}}"), &encoded(&value.unwrap_or("a".into())));
                     }
@@ -88,17 +89,17 @@ fn case(pattern: String, method: String, parameters: &[Value], body: BoxedStrate
             let query = if query.is_empty() { String::new() } else { format!("?{}", query.join("&")) };
             let own = ["/health", "/status", "/_health", "/master", "/openapi", "/metrics"];
             let context = if pattern == "/" || own.iter().any(|own| pattern.starts_with(own)) { "" } else { context };
-            let mut ask = Ask::new(&method, &format!("{context}{path}{query}"));
-            ask.headers = headers;
-            ask.body = body;
-            Case { pattern: pattern.clone(), method: method.to_lowercase(), ask }
+            let mut request = Request::new(&method, &format!("{context}{path}{query}"));
+            request.headers = headers;
+            request.body = body;
+            Case { pattern: pattern.clone(), method: method.to_lowercase(), request }
         })
         .boxed()
 }
 
-/// A value for a parameter, or none.
+/// Generates an optional value for a parameter.
 fn value(parameter: &Value) -> BoxedStrategy<Option<String>> {
-    let fitting = match parameter["schema"]["type"].as_str() {
+    let valid = match parameter["schema"]["type"].as_str() {
         Some("boolean") => prop_oneof![Just("true".to_owned()), Just("false".to_owned())].boxed(),
         Some("integer") => prop_oneof![
             (-2..5_i64).prop_map(|number| number.to_string()),
@@ -122,7 +123,7 @@ fn value(parameter: &Value) -> BoxedStrategy<Option<String>> {
         .boxed(),
     };
     prop_oneof![
-        3 => fitting.prop_map(Some),
+        3 => valid.prop_map(Some),
         1 => Just(None),
         1 => any::<String>().prop_filter("a segment is not empty", |text| !text.is_empty()).prop_map(Some),
     ]
@@ -144,7 +145,7 @@ fn headers() -> BoxedStrategy<Vec<(String, String)>> {
         .boxed()
 }
 
-/// Bodies of every request, whole, damaged, and made up.
+/// Generates request bodies: well-formed, corrupted in one byte, and random.
 fn bodies() -> BoxedStrategy<Vec<u8>> {
     let schemas = prop_oneof![
         Just(r#""int""#),
@@ -162,57 +163,58 @@ fn bodies() -> BoxedStrategy<Vec<u8>> {
         json!({ "schema": schema, "schemaType": schema_type, "references": references, "version": number,
                 "metadata": { "properties": { "a": "b" } } })
     });
-    let words = prop_oneof![Just("NONE"), Just("FULL"), Just("READWRITE"), Just("IMPORT"), Just("LENIENT"), Just("x")];
+    let variants =
+        prop_oneof![Just("NONE"), Just("FULL"), Just("READWRITE"), Just("IMPORT"), Just("LENIENT"), Just("x")];
     let fields =
         prop_oneof![Just("compatibility"), Just("mode"), Just("alias"), Just("compatibilityPolicy"), Just("normalize")];
-    let settings = (fields, words).prop_map(|(field, word)| json!({ field: word }));
+    let settings = (fields, variants).prop_map(|(field, variant)| json!({ field: variant }));
     let nulls = Just(json!({ "compatibility": null, "mode": null, "schema": null }));
-    let whole = prop_oneof![6 => register, 3 => settings, 1 => nulls].prop_map(|body| body.to_string().into_bytes());
-    let damaged = (whole.clone(), any::<prop::sample::Index>(), any::<u8>()).prop_map(|(mut body, index, byte)| {
+    let valid = prop_oneof![6 => register, 3 => settings, 1 => nulls].prop_map(|body| body.to_string().into_bytes());
+    let damaged = (valid.clone(), any::<prop::sample::Index>(), any::<u8>()).prop_map(|(mut body, index, byte)| {
         let index = index.index(body.len());
         body[index] = byte;
         body
     });
-    prop_oneof![8 => whole, 2 => damaged, 1 => prop::collection::vec(any::<u8>(), 0..200)].boxed()
+    prop_oneof![8 => valid, 2 => damaged, 1 => prop::collection::vec(any::<u8>(), 0..200)].boxed()
 }
 
-/// Whether an answer has a status and a shape that the text gives the operation.
-fn judge(text: &Value, case: &Case, answer: &Answer) -> Result<(), String> {
-    let operation = &text["paths"][&case.pattern][&case.method];
-    let told = || format!("{} {} {}", answer.status, answer.body, String::from_utf8_lossy(&case.ask.body));
-    if matches!(answer.status, 500..=599) {
-        return Err(format!("the registry fails: {}", told()));
+/// Checks that the status and the body of a response are documented for its operation.
+fn check_response(document: &Value, case: &Case, response: &Response) -> Result<(), String> {
+    let operation = &document["paths"][&case.pattern][&case.method];
+    let describe = || format!("{} {} {}", response.status, response.body, String::from_utf8_lossy(&case.request.body));
+    if matches!(response.status, 500..=599) {
+        return Err(format!("server error: {}", describe()));
     }
-    let response = &operation["responses"][answer.status.to_string()];
-    if response.is_null() {
-        return Err(format!("this status is not announced: {}", told()));
+    let documented = &operation["responses"][response.status.to_string()];
+    if documented.is_null() {
+        return Err(format!("this status is not documented: {}", describe()));
     }
-    let response = resolved(text, response);
-    let Some(content) = response["content"].as_object().and_then(|content| content.values().next()) else {
-        return if answer.body.is_empty() { Ok(()) } else { Err(format!("no body is announced: {}", told())) };
+    let documented = resolved(document, documented);
+    let Some(content) = documented["content"].as_object().and_then(|content| content.values().next()) else {
+        return if response.body.is_empty() { Ok(()) } else { Err(format!("no body is documented: {}", describe())) };
     };
     if content["schema"] == json!({}) || content["schema"]["type"] == "string" {
         return Ok(());
     }
-    let body = serde_json::from_str(&answer.body).map_err(|error| format!("{error}: {}", told()))?;
-    fits(text, &content["schema"], &body).map_err(|why| format!("{why}: {}", told()))
+    let body = serde_json::from_str(&response.body).map_err(|error| format!("{error}: {}", describe()))?;
+    validate(document, &content["schema"], &body).map_err(|reason| format!("{reason}: {}", describe()))
 }
 
-/// Whether a value has the shape: types, words, required fields and no others, nothing empty in objects.
-fn fits(text: &Value, shape: &Value, value: &Value) -> Result<(), String> {
-    let shape = resolved(text, shape);
-    if let Some(alternatives) = shape["anyOf"].as_array() {
-        let mut faults = alternatives.iter().map(|alternative| fits(text, alternative, value));
-        return if faults.any(|fault| fault.is_ok()) {
+/// Validates a value against a schema of the document: types, enums, and required or undocumented properties.
+fn validate(document: &Value, schema: &Value, value: &Value) -> Result<(), String> {
+    let schema = resolved(document, schema);
+    if let Some(alternatives) = schema["anyOf"].as_array() {
+        let mut results = alternatives.iter().map(|alternative| validate(document, alternative, value));
+        return if results.any(|result| result.is_ok()) {
             Ok(())
         } else {
-            Err(format!("{value} fits nothing of {shape}"))
+            Err(format!("{value} matches no alternative of {schema}"))
         };
     }
-    if let Some(words) = shape["enum"].as_array() {
-        return if words.contains(value) { Ok(()) } else { Err(format!("{value} is none of {shape}")) };
+    if let Some(variants) = schema["enum"].as_array() {
+        return if variants.contains(value) { Ok(()) } else { Err(format!("{value} is none of {schema}")) };
     }
-    let right = match shape["type"].as_str() {
+    let has_type = match schema["type"].as_str() {
         Some("object") => value.is_object(),
         Some("array") => value.is_array(),
         Some("string") => value.is_string(),
@@ -221,14 +223,14 @@ fn fits(text: &Value, shape: &Value, value: &Value) -> Result<(), String> {
         Some("null") => value.is_null(),
         _ => true,
     };
-    if !right {
-        return Err(format!("{value} is not {shape}"));
+    if !has_type {
+        return Err(format!("{value} is not {schema}"));
     }
     for item in value.as_array().into_iter().flatten() {
-        fits(text, &shape["items"], item)?;
+        validate(document, &schema["items"], item)?;
     }
-    let Some(properties) = shape["properties"].as_object() else { return Ok(()) };
-    let missing = shape["required"]
+    let Some(properties) = schema["properties"].as_object() else { return Ok(()) };
+    let missing = schema["required"]
         .as_array()
         .into_iter()
         .flatten()
@@ -237,8 +239,8 @@ fn fits(text: &Value, shape: &Value, value: &Value) -> Result<(), String> {
         return Err(format!("{name} is missing"));
     }
     for (name, value) in value.as_object().into_iter().flatten() {
-        let known = properties.get(name).ok_or_else(|| format!("`{name}` is not announced"))?;
-        fits(text, known, value)?;
+        let known = properties.get(name).ok_or_else(|| format!("`{name}` is not documented"))?;
+        validate(document, known, value)?;
     }
     Ok(())
 }
@@ -247,10 +249,10 @@ fn operations(item: &Value) -> impl Iterator<Item = &Value> {
     ["get", "post", "put", "delete"].into_iter().filter_map(|method| item.get(method))
 }
 
-/// What a `$ref` leads to.
-fn resolved<'a>(text: &'a Value, value: &'a Value) -> &'a Value {
+/// Resolves a `$ref`, or returns any other value unchanged.
+fn resolved<'a>(document: &'a Value, value: &'a Value) -> &'a Value {
     match value["$ref"].as_str().and_then(|reference| reference.strip_prefix('#')) {
-        Some(pointer) => text.pointer(pointer).expect("a reference leads somewhere"),
+        Some(pointer) => document.pointer(pointer).expect("every reference resolves"),
         None => value,
     }
 }

@@ -1,11 +1,11 @@
-//! Each endpoint with good and bad input, as whole exchanges.
+//! Snapshots the requests and responses of each endpoint, with valid and invalid input.
 
-use crate::client::Ask;
+use crate::client::Request;
 use crate::fixtures::{Standalone, shared};
 
-/// Runs lines of `METHOD /path body` in a context, and gives what was asked and answered.
+/// Sends each line `METHOD /path body` of a script within a context, and returns the transcript.
 ///
-/// A path that begins with `!` is outside the context.
+/// A path that starts with `!` is outside the context.
 fn exchange(context: &str, script: &str) -> String {
     let registry = shared();
     let mut transcript = String::new();
@@ -13,21 +13,21 @@ fn exchange(context: &str, script: &str) -> String {
         let (method, rest) = line.split_once(' ').expect("a line has a method and a path");
         let (path, body) = rest.split_once(' ').unwrap_or((rest, ""));
         let path = path.strip_prefix('!').map_or_else(|| format!("/contexts/{context}{path}"), str::to_owned);
-        let answer = Ask::new(method, &path).json(body).of(registry.address);
-        transcript += &format!("{line}\n{} {}\n", answer.status, without_details(&answer.body));
+        let response = Request::new(method, &path).json(body).send(registry.address);
+        transcript += &format!("{line}\n{} {}\n", response.status, without_details(&response.body));
     }
     without_times(&transcript)
 }
 
-/// What the engine finds wrong with a schema is its own tests' business.
+/// Removes the details of a schema error, which the tests of the crate `schema` cover.
 fn without_details(body: &str) -> String {
     match body.split_once(", details: ") {
-        Some((refusal, _)) if refusal.starts_with("{\"error_code\"") => format!("{refusal}, details: ..\"}}"),
+        Some((error, _)) if error.starts_with("{\"error_code\"") => format!("{error}, details: ..\"}}"),
         _ => body.to_owned(),
     }
 }
 
-/// Times differ from run to run.
+/// Zeroes the timestamps, which differ between runs.
 fn without_times(text: &str) -> String {
     let mut parts = text.split("\"ts\":");
     let mut result = parts.next().unwrap_or_default().to_owned();
@@ -116,7 +116,7 @@ fn schemas_are_read_by_id_and_by_guid() {
 }
 
 #[test]
-fn references_hold_what_they_refer_to() {
+fn referenced_versions_cannot_be_deleted() {
     insta::assert_snapshot!(exchange(
         ".references",
         r#"
@@ -194,7 +194,7 @@ fn configurations_are_merged_and_fall_back() {
 }
 
 #[test]
-fn modes_decide_what_may_be_written() {
+fn modes_restrict_writes() {
     insta::assert_snapshot!(exchange(
         ".mode",
         r#"
@@ -221,7 +221,7 @@ fn modes_decide_what_may_be_written() {
 }
 
 #[test]
-fn metadata_and_rules_are_kept() {
+fn metadata_and_rules_are_stored() {
     insta::assert_snapshot!(exchange(
         ".metadata",
         r#"
@@ -237,7 +237,7 @@ fn metadata_and_rules_are_kept() {
 }
 
 #[test]
-fn contexts_are_apart() {
+fn contexts_are_isolated() {
     insta::assert_snapshot!(exchange(
         ".apart",
         r#"
@@ -299,7 +299,7 @@ fn bad_input_gets_confluents_codes_and_stores_nothing() {
 }
 
 #[test]
-fn names_may_hold_what_a_path_cannot() {
+fn subject_names_may_contain_percent_encoded_characters() {
     let quoted = r#"
         POST /subjects/a%2Fb%20%22%25%22+%C3%BC/versions {"schema":"\"int\""}
         GET /subjects
@@ -311,7 +311,7 @@ fn names_may_hold_what_a_path_cannot() {
 }
 
 #[test]
-fn deep_and_large_schemas_are_refused_or_understood_but_never_fatal() {
+fn deeply_nested_schemas_are_rejected_without_a_crash() {
     let registry = shared();
     let deep = |open: &str, close: &str| format!("{}\"int\"{}", open.repeat(100_000), close.repeat(100_000));
     let json = [
@@ -324,20 +324,20 @@ fn deep_and_large_schemas_are_refused_or_understood_but_never_fatal() {
     let texts = json.iter().flat_map(|text| [("AVRO", text), ("JSON", text)]).chain([("PROTOBUF", &proto)]);
     for (schema_type, text) in texts {
         let body = serde_json::json!({ "schema": text, "schemaType": schema_type }).to_string();
-        let answer = registry.post("/contexts/.deep/subjects/a/versions", &body);
-        assert_eq!(answer.refusal(), (422, 42201), "{schema_type} {}", &text[..40]);
-        assert!(answer.body.len() < 10_000, "a refusal does not repeat what was sent");
+        let response = registry.post("/contexts/.deep/subjects/a/versions", &body);
+        assert_eq!(response.api_error(), (422, 42201), "{schema_type} {}", &text[..40]);
+        assert!(response.body.len() < 10_000, "the error does not echo the schema");
     }
     assert_eq!(registry.get("/contexts/.deep/subjects").body, "[]");
 }
 
 #[test]
-fn operations_and_metadata_are_answered() {
+fn health_metadata_and_metrics_endpoints_respond() {
     let registry = shared();
     for path in ["/health/live", "/health/ready", "/status/ready", "/_health", "/master_available"] {
         assert_eq!(registry.get(path).status, 200, "{path}");
     }
-    // A registry is ready for reads before the election has ended.
+    // A registry is ready for reads before the election has finished.
     topology_tests::poll::until("a leader is known", 60, || match registry.get("/master_available").body {
         body if body == r#"{"master_available":true}"# => Ok(()),
         body => Err(body),
@@ -345,7 +345,7 @@ fn operations_and_metadata_are_answered() {
     assert_eq!(registry.get("/").body, "{}");
     assert_eq!(registry.post("/", "{}").body, "{}");
     let id = registry.get("/v1/metadata/id").json();
-    assert!(!id["scope"]["clusters"]["kafka-cluster"].as_str().expect("it is text").is_empty(), "{id}");
+    assert!(!id["scope"]["clusters"]["kafka-cluster"].as_str().expect("valid UTF-8").is_empty(), "{id}");
     assert!(registry.get("/v1/metadata/version").json()["version"].is_string());
     assert_eq!(registry.get("/v1/metadata/deployment").status, 200);
     let metrics = registry.get("/metrics");
@@ -359,38 +359,39 @@ fn operations_and_metadata_are_answered() {
 }
 
 #[test]
-fn methods_that_ask_about_a_path_are_answered() {
+fn head_options_and_unsupported_methods_get_the_standard_responses() {
     let registry = shared();
-    let head = Ask::new("HEAD", "/subjects").of(registry.address);
+    let head = Request::new("HEAD", "/subjects").send(registry.address);
     assert_eq!((head.status, head.body.as_str()), (200, ""));
     assert!(head.header("content-length").is_some_and(|length| length != "0"));
-    let options = Ask::new("OPTIONS", "/subjects/a/versions").of(registry.address);
+    let options = Request::new("OPTIONS", "/subjects/a/versions").send(registry.address);
     assert_eq!((options.status, options.header("allow")), (200, Some("GET, HEAD, POST, OPTIONS")));
-    let wrong = Ask::new("PUT", "/subjects").json("{}").of(registry.address);
-    assert_eq!((wrong.refusal(), wrong.header("allow")), ((405, 405), Some("GET, HEAD, OPTIONS")));
+    let wrong = Request::new("PUT", "/subjects").json("{}").send(registry.address);
+    assert_eq!((wrong.api_error(), wrong.header("allow")), ((405, 405), Some("GET, HEAD, OPTIONS")));
 }
 
 #[test]
-fn a_client_that_has_a_schema_is_not_sent_it_again() {
+fn a_matching_etag_gets_304() {
     let registry = shared();
     registry.post("/contexts/.tags/subjects/a/versions", r#"{"schema":"\"int\""}"#);
     for path in ["/contexts/.tags/schemas/ids/1", "/contexts/.tags/subjects/a/versions/1"] {
         let first = registry.get(path);
-        let tag = first.header("etag").expect("a schema has a tag").to_owned();
-        let again = Ask::new("GET", path).header("If-None-Match", &tag).of(registry.address);
+        let tag = first.header("etag").expect("a schema has an ETag").to_owned();
+        let again = Request::new("GET", path).header("If-None-Match", &tag).send(registry.address);
         assert_eq!((again.status, again.body.as_str()), (304, ""));
-        let other = Ask::new("GET", path).header("If-None-Match", "\"other\"").of(registry.address);
+        let other = Request::new("GET", path).header("If-None-Match", "\"other\"").send(registry.address);
         assert_eq!(other.body, first.body);
     }
 }
 
 #[test]
-fn media_types_are_confluents() {
+fn media_types_match_confluents() {
     let registry = shared();
     let body = r#"{"schema":"\"int\""}"#;
-    let sent = |kind: &str| {
-        let ask = Ask::new("POST", "/contexts/.media/subjects/a/versions").header("Content-Type", kind).body(body);
-        ask.of(registry.address)
+    let post = |kind: &str| {
+        let request =
+            Request::new("POST", "/contexts/.media/subjects/a/versions").header("Content-Type", kind).body(body);
+        request.send(registry.address)
     };
     for kind in [
         "application/vnd.schemaregistry.v1+json",
@@ -398,28 +399,28 @@ fn media_types_are_confluents() {
         "application/json; charset=utf-8",
         "application/octet-stream",
     ] {
-        assert_eq!(sent(kind).status, 200, "{kind}");
+        assert_eq!(post(kind).status, 200, "{kind}");
     }
     for kind in ["text/plain", "application/xml", "application/x-www-form-urlencoded", "multipart/form-data"] {
-        assert_eq!(sent(kind).refusal(), (415, 415), "{kind}");
+        assert_eq!(post(kind).api_error(), (415, 415), "{kind}");
     }
-    let untyped = Ask::new("POST", "/contexts/.media/subjects/a/versions").body(body);
-    assert_eq!(untyped.of(registry.address).status, 200);
-    let from_a_page = untyped.header("Origin", "http://example.org").of(registry.address);
-    assert_eq!(from_a_page.refusal(), (415, 415), "a web page cannot write without being asked for leave");
-    let got = |accept: &str| Ask::new("GET", "/subjects").header("Accept", accept).of(registry.address);
-    let kind = |accept: &str| got(accept).header("content-type").map(str::to_owned);
+    let untyped = Request::new("POST", "/contexts/.media/subjects/a/versions").body(body);
+    assert_eq!(untyped.send(registry.address).status, 200);
+    let cross_origin = untyped.header("Origin", "http://example.org").send(registry.address);
+    assert_eq!(cross_origin.api_error(), (415, 415), "a cross-origin write needs a CORS preflight");
+    let get = |accept: &str| Request::new("GET", "/subjects").header("Accept", accept).send(registry.address);
+    let kind = |accept: &str| get(accept).header("content-type").map(str::to_owned);
     assert_eq!(kind("application/json").as_deref(), Some("application/json"));
     assert_eq!(kind("*/*").as_deref(), Some("application/vnd.schemaregistry.v1+json"));
     assert_eq!(
         kind("application/vnd.schemaregistry+json, */*;q=0.1").as_deref(),
         Some("application/vnd.schemaregistry+json")
     );
-    assert_eq!(got("text/html").refusal(), (406, 406));
+    assert_eq!(get("text/html").api_error(), (406, 406));
 }
 
 #[test]
-fn an_older_release_calls_an_incompatible_schema_409() {
+fn api_level_7_reports_an_incompatible_schema_as_409() {
     let record = |field: &str| {
         let fields =
             format!(r#"{{\"type\":\"record\",\"name\":\"R\",\"fields\":[{{\"name\":\"{field}\",\"type\":\"int\"}}]}}"#);
@@ -428,8 +429,8 @@ fn an_older_release_calls_an_incompatible_schema_409() {
     let path = "/contexts/.release/subjects/a/versions";
     let newer = shared();
     assert_eq!(newer.post(path, &record("a")).status, 200);
-    assert_eq!(newer.post(path, &record("b")).refusal(), (409, 40901));
+    assert_eq!(newer.post(path, &record("b")).api_error(), (409, 40901));
     let older = Standalone::start(&["--api-level", "7"]);
     assert_eq!(older.post(path, &record("a")).status, 200);
-    assert_eq!(older.post(path, &record("b")).refusal(), (409, 409));
+    assert_eq!(older.post(path, &record("b")).api_error(), (409, 409));
 }

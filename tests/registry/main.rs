@@ -1,8 +1,7 @@
-//! Schema registries as processes, on embedded clusters: as their clients meet them over HTTP, under `kill -9`, under
-//! faults of the cluster, and with logs that other registries wrote.
+//! Tests schema registry processes on embedded clusters: their HTTP API, `kill -9`, cluster faults, and schemas topics
+//! that other registries wrote.
 //!
-//! Tests of the HTTP side share one registry as far as they can, each in a context of its own, so that ids and listings
-//! are its own too.
+//! The HTTP tests share one registry where they can. Each uses its own context, which isolates its ids and listings.
 
 mod apache;
 mod apply_cluster_faults;

@@ -1,4 +1,4 @@
-//! What `plan` and `apply` make of a cluster and a registry.
+//! Checks that a plan saved by an earlier release still applies to a cluster and a registry.
 
 use std::fs;
 use std::path::Path;
@@ -9,19 +9,19 @@ use topology_tests::binary::{self, Outcome, repository};
 
 use crate::fixtures::Standalone;
 
-/// A folder with a manifest, and a cluster with a registry that it describes.
+/// A directory with a manifest, and the cluster and registry that it is applied to.
 struct Project {
     folder: TempDir,
     registry: Standalone,
 }
 
 impl Project {
-    /// The files of a folder beside these tests.
-    fn of(fixture: &str) -> Self {
-        let folder = tempfile::tempdir().expect("a temporary folder can be made");
-        let files = fs::read_dir(repository().join("tests/registry").join(fixture)).expect("the fixture is there");
-        for file in files.map(|file| file.expect("it can be listed")) {
-            fs::copy(file.path(), folder.path().join(file.file_name())).expect("a temporary folder is writable");
+    /// Copies the fixture directory `tests/registry/FIXTURE`, and starts a registry.
+    fn from_fixture(fixture: &str) -> Self {
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let files = fs::read_dir(repository().join("tests/registry").join(fixture)).expect("the fixture exists");
+        for file in files.map(|file| file.expect("the directory can be listed")) {
+            fs::copy(file.path(), folder.path().join(file.file_name())).expect("the directory is writable");
         }
         Self { folder, registry: Standalone::start(&[]) }
     }
@@ -30,33 +30,33 @@ impl Project {
         self.folder.path().join(name)
     }
 
-    fn run(&self, words: &[&str]) -> Outcome {
-        let places = [
+    fn run(&self, args: &[&str]) -> Outcome {
+        let variables = [
             ("TOPOLOGY_BOOTSTRAP_SERVERS", self.registry.servers()),
             ("TOPOLOGY_SCHEMA_REGISTRY_URL", self.registry.url()),
         ];
-        binary::run_with(self.folder.path(), words, &places)
+        binary::run_with(self.folder.path(), args, &variables)
     }
 }
 
-/// The plan of `topology plan --output`, made for this cluster and registry.
-fn make_for(project: &Project, path: &Path) {
+/// Rewrites a saved plan so that it targets the cluster and the registry of this project.
+fn retarget(project: &Project, path: &Path) {
     let read = |path: &Path| -> Value {
-        serde_json::from_str(&fs::read_to_string(path).expect("the plan is there")).expect("it is JSON")
+        serde_json::from_str(&fs::read_to_string(path).expect("the plan exists")).expect("valid JSON")
     };
     project.run(&["plan", "--output", "here.json"]).expect_code(0);
-    let (mut plan, here) = (read(path), read(&project.path("here.json")));
-    for place in ["cluster_id", "registry"] {
-        plan[place] = here[place].clone();
+    let (mut plan, current) = (read(path), read(&project.path("here.json")));
+    for field in ["cluster_id", "registry"] {
+        plan[field] = current[field].clone();
     }
-    fs::write(path, plan.to_string()).expect("the folder is writable");
+    fs::write(path, plan.to_string()).expect("the directory is writable");
 }
 
 #[test]
 fn a_plan_that_the_first_release_saved_applies() {
-    let project = Project::of("released_plan");
+    let project = Project::from_fixture("released_plan");
     project.run(&["--manifest", "before.yaml", "apply", "--yes"]).expect_code(0);
-    make_for(&project, &project.path("plan.json"));
+    retarget(&project, &project.path("plan.json"));
     let applied = project.run(&["apply", "plan.json"]).expect_code(0);
     assert!(applied.stderr.contains("8 of 8 steps done"), "{}", applied.transcript());
     project.run(&["plan", "--detailed-exitcode"]).expect_code(0);

@@ -1,4 +1,4 @@
-//! Runs of `apply`, as the cluster remembers them: listed, undone, found after a kill, and never two at once.
+//! Tests the cluster's records of `apply` runs: listing, undo, recovery after a kill, and mutual exclusion.
 
 use std::process::Stdio;
 use std::sync::Arc;
@@ -14,42 +14,43 @@ use crate::ownership::Manifest;
 
 /// The runs of the cluster, the newest first.
 fn runs(run: impl Fn(&[&str]) -> Outcome) -> Vec<Value> {
-    let listed: Value = serde_json::from_str(&run(&["runs", "--format", "json"]).expect_code(0).stdout).expect("JSON");
-    listed["runs"].as_array().expect("it has runs").clone()
+    let listed: Value =
+        serde_json::from_str(&run(&["runs", "--format", "json"]).expect_code(0).stdout).expect("valid JSON");
+    listed["runs"].as_array().expect("the output lists runs").clone()
 }
 
-fn name(run: &Value) -> &str {
-    run["id"].as_str().expect("runs have names")
+fn run_id(run: &Value) -> &str {
+    run["id"].as_str().expect("runs have ids")
 }
 
 #[test]
-fn a_run_is_remembered_and_undone() {
+fn a_run_is_recorded_and_undone() {
     let registry = Arc::new(Standalone::start(&[]));
     let shop = Manifest::new(&registry, "shop", "  orders: { value: string }\n");
-    shop.says(&["runs"], 0, &["nothing has been applied"]);
+    shop.expect(&["runs"], 0, &["nothing has been applied"]);
     shop.run(&["apply", "--yes"]).expect_code(0);
     shop.write("shop", "  orders: { value: string, retention: 1d, partitions: 3 }\n  notes: { value: order }\n");
     shop.run(&["apply", "--yes"]).expect_code(0);
 
-    let listed = runs(|words| shop.run(words));
+    let listed = runs(|args| shop.run(args));
     assert_eq!(listed.len(), 2, "{listed:?}");
-    let last = name(&listed[0]);
-    shop.says(&["runs"], 0, &[last, "apply", "4 of 4", "done"]);
-    shop.says(&["runs", "show", &last[..4]], 0, &["topic notes", "retention.ms", "subject notes-value", "schema id"]);
-    shop.says(&["runs", "show", "none"], 2, &["has no record of run `none`", "topology runs"]);
+    let last = run_id(&listed[0]);
+    shop.expect(&["runs"], 0, &[last, "apply", "4 of 4", "done"]);
+    shop.expect(&["runs", "show", &last[..4]], 0, &["topic notes", "retention.ms", "subject notes-value", "schema id"]);
+    shop.expect(&["runs", "show", "none"], 2, &["has no record of run `none`", "topology runs"]);
 
     shop.run(&["topic", "produce", "notes", r#"{"id":"1"}"#]).expect_code(0);
-    shop.says(&["undo", last, "--yes"], 1, &["topic `notes`: it has 1 record", "--accept-loss notes"]);
+    shop.expect(&["undo", last, "--yes"], 1, &["topic `notes`: it has 1 record", "--accept-loss notes"]);
     let undone = ["- topic notes", "- subject notes-value", "topic orders: Kafka cannot remove partitions"];
-    shop.says(&["undo", last, "--accept-loss", "notes", "--yes"], 0, &undone);
-    shop.says(&["undo", last, "--yes"], 0, &["Nothing to undo"]);
-    assert_eq!(runs(|words| shop.run(words))[0]["undoes"], last);
+    shop.expect(&["undo", last, "--accept-loss", "notes", "--yes"], 0, &undone);
+    shop.expect(&["undo", last, "--yes"], 0, &["Nothing to undo"]);
+    assert_eq!(runs(|args| shop.run(args))[0]["undoes"], last);
     shop.write("shop", "  orders: { value: string, partitions: 3 }\n");
-    shop.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    shop.expect(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
 }
 
 #[test]
-fn a_run_that_was_killed_is_found_and_finished_and_never_joined() {
+fn a_run_excludes_other_runs_and_is_completed_after_a_kill() {
     let cluster = Cluster::builder().start().expect("a cluster starts");
     let text = |more: &str| {
         format!(
@@ -59,28 +60,29 @@ fn a_run_that_was_killed_is_found_and_finished_and_never_joined() {
     };
     let folder = project::manifest(&text(""));
     let servers = cluster.bootstrap_servers();
-    let place = [("TOPOLOGY_BOOTSTRAP_SERVERS", servers.as_str())];
-    let run = |words: &[&str]| binary::run_with(folder.path(), words, &place);
+    let variables = [("TOPOLOGY_BOOTSTRAP_SERVERS", servers.as_str())];
+    let run = |args: &[&str]| binary::run_with(folder.path(), args, &variables);
     run(&["apply", "--yes"]).expect_code(0);
     std::fs::write(folder.path().join("topology.yaml"), text("  notes: { value: string }\n"))
-        .expect("a temporary folder is writable");
+        .expect("the directory is writable");
 
-    // Whoever gets no answer looks for the topic for a while: the controller may still be at it.
+    // The validation passes, and the creation gets no response. `apply` then polls for the topic for a while, because
+    // the controller may still be creating it.
     let validation = RequestFault::api("CreateTopics", Mishap::Delay { millis: 0 }).times(1);
-    cluster.inject(Fault::Requests(validation)).expect("it is a fault");
+    cluster.inject(Fault::Requests(validation)).expect("a valid fault");
     let fault = Fault::Requests(RequestFault::api("CreateTopics", Mishap::Disconnect));
-    cluster.inject(fault.clone()).expect("it is a fault");
+    cluster.inject(fault.clone()).expect("a valid fault");
     let mut command = binary::command();
-    command.args(["apply", "--yes"]).current_dir(folder.path()).envs(place);
+    command.args(["apply", "--yes"]).current_dir(folder.path()).envs(variables);
     let mut first = ChildGuard::spawn(command.stdout(Stdio::null()).stderr(Stdio::null()));
-    poll::until("a step is under way", 60, || match cluster.faults() {
+    poll::until("a step is in flight", 60, || match cluster.faults() {
         faults if faults.iter().any(|fault| fault.hits > 0) => Ok(()),
         faults => Err(format!("{faults:?}")),
     });
     let second = run(&["apply", "--yes"]).expect_code(3).transcript();
     assert!(second.contains("another run is changing this cluster") && second.contains("of `shop` by"), "{second}");
     first.kill();
-    cluster.lift(&fault).expect("it is in force");
+    cluster.lift(&fault).expect("the fault is active");
 
     let found = run(&["plan"]).expect_code(0).transcript();
     assert!(found.contains("was interrupted: 0 of 1 steps") && found.contains("topology undo"), "{found}");
