@@ -1,7 +1,7 @@
-//! `kill -9`, twice or a hundred times, while an idempotent and a transactional producer write.
+//! Kills the cluster with `kill -9`, twice or a hundred times, while an idempotent and a transactional producer write.
 //!
-//! After every kill the same folder is served again on the same ports. At the end nothing that was acknowledged may be
-//! missing, nothing may be there twice, and a reader of committed records may see no record of an aborted transaction.
+//! After every kill, the cluster restarts on the same data directory and ports. In the end, no acknowledged record may
+//! be missing or duplicated, and a `read_committed` consumer may see no record of an aborted transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -23,32 +23,33 @@ use topology_tests::cluster::Cluster;
 use topology_tests::{poll, ports};
 
 const KILLS: usize = 100;
-/// Over how many clusters they are spread: between two kills, most of the time passes until clients try again.
+/// The kills are spread over this many concurrent clusters, because most of the time between two kills is spent in
+/// client backoff.
 const CLUSTERS: usize = 4;
 const PARTITIONS: i32 = 3;
-/// Records of a transaction, over two partitions.
+/// The number of records in a transaction. They go to two partitions.
 const RECORDS: usize = 5;
-/// How long a client may take to come through a restart.
+/// The time in which a client must recover from a restart.
 const RESTART_TIMEOUT: Duration = Duration::from_mins(1);
 
 #[test]
-fn two_kills_lose_nothing_and_double_nothing() {
-    survive(0..2);
+fn two_kills_lose_and_duplicate_no_record() {
+    survive_kills(0..2);
 }
 
 #[test]
-fn a_hundred_kills_lose_nothing_and_double_nothing() {
+fn a_hundred_kills_lose_and_duplicate_no_record() {
     const EACH: usize = KILLS / CLUSTERS;
     thread::scope(|scope| {
         for first in (0..KILLS).step_by(EACH) {
-            scope.spawn(move || survive(first..first + EACH));
+            scope.spawn(move || survive_kills(first..first + EACH));
         }
     });
 }
 
-/// Kills a cluster under both producers, and looks for every record.
-fn survive(kills: Range<usize>) {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+/// Kills a cluster repeatedly while both producers write, and then checks every record.
+fn survive_kills(kills: Range<usize>) {
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let mut cluster = Cluster::serve(folder.path(), &ports::ephemeral::<3>(), &[]);
     create_topics(&cluster.servers);
     let stop = Arc::new(AtomicBool::new(false));
@@ -67,13 +68,13 @@ fn survive(kills: Range<usize>) {
             let now = (acknowledged.load(Ordering::Relaxed), ended.load(Ordering::Relaxed));
             if now.0 > before.0 + 20 && now.1 > before.1 { Ok(()) } else { Err(format!("{before:?} {now:?}")) }
         });
-        // The moment of the kill is what is tried: each comes elsewhere in what the producers do.
-        thread::sleep(Duration::from_millis(u64::try_from(kill * 37 % 29).expect("it is small")));
+        // The delay varies, so that each kill hits the producers at another point of their work.
+        thread::sleep(Duration::from_millis(u64::try_from(kill * 37 % 29).expect("the number fits")));
         cluster.restart();
     }
     stop.store(true, Ordering::Relaxed);
-    let written = idempotent.join().expect("the idempotent producer comes through");
-    let transactions = transactional.join().expect("the transactional producer comes through");
+    let written = idempotent.join().expect("the idempotent producer does not panic");
+    let transactions = transactional.join().expect("the transactional producer does not panic");
     check_idempotent(&cluster.servers, written);
     check_transactions(&cluster.servers, &transactions);
 }
@@ -85,36 +86,36 @@ fn client(servers: &str) -> ClientConfig {
 }
 
 fn create_topics(servers: &str) {
-    let admin: AdminClient<DefaultClientContext> = client(servers).create().expect("a client can be made");
+    let admin: AdminClient<DefaultClientContext> = client(servers).create().expect("a valid client config");
     let topics =
         ["idempotent", "transactional"].map(|name| NewTopic::new(name, PARTITIONS, TopicReplication::Fixed(3)));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-    let created = runtime.block_on(admin.create_topics(&topics, &AdminOptions::new())).expect("the cluster answers");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts");
+    let created = runtime.block_on(admin.create_topics(&topics, &AdminOptions::new())).expect("the cluster responds");
     assert!(created.iter().all(Result::is_ok), "{created:?}");
 }
 
-/// Counts what is acknowledged.
-struct Count(Arc<AtomicUsize>);
+/// Counts acknowledged records, and panics on a delivery failure.
+struct AckCounter(Arc<AtomicUsize>);
 
-impl ClientContext for Count {}
+impl ClientContext for AckCounter {}
 
-impl ProducerContext for Count {
+impl ProducerContext for AckCounter {
     type DeliveryOpaque = ();
 
     fn delivery(&self, result: &DeliveryResult<'_>, (): ()) {
         if let Err((error, record)) = result {
-            panic!("record {:?} was given up: {error}", record.payload().map(String::from_utf8_lossy));
+            panic!("record {:?} was not delivered: {error}", record.payload().map(String::from_utf8_lossy));
         }
         self.0.fetch_add(1, Ordering::Relaxed);
     }
 }
 
-/// Writes numbers, each once, until told to stop; gives how many. Every one is acknowledged in the end.
+/// Produces consecutive numbers until `stop` is set, waits until all are acknowledged, and returns their count.
 fn write_idempotently(servers: &str, stop: &AtomicBool, acknowledged: &Arc<AtomicUsize>) -> usize {
     let mut config = client(servers);
     config.set("enable.idempotence", "true").set("message.timeout.ms", "120000").set("linger.ms", "1");
-    let producer: ThreadedProducer<Count> =
-        config.create_with_context(Count(Arc::clone(acknowledged))).expect("a client can be made");
+    let producer: ThreadedProducer<AckCounter> =
+        config.create_with_context(AckCounter(Arc::clone(acknowledged))).expect("a valid client config");
     let mut written = 0;
     while !stop.load(Ordering::Relaxed) {
         if written - acknowledged.load(Ordering::Relaxed) > 500 {
@@ -136,50 +137,50 @@ fn write_idempotently(servers: &str, stop: &AtomicBool, acknowledged: &Arc<Atomi
 
 type Transactional = ThreadedProducer<DefaultProducerContext>;
 
-/// How a transaction ended, as far as its producer knows.
+/// The outcome of a transaction, as far as its producer knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum End {
+enum Outcome {
     Committed,
     Aborted,
     Unknown,
 }
 
-/// A producer that polls by itself: an abort waits for what is in flight.
+/// Creates a transactional producer. It polls on its own thread, because an abort waits for the records in flight.
 fn transactional(servers: &str) -> Transactional {
     let mut config = client(servers);
     config.set("transactional.id", "crash").set("transaction.timeout.ms", "60000").set("linger.ms", "0");
     let deadline = Instant::now() + RESTART_TIMEOUT;
     loop {
-        let producer: Transactional = config.create().expect("a client can be made");
+        let producer: Transactional = config.create().expect("a valid client config");
         match producer.init_transactions(Duration::from_secs(20)) {
             Ok(()) => return producer,
-            Err(error) => assert!(Instant::now() < deadline, "the producer is not let in: {error}"),
+            Err(error) => assert!(Instant::now() < deadline, "the producer cannot initialize transactions: {error}"),
         }
     }
 }
 
-/// Runs transactions, each third one aborted, until told to stop.
-fn write_transactions(servers: &str, stop: &AtomicBool, ended: &AtomicUsize) -> Vec<End> {
-    let mut ends = Vec::new();
+/// Runs transactions until `stop` is set, and aborts every third one.
+fn write_transactions(servers: &str, stop: &AtomicBool, ended: &AtomicUsize) -> Vec<Outcome> {
+    let mut outcomes = Vec::new();
     let mut producer = transactional(servers);
     while !stop.load(Ordering::Relaxed) {
-        let end = transaction(&producer, ends.len());
-        if end == End::Unknown {
+        let outcome = transaction(&producer, outcomes.len());
+        if outcome == Outcome::Unknown {
             producer = transactional(servers);
         }
-        ends.push(end);
-        ended.store(ends.len(), Ordering::Relaxed);
+        outcomes.push(outcome);
+        ended.store(outcomes.len(), Ordering::Relaxed);
     }
-    ends
+    outcomes
 }
 
-fn transaction(producer: &Transactional, number: usize) -> End {
+fn transaction(producer: &Transactional, number: usize) -> Outcome {
     if producer.begin_transaction().is_err() {
-        return End::Unknown;
+        return Outcome::Unknown;
     }
     for record in 0..RECORDS {
         let value = format!("{number}-{record}");
-        let partition = i32::try_from(record % 2).expect("it is small");
+        let partition = i32::try_from(record % 2).expect("the number fits");
         let record = BaseRecord::<(), _>::to("transactional").partition(partition).payload(&value);
         if producer.send(record).is_err() {
             return abort(producer);
@@ -188,41 +189,42 @@ fn transaction(producer: &Transactional, number: usize) -> End {
     if number % 3 == 2 {
         return abort(producer);
     }
-    finish(|| producer.commit_transaction(Duration::from_secs(20)), End::Committed).unwrap_or_else(|| abort(producer))
+    finish(|| producer.commit_transaction(Duration::from_secs(20)), Outcome::Committed)
+        .unwrap_or_else(|| abort(producer))
 }
 
-fn abort(producer: &Transactional) -> End {
-    finish(|| producer.abort_transaction(Duration::from_secs(20)), End::Aborted).unwrap_or(End::Unknown)
+fn abort(producer: &Transactional) -> Outcome {
+    finish(|| producer.abort_transaction(Duration::from_secs(20)), Outcome::Aborted).unwrap_or(Outcome::Unknown)
 }
 
-/// Tries until the end is known; `None` where the transaction has to be aborted.
-fn finish(mut attempt: impl FnMut() -> Result<(), KafkaError>, end: End) -> Option<End> {
+/// Retries a commit or an abort until it has an outcome. Returns `None` if the transaction must be aborted.
+fn finish(mut attempt: impl FnMut() -> Result<(), KafkaError>, outcome: Outcome) -> Option<Outcome> {
     let deadline = Instant::now() + RESTART_TIMEOUT;
     loop {
         match attempt() {
-            Ok(()) => return Some(end),
+            Ok(()) => return Some(outcome),
             Err(KafkaError::Transaction(error)) if error.txn_requires_abort() => return None,
             Err(KafkaError::Transaction(error)) if error.is_retriable() && Instant::now() < deadline => {}
-            Err(_) => return Some(End::Unknown),
+            Err(_) => return Some(Outcome::Unknown),
         }
     }
 }
 
-/// Every value of a topic that a reader of this isolation level sees, partition by partition, in order.
+/// The values in each partition of a topic, in order, as a consumer with this isolation level reads them.
 fn read(servers: &str, topic: &str, isolation: &str) -> BTreeMap<i32, Vec<String>> {
     let mut config = client(servers);
     config.set("group.id", "reader").set("enable.auto.commit", "false").set("enable.partition.eof", "true");
-    let consumer: BaseConsumer = config.set("isolation.level", isolation).create().expect("a client can be made");
+    let consumer: BaseConsumer = config.set("isolation.level", isolation).create().expect("a valid client config");
     let mut all = TopicPartitionList::new();
     for partition in 0..PARTITIONS {
-        all.add_partition_offset(topic, partition, Offset::Beginning).expect("an offset is an offset");
+        all.add_partition_offset(topic, partition, Offset::Beginning).expect("a valid offset");
     }
     consumer.assign(&all).expect("partitions can be assigned");
     let mut values: BTreeMap<i32, Vec<String>> = BTreeMap::new();
     let mut at_end = BTreeSet::new();
     let deadline = Instant::now() + RESTART_TIMEOUT;
-    while at_end.len() < usize::try_from(PARTITIONS).expect("it is small") {
-        assert!(Instant::now() < deadline, "{topic} is not read to its end: {at_end:?}");
+    while at_end.len() < usize::try_from(PARTITIONS).expect("the number fits") {
+        assert!(Instant::now() < deadline, "timed out before the end of {topic}: {at_end:?}");
         match consumer.poll(Duration::from_millis(200)) {
             Some(Ok(record)) => {
                 let value = String::from_utf8_lossy(record.payload().unwrap_or_default()).into_owned();
@@ -241,32 +243,35 @@ fn check_idempotent(servers: &str, written: usize) {
     let mut all: Vec<usize> = Vec::new();
     for (partition, values) in read(servers, "idempotent", "read_uncommitted") {
         let numbers: Vec<usize> = values.iter().map(|value| value.parse().expect("numbers were written")).collect();
-        assert!(numbers.is_sorted_by(|one, next| one < next), "partition {partition} is out of order or has doubles");
+        assert!(
+            numbers.is_sorted_by(|previous, next| previous < next),
+            "partition {partition} is out of order or has duplicates"
+        );
         all.extend(numbers);
     }
     all.sort_unstable();
-    assert_eq!(all, (0..written).collect::<Vec<_>>(), "each number is there once");
+    assert_eq!(all, (0..written).collect::<Vec<_>>(), "each number occurs once");
 }
 
-fn check_transactions(servers: &str, ends: &[End]) {
+fn check_transactions(servers: &str, outcomes: &[Outcome]) {
     let mut seen: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
     for value in read(servers, "transactional", "read_committed").into_values().flatten() {
         let (number, record) = value.split_once('-').expect("values have two parts");
-        let record = record.parse().expect("it is a number");
-        seen.entry(number.parse().expect("it is a number")).or_default().push(record);
+        let record = record.parse().expect("a number");
+        seen.entry(number.parse().expect("a number")).or_default().push(record);
     }
-    let whole: Vec<usize> = (0..RECORDS).collect();
-    for (number, end) in ends.iter().enumerate() {
+    let complete: Vec<usize> = (0..RECORDS).collect();
+    for (number, outcome) in outcomes.iter().enumerate() {
         let mut records = seen.remove(&number).unwrap_or_default();
         records.sort_unstable();
-        match end {
-            End::Committed => assert_eq!(records, whole, "transaction {number} was committed"),
-            End::Aborted => assert!(records.is_empty(), "transaction {number} was aborted: {records:?}"),
-            End::Unknown => {
-                assert!(records.is_empty() || records == whole, "transaction {number} is torn: {records:?}");
+        match outcome {
+            Outcome::Committed => assert_eq!(records, complete, "transaction {number} was committed"),
+            Outcome::Aborted => assert!(records.is_empty(), "transaction {number} was aborted: {records:?}"),
+            Outcome::Unknown => {
+                assert!(records.is_empty() || records == complete, "transaction {number} is torn: {records:?}");
             }
         }
     }
-    let known = ends.iter().filter(|end| **end != End::Unknown).count();
-    assert!(known * 2 > ends.len(), "most transactions end as their producer says: {known} of {}", ends.len());
+    let known = outcomes.iter().filter(|outcome| **outcome != Outcome::Unknown).count();
+    assert!(known * 2 > outcomes.len(), "most transactions have a known outcome: {known} of {}", outcomes.len());
 }

@@ -1,4 +1,4 @@
-//! Java programs: where their jars are, and one run of them.
+//! Runs Java programs with Kafka's jars, and checks their output.
 
 use std::io::Write;
 use std::process::{Command, Output, Stdio};
@@ -7,7 +7,7 @@ use topology_tests::binary::repository;
 use topology_tests::jars;
 use topology_tests::kafka::distribution;
 
-/// Java with an Apache Kafka on its class path.
+/// A `java` command with Apache Kafka on its class path.
 pub(crate) fn command() -> Command {
     let distribution = distribution();
     let mut command = Command::new(&distribution.java.program);
@@ -17,7 +17,7 @@ pub(crate) fn command() -> Command {
     command
 }
 
-/// Java with Kafka Streams on its class path.
+/// A `java` command that runs the Kafka Streams application `WordCount.java`.
 pub(crate) fn streams_command() -> Command {
     let mut command = Command::new(&distribution().java.program);
     command.args(["-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp"]);
@@ -25,9 +25,14 @@ pub(crate) fn streams_command() -> Command {
     command
 }
 
-/// Runs one of Kafka's tools to its end.
+/// Runs one of Kafka's tools until it exits.
 pub(crate) fn run(class: &str, arguments: &[&str]) -> Run {
     run_with_input(class, arguments, "")
+}
+
+/// Splits a command line at its spaces.
+pub(crate) fn split(line: &str) -> Vec<&str> {
+    line.split(' ').collect()
 }
 
 /// Runs one of Kafka's tools with text on its standard input.
@@ -40,38 +45,38 @@ pub(crate) fn run_with_input(class: &str, arguments: &[&str], input: &str) -> Ru
         .stderr(Stdio::piped())
         .spawn()
         .expect("java starts");
-    process.stdin.take().expect("it was asked for").write_all(input.as_bytes()).expect("the tool reads");
-    Run::of(&process.wait_with_output().expect("the tool ends"))
+    process.stdin.take().expect("the stream is piped").write_all(input.as_bytes()).expect("the tool reads");
+    Run::from_output(&process.wait_with_output().expect("the tool exits"))
 }
 
-/// What a program said, and how it ended.
+/// The exit code and the output of a program.
 #[derive(Clone, Debug)]
 pub(crate) struct Run {
     pub(crate) code: Option<i32>,
-    /// Both streams, without what the launcher says about itself.
-    pub(crate) said: String,
+    /// Stdout and stderr, without the warnings of the JVM and its logging libraries.
+    pub(crate) text: String,
 }
 
 impl Run {
-    pub(crate) fn of(output: &Output) -> Self {
+    pub(crate) fn from_output(output: &Output) -> Self {
         let text = [&output.stdout[..], &output.stderr[..]].concat();
         let text = String::from_utf8_lossy(&text);
         let noise = ["SLF4J", "log4j", "WARNING: sun.misc", "WARNING: Please", "WARNING: A "];
         let lines = text.lines().filter(|line| !noise.iter().any(|noise| line.contains(noise)));
-        Self { code: output.status.code(), said: lines.map(|line| format!("{}\n", line.trim_end())).collect() }
+        Self { code: output.status.code(), text: lines.map(|line| format!("{}\n", line.trim_end())).collect() }
     }
 
-    /// The run, if it ended well.
+    /// Asserts that the program exited with 0.
     #[track_caller]
-    pub(crate) fn well(self) -> Self {
-        assert_eq!(self.code, Some(0), "{}", self.said);
+    pub(crate) fn expect_success(self) -> Self {
+        assert_eq!(self.code, Some(0), "{}", self.text);
         self
     }
 
-    /// The run, if it said this.
+    /// Asserts that the output contains `expected`.
     #[track_caller]
-    pub(crate) fn saying(self, expected: &str) -> Self {
-        assert!(self.said.contains(expected), "{expected:?} is missing in:\n{}", self.said);
+    pub(crate) fn expect_output(self, expected: &str) -> Self {
+        assert!(self.text.contains(expected), "{expected:?} is missing in:\n{}", self.text);
         self
     }
 }

@@ -1,8 +1,7 @@
-//! The embedded cluster under programs that were not written for it, unmodified (Kafka's own tools, a Kafka Streams
-//! application, Python's confluent-kafka, kcat), under `kill -9`, and under
-//! clients that mean harm.
+//! Tests the embedded cluster with unmodified third-party clients (Kafka's own tools, a Kafka Streams application,
+//! Python's confluent-kafka, kcat), with `kill -9`, and with hostile clients.
 //!
-//! Each test has a cluster of its own: it is there in milliseconds.
+//! Each test has its own cluster, which starts in milliseconds.
 
 mod crash;
 mod hostile;

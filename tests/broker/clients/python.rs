@@ -1,4 +1,4 @@
-//! Python's confluent-kafka: admin, producer, consumer, transactions.
+//! Tests Python's confluent-kafka: the admin client, the producer, the consumer and transactions.
 
 use std::process::Command;
 
@@ -15,7 +15,7 @@ fn confluent_kafka_administers_produces_consumes_and_commits_transactions() {
         .env("BOOTSTRAP_SERVERS", cluster.bootstrap_servers())
         .output()
         .expect("Python starts");
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success(), "{said}\n{}", String::from_utf8_lossy(&output.stderr));
-    insta::assert_snapshot!(said);
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{stdout}\n{}", String::from_utf8_lossy(&output.stderr));
+    insta::assert_snapshot!(stdout);
 }

@@ -1,4 +1,4 @@
-//! Record batches as a scenario wants them, right or wrong in any field.
+//! Builds record batches in which a scenario can set any field, also to an invalid value.
 
 use bytes::Bytes;
 
@@ -11,7 +11,7 @@ pub(crate) struct Entry {
     pub(crate) offset_delta: i64,
 }
 
-/// A batch of magic 2 whose every field can be set.
+/// A record batch in the format of magic 2, with all its fields public.
 #[derive(Clone, Debug)]
 pub(crate) struct Batch {
     pub(crate) base_offset: i64,
@@ -28,7 +28,7 @@ pub(crate) struct Batch {
 }
 
 impl Batch {
-    /// A plain batch of these values under the key `k`, at time 1000.
+    /// A valid batch of these values, each with the key `k` and the timestamp 1000.
     pub(crate) fn of(values: &[&'static str]) -> Self {
         let entry = |(offset_delta, value): (i64, &&'static str)| Entry {
             key: Some(b"k"),
@@ -53,19 +53,19 @@ impl Batch {
         }
     }
 
-    /// The batch of an idempotent producer.
-    pub(crate) fn by(mut self, producer_id: i64, producer_epoch: i16, base_sequence: i32) -> Self {
+    /// Sets the producer id, epoch and base sequence, as an idempotent producer does.
+    pub(crate) fn with_producer(mut self, producer_id: i64, producer_epoch: i16, base_sequence: i32) -> Self {
         (self.producer_id, self.producer_epoch, self.base_sequence) = (producer_id, producer_epoch, base_sequence);
         self
     }
 
-    /// The batch as part of a transaction.
+    /// Sets the transactional flag.
     pub(crate) fn transactional(mut self) -> Self {
         self.attributes |= 0b1_0000;
         self
     }
 
-    /// Its bytes, with the checksum that belongs to them.
+    /// Encodes the batch, with a correct checksum.
     pub(crate) fn bytes(&self) -> Bytes {
         let mut records = Vec::new();
         for entry in &self.entries {
@@ -80,24 +80,24 @@ impl Batch {
             varint(&mut records, i64::try_from(body.len()).expect("records are short"));
             records.extend_from_slice(&body);
         }
-        let mut sealed = Vec::new();
-        sealed.extend_from_slice(&self.attributes.to_be_bytes());
-        sealed.extend_from_slice(&self.last_offset_delta.to_be_bytes());
-        sealed.extend_from_slice(&self.base_timestamp.to_be_bytes());
-        sealed.extend_from_slice(&self.max_timestamp.to_be_bytes());
-        sealed.extend_from_slice(&self.producer_id.to_be_bytes());
-        sealed.extend_from_slice(&self.producer_epoch.to_be_bytes());
-        sealed.extend_from_slice(&self.base_sequence.to_be_bytes());
-        sealed.extend_from_slice(&self.count.to_be_bytes());
-        sealed.extend_from_slice(&records);
-        let length = i32::try_from(sealed.len() + 9).expect("batches are short");
+        let mut checksummed = Vec::new();
+        checksummed.extend_from_slice(&self.attributes.to_be_bytes());
+        checksummed.extend_from_slice(&self.last_offset_delta.to_be_bytes());
+        checksummed.extend_from_slice(&self.base_timestamp.to_be_bytes());
+        checksummed.extend_from_slice(&self.max_timestamp.to_be_bytes());
+        checksummed.extend_from_slice(&self.producer_id.to_be_bytes());
+        checksummed.extend_from_slice(&self.producer_epoch.to_be_bytes());
+        checksummed.extend_from_slice(&self.base_sequence.to_be_bytes());
+        checksummed.extend_from_slice(&self.count.to_be_bytes());
+        checksummed.extend_from_slice(&records);
+        let length = i32::try_from(checksummed.len() + 9).expect("batches are short");
         let mut out = Vec::new();
         out.extend_from_slice(&self.base_offset.to_be_bytes());
         out.extend_from_slice(&length.to_be_bytes());
         out.extend_from_slice(&(-1_i32).to_be_bytes());
         out.extend_from_slice(&self.magic.to_be_bytes());
-        out.extend_from_slice(&crc32c::crc32c(&sealed).to_be_bytes());
-        out.extend_from_slice(&sealed);
+        out.extend_from_slice(&crc32c::crc32c(&checksummed).to_be_bytes());
+        out.extend_from_slice(&checksummed);
         Bytes::from(out)
     }
 }

@@ -1,4 +1,4 @@
-//! The two clusters, started when the first scenario asks for them.
+//! The two clusters, which start when the first scenario needs them.
 
 use std::sync::{Mutex, OnceLock, PoisonError};
 
@@ -6,12 +6,12 @@ use broker::{Cluster, Listener, Protocol};
 
 use topology_tests::kafka::{Kafka, SASL, SETTINGS};
 
-/// Where one cluster's brokers are, in the order of their ids.
+/// The addresses of one cluster's brokers, ordered by broker id.
 #[derive(Debug)]
 pub(crate) struct Addresses {
-    /// For anyone.
+    /// The listeners without authentication.
     pub(crate) plaintext: Vec<String>,
-    /// For clients that say who they are with SASL; empty for a cluster that ran already and has no such listener.
+    /// The SASL listeners. Empty for an external cluster (`TOPOLOGY_TEST_KAFKA`), which has none.
     pub(crate) sasl: Vec<String>,
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct Clusters {
 }
 
 impl Clusters {
-    /// The addresses of the embedded cluster's brokers and of Kafka's, in the order of their ids.
+    /// The addresses of the embedded cluster and of Apache Kafka. The first call starts both.
     pub(crate) fn addresses(&self) -> &[Addresses; 2] {
         self.addresses.get_or_init(|| {
             let mut builder = Cluster::builder().brokers(3);
@@ -52,7 +52,7 @@ impl Clusters {
         })
     }
 
-    /// Stops what was started.
+    /// Stops the clusters that were started.
     pub(crate) fn stop(&self) {
         if let Some(ours) = self.ours.get() {
             ours.lock().unwrap_or_else(PoisonError::into_inner).take();

@@ -1,4 +1,4 @@
-//! Runs a scenario on both clusters and compares what was written down.
+//! Runs a scenario on both clusters, and compares the transcripts.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -11,19 +11,19 @@ use crate::recording_client::RecordingClient;
 /// How many equal lines are shown around a difference.
 const CONTEXT: usize = 12;
 
-/// How often a scenario is tried. A difference of behaviour shows every time; one that does not show again was Kafka
-/// being late to tell its brokers something.
+/// The number of attempts for a scenario. A difference in behaviour occurs every time; a difference that does not recur
+/// is due to slow metadata propagation in Kafka.
 const ATTEMPTS: u32 = 2;
 
-/// Runs a scenario on both.
+/// Runs a scenario on both clusters.
 ///
 /// # Errors
 ///
-/// The difference as text, where there is one that is not explained and shows in every attempt.
+/// The diff of the transcripts, if every attempt has a difference that is not a known one.
 pub(crate) fn run(clusters: &Clusters, name: &'static str, scenario: fn(&mut RecordingClient)) -> Result<(), String> {
     let mut outcome = Ok(());
     for attempt in 0..ATTEMPTS {
-        outcome = attempted(clusters, name, scenario, attempt);
+        outcome = run_once(clusters, name, scenario, attempt);
         if outcome.is_ok() {
             break;
         }
@@ -31,7 +31,7 @@ pub(crate) fn run(clusters: &Clusters, name: &'static str, scenario: fn(&mut Rec
     outcome
 }
 
-fn attempted(
+fn run_once(
     clusters: &Clusters,
     name: &'static str,
     scenario: fn(&mut RecordingClient),
@@ -51,15 +51,15 @@ fn attempted(
     if ours == kafka { Ok(()) } else { Err(difference(&kafka, &ours)) }
 }
 
-/// What a scenario wrote down; a panic is its last line.
+/// Runs a scenario on one cluster, and returns its transcript. A panic becomes the last line.
 fn transcript(name: &str, addresses: &Addresses, scenario: fn(&mut RecordingClient), attempt: u32) -> String {
     let mut client = RecordingClient::new(name, attempt, addresses);
     let outcome = catch_unwind(AssertUnwindSafe(|| scenario(&mut client)));
     let mut text = client.transcript();
     if let Err(panic) = outcome {
-        let said = panic.downcast_ref::<String>().cloned();
-        let said = said.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
-        text += &format!("!! {}\n", said.unwrap_or_default());
+        let message = panic.downcast_ref::<String>().cloned();
+        let message = message.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
+        text += &format!("!! {}\n", message.unwrap_or_default());
     }
     text
 }

@@ -1,4 +1,4 @@
-//! Java's own clients: one process for each cluster, which runs the scenarios of `tests/peers/java/Harness.java`.
+//! Runs the scenarios of `tests/peers/java/Harness.java` with Kafka's Java clients, in one process for each cluster.
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Write};
@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use topology_tests::binary::repository;
 use topology_tests::kafka;
 
-/// What ends a transcript.
+/// The line that terminates a transcript.
 const END: &str = "=== end";
 
 /// A running harness.
@@ -22,7 +22,7 @@ type Harnesses = Mutex<HashMap<String, Arc<Mutex<Harness>>>>;
 
 static RUNNING: OnceLock<Harnesses> = OnceLock::new();
 
-/// Runs a scenario of the harness and gives its transcript.
+/// Runs a scenario of the harness, and returns its transcript.
 pub(crate) fn run(servers: &str, prefix: &str, scenario: &str) -> String {
     let harness = {
         let mut running = running().lock().unwrap_or_else(PoisonError::into_inner);
@@ -34,7 +34,7 @@ pub(crate) fn run(servers: &str, prefix: &str, scenario: &str) -> String {
     loop {
         let mut line = String::new();
         let read = harness.output.read_line(&mut line).expect("the harness writes");
-        assert!(read > 0, "the harness has ended");
+        assert!(read > 0, "the harness has exited");
         if line.trim_end() == END {
             return transcript;
         }
@@ -42,7 +42,7 @@ pub(crate) fn run(servers: &str, prefix: &str, scenario: &str) -> String {
     }
 }
 
-/// Ends every harness.
+/// Kills every harness.
 pub(crate) fn stop() {
     for harness in running().lock().unwrap_or_else(PoisonError::into_inner).values() {
         let mut harness = harness.lock().unwrap_or_else(PoisonError::into_inner);
@@ -73,8 +73,8 @@ impl Harness {
             .stderr(Stdio::null())
             .spawn()
             .expect("java starts");
-        let input = process.stdin.take().expect("it was asked for");
-        let output = BufReader::new(process.stdout.take().expect("it was asked for"));
+        let input = process.stdin.take().expect("the stream is piped");
+        let output = BufReader::new(process.stdout.take().expect("the stream is piped"));
         Self { process, input, output }
     }
 }

@@ -1,14 +1,14 @@
-//! The embedded cluster against Apache Kafka 4.3: every scenario runs on both, and the answers are compared field by
-//! field.
+//! Compares the embedded cluster with Apache Kafka 4.3: every scenario runs on both, and the responses are compared
+//! field by field.
 //!
-//! A scenario is a function that talks to a [`RecordingClient`](recording_client::World) and so writes a transcript: each answer with all its
-//! fields, with what no two clusters share (ids, ports, times) replaced by names. The two transcripts must be equal,
-//! except for lines that [`EXPLAINED`](known_differences::EXPLAINED) lists with the reason.
+//! A scenario is a function that sends requests through a [`RecordingClient`](recording_client::RecordingClient). The
+//! client writes every response into a transcript, with placeholders for values that differ between any two clusters
+//! (ids, ports, timestamps). The two transcripts must be equal, except for the lines that [`known_differences`] lists.
 //!
-//! `TOPOLOGY_TEST_KAFKA=host:port,…` uses a cluster that runs already, with the settings of [`kafka`](topology_tests::kafka), instead of a new one;
-//! the scenarios that need its listener with SASL are then ignored.
-#![expect(clippy::type_complexity, reason = "cases are tables of tuples, which read as tables")]
-#![expect(clippy::default_trait_access, reason = "an empty field of a request says all by being empty")]
+//! `TOPOLOGY_TEST_KAFKA=host:port,…` selects an external cluster, with the settings of
+//! [`kafka`](topology_tests::kafka), instead of a new one. The scenarios that need a SASL listener are then ignored.
+#![expect(clippy::type_complexity, reason = "test cases are tables of tuples")]
+#![expect(clippy::default_trait_access, reason = "the type of an empty request field does not matter")]
 
 mod batch;
 mod clusters;
@@ -24,18 +24,19 @@ use libtest_mimic::{Arguments, Trial};
 use crate::clusters::Clusters;
 use crate::recording_client::RecordingClient;
 
-/// A scenario: its name says what is asked.
+/// The name and the function of a scenario. The name becomes the prefix of its topics, with hyphens for spaces and
+/// colons, so its other characters must be valid in a topic name.
 pub(crate) type Scenario = (&'static str, fn(&mut RecordingClient));
 
 fn main() {
     let mut arguments = Arguments::from_args();
     arguments.test_threads = Some(1);
     let clusters: &'static Clusters = Box::leak(Box::default());
-    // Such a cluster has no listener with SASL.
-    let runs_already = std::env::var_os("TOPOLOGY_TEST_KAFKA").is_some();
+    // An external cluster has no SASL listener.
+    let is_external = std::env::var_os("TOPOLOGY_TEST_KAFKA").is_some();
     let trials = scenarios::all().map(|(name, scenario)| {
         let run = move || compare::run(clusters, name, scenario).map_err(Into::into);
-        Trial::test(name, run).with_ignored_flag(runs_already && scenarios::need_sasl(name))
+        Trial::test(name, run).with_ignored_flag(is_external && scenarios::need_sasl(name))
     });
     let trials: Vec<Trial> = trials.collect();
     let conclusion = libtest_mimic::run(&arguments, trials);

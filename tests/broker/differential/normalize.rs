@@ -1,34 +1,35 @@
-//! Replaces what no two clusters share by names: the first UUID is `<uuid-1>` wherever it stands.
+//! Replaces values that differ between any two clusters with placeholders. For example, every occurrence of the first
+//! UUID becomes `<uuid-1>`.
 
 use std::collections::HashMap;
 
-/// Remembers which name stands for what.
+/// The placeholders that have been assigned so far.
 #[derive(Default)]
 pub(crate) struct Names {
-    given: HashMap<String, String>,
+    assigned: HashMap<String, String>,
     counts: HashMap<&'static str, usize>,
     fixed: Vec<(String, String)>,
 }
 
 impl Names {
-    /// From now on `text` is written as `<name>`.
+    /// Replaces `text` with `<name>` from now on.
     pub(crate) fn fix(&mut self, text: String, name: &str) {
         self.fixed.push((text, format!("<{name}>")));
     }
 
-    /// The name of a value of some kind: the same value has the same name.
+    /// The placeholder for a value of this kind. Equal values get the same placeholder.
     pub(crate) fn name(&mut self, kind: &'static str, value: &str) -> String {
-        if let Some(name) = self.given.get(&format!("{kind} {value}")) {
+        if let Some(name) = self.assigned.get(&format!("{kind} {value}")) {
             return name.clone();
         }
         let count = self.counts.entry(kind).or_default();
         *count += 1;
         let name = format!("<{kind}-{count}>");
-        self.given.insert(format!("{kind} {value}"), name.clone());
+        self.assigned.insert(format!("{kind} {value}"), name.clone());
         name
     }
 
-    /// Text with every UUID, time, producer id and fixed text replaced.
+    /// Replaces every registered text, UUID, producer id and timestamp.
     pub(crate) fn apply(&mut self, text: &str) -> String {
         let mut text = text.to_owned();
         for (from, to) in &self.fixed {
@@ -61,7 +62,7 @@ impl Names {
         out + rest
     }
 
-    /// `producer_id: 1000` is `producer_id: <producer-1>`; −1 stays.
+    /// Turns `producer_id: 1000` into `producer_id: <producer-1>`. The id −1 is unchanged.
     fn producers(&mut self, text: &str) -> String {
         const MARK: &str = "producer_id: ";
         let mut out = String::new();
@@ -78,7 +79,8 @@ impl Names {
     }
 }
 
-/// How long the UUID at the start of a text is: 36 characters, or 22 as Kafka writes them, which are a whole text.
+/// The length of the UUID at the start of `text`: 36 characters, or 22 in Kafka's base64 form, which must fill a whole
+/// quoted string.
 fn uuid_length(text: &str, is_start: bool) -> Option<usize> {
     let bytes = text.as_bytes();
     let is_long = bytes.len() >= 36
@@ -86,7 +88,7 @@ fn uuid_length(text: &str, is_start: bool) -> Option<usize> {
             8 | 13 | 18 | 23 => *byte == b'-',
             _ => byte.is_ascii_hexdigit(),
         });
-    // The last character has the last two of 128 bits.
+    // The last base64 character encodes only the last two of the 128 bits.
     let is_short = is_start
         && bytes.get(22) == Some(&b'"')
         && b"AQgw".contains(&bytes[21])
@@ -94,7 +96,7 @@ fn uuid_length(text: &str, is_start: bool) -> Option<usize> {
     is_long.then_some(36).or(is_short.then_some(22))
 }
 
-/// Thirteen digits that begin with 1 are milliseconds of these years.
+/// Replaces timestamps. Thirteen digits that start with 1 are epoch milliseconds between 2001 and 2033.
 fn times(text: &str) -> String {
     let mut out = String::new();
     let mut digits = String::new();

@@ -1,4 +1,4 @@
-//! What a scenario talks to: one cluster, and the transcript of what it answered.
+//! The client of a scenario: it sends requests to one cluster, and records the responses in a transcript.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -16,9 +16,9 @@ use crate::clusters::Addresses;
 use crate::java;
 use crate::normalize::Names;
 
-/// One cluster under a scenario.
+/// The connections and the transcript of one scenario on one cluster.
 pub(crate) struct RecordingClient {
-    /// Begins every name that the scenario makes, so that scenarios do not meet.
+    /// The prefix of every name that the scenario creates, which isolates it from other scenarios.
     pub(crate) prefix: String,
     addresses: Vec<String>,
     sasl_addresses: Vec<String>,
@@ -28,7 +28,7 @@ pub(crate) struct RecordingClient {
     transcript: String,
 }
 
-/// Text in the protocol's form.
+/// Converts a string to the protocol's string type.
 pub(crate) fn text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
 }
@@ -40,7 +40,7 @@ impl RecordingClient {
             let port = address.rsplit(':').next().unwrap_or_default();
             names.fix(port.to_owned(), &format!("port of {id}"));
         }
-        // A cluster that outlives this run or attempt still has the topics of the last one.
+        // The cluster may still have the topics of an earlier run or attempt, so the prefix is unique to this one.
         let run = format!("{:07x}{attempt}", std::process::id());
         let prefix = format!("{}-{run}-", scenario.replace([' ', ':', '_'], "-"));
         names.fix(run, "run");
@@ -64,29 +64,37 @@ impl RecordingClient {
         self.addresses.join(",")
     }
 
-    /// A name of this scenario.
+    /// A name with the scenario's prefix.
     pub(crate) fn name(&self, name: &str) -> String {
         format!("{}{name}", self.prefix)
     }
 
-    /// A topic's name of this scenario.
+    /// A topic name with the scenario's prefix.
     pub(crate) fn topic(&self, name: &str) -> TopicName {
         TopicName(text(&self.name(name)))
     }
 
-    /// A new connection to a broker, 1 to 3.
+    /// Opens a connection to a broker, by its id from 1 to 3.
     pub(crate) fn connect(&self, broker: i32) -> Connection {
         let index = usize::try_from(broker - 1).expect("brokers count from 1");
         Connection::connect(&self.addresses[index], "differential")
     }
 
-    /// A new connection to a broker at the listener that wants to know who speaks.
-    pub(crate) fn stranger(&self, broker: i32) -> Connection {
+    /// Opens an unauthenticated connection to the SASL listener of a broker.
+    pub(crate) fn connect_sasl(&self, broker: i32) -> Connection {
         let index = usize::try_from(broker - 1).expect("brokers count from 1");
         Connection::connect(&self.sasl_addresses[index], "differential")
     }
 
-    /// Asks a broker as a user, whose password is `<user>-secret`, writes the answer down, and gives it.
+    /// Opens a connection to a broker, and authenticates as a user whose password is `<user>-secret`.
+    pub(crate) fn login(&self, user: &str, broker: i32) -> Connection {
+        let mut connection = self.connect_sasl(broker);
+        let outcome = connection.authenticate(user, &format!("{user}-secret"));
+        assert_eq!(outcome.map(|outcome| outcome.error_code), Some(0), "{user} authenticates");
+        connection
+    }
+
+    /// Like [`request`](Self::request), on the connection of this user.
     pub(crate) fn request_as<R: Request + Debug>(
         &mut self,
         user: &str,
@@ -99,16 +107,13 @@ impl RecordingClient {
     {
         let key = (user.to_owned(), broker);
         if !self.users.contains_key(&key) {
-            let mut connection = self.stranger(broker);
-            let outcome = connection.authenticate(user, &format!("{user}-secret"));
-            assert_eq!(outcome.map(|outcome| outcome.error_code), Some(0), "{user} may come in");
-            self.users.insert(key.clone(), connection);
+            self.users.insert(key.clone(), self.login(user, broker));
         }
-        let connection = self.users.get_mut(&key).expect("it was just made");
-        let answer = connection.request(version, request);
-        let answer = answer.unwrap_or_else(|| panic!("{} v{version}: the connection was closed", api::<R>()));
-        self.note(&format!("{user}: {} v{version}", api::<R>()), &answer);
-        answer
+        let connection = self.users.get_mut(&key).expect("the connection was just inserted");
+        let response = connection.request(version, request);
+        let response = response.unwrap_or_else(|| panic!("{} v{version}: the connection was closed", api::<R>()));
+        self.record(&format!("{user}: {} v{version}", api::<R>()), &response);
+        response
     }
 
     /// The scenario's connection to a broker.
@@ -117,10 +122,10 @@ impl RecordingClient {
             let connection = self.connect(broker);
             self.connections.insert(broker, connection);
         }
-        self.connections.get_mut(&broker).expect("it was just made")
+        self.connections.get_mut(&broker).expect("the connection was just inserted")
     }
 
-    /// Asks a broker, writes the answer down, and gives it.
+    /// Sends a request to a broker, and records and returns the response.
     pub(crate) fn request<R: Request + Debug>(&mut self, broker: i32, version: i16, request: &R) -> R::Response
     where
         R::Response: Debug,
@@ -128,7 +133,7 @@ impl RecordingClient {
         self.request_sorted(broker, version, request, |_| {})
     }
 
-    /// As [`request`](Self::request), where Kafka's order of something means nothing: `sort` gives it one.
+    /// Like [`request`](Self::request), but `sort` first normalizes the unordered or cluster-specific parts.
     pub(crate) fn request_sorted<R: Request + Debug>(
         &mut self,
         broker: i32,
@@ -139,50 +144,50 @@ impl RecordingClient {
     where
         R::Response: Debug,
     {
-        let mut response = self.quiet(broker, version, request);
+        let mut response = self.unrecorded(broker, version, request);
         sort(&mut response);
-        self.note(&format!("{} v{version}", api::<R>()), &response);
+        self.record(&format!("{} v{version}", api::<R>()), &response);
         response
     }
 
-    /// Asks a broker without writing anything down. What a coordinator refuses because it is not there yet is asked
-    /// again for a while: how long Kafka takes to begin is not compared.
-    pub(crate) fn quiet<R: Request + Debug>(&mut self, broker: i32, version: i16, request: &R) -> R::Response
+    /// Sends a request without recording the response. It retries for a while if the coordinator is loading or
+    /// unavailable, because Kafka's startup time is not compared.
+    pub(crate) fn unrecorded<R: Request + Debug>(&mut self, broker: i32, version: i16, request: &R) -> R::Response
     where
         R::Response: Debug,
     {
         let deadline = Instant::now() + Duration::from_secs(5);
         loop {
-            let answer = self.connection(broker).request(version, request);
-            let answer = answer.unwrap_or_else(|| panic!("{} v{version}: the connection was closed", api::<R>()));
-            // COORDINATOR_LOAD_IN_PROGRESS and COORDINATOR_NOT_AVAILABLE, wherever the answer has its codes.
-            let text = format!("{answer:?}");
-            let begins = text.contains("error_code: 14,") || text.contains("error_code: 15,");
-            if !begins || Instant::now() > deadline {
-                return answer;
+            let response = self.connection(broker).request(version, request);
+            let response = response.unwrap_or_else(|| panic!("{} v{version}: the connection was closed", api::<R>()));
+            // Finds `COORDINATOR_LOAD_IN_PROGRESS` and `COORDINATOR_NOT_AVAILABLE` at any depth of the response.
+            let text = format!("{response:?}");
+            let is_loading = text.contains("error_code: 14,") || text.contains("error_code: 15,");
+            if !is_loading || Instant::now() > deadline {
+                return response;
             }
             std::thread::sleep(Duration::from_millis(50));
         }
     }
 
-    /// Writes a value down, all of it.
-    pub(crate) fn note(&mut self, about: &str, value: &dyn Debug) {
+    /// Appends a value, with all its fields, to the transcript.
+    pub(crate) fn record(&mut self, about: &str, value: &dyn Debug) {
         let value = self.names.apply(&format!("{value:#?}"));
         self.transcript += &format!("## {about}\n{value}\n");
     }
 
-    /// Runs a scenario of Java's clients and writes down what they saw.
+    /// Runs a scenario of the Java harness, and appends its transcript.
     pub(crate) fn java(&mut self, scenario: &str) {
         let transcript = java::run(&self.bootstrap_servers(), &self.prefix, scenario);
         self.transcript += &self.names.apply(&transcript);
     }
 
-    /// From now on `value` is written as `<name>`.
-    pub(crate) fn call(&mut self, value: &str, name: &str) {
+    /// Records `value` as `<name>` from now on.
+    pub(crate) fn alias(&mut self, value: &str, name: &str) {
         self.names.fix(value.to_owned(), name);
     }
 
-    /// Makes a topic of partitions with these replicas, and waits until every broker knows it.
+    /// Creates a topic with these replicas for each partition, and waits until every broker has its metadata.
     pub(crate) fn create(&mut self, name: &str, partitions: &[&[i32]], configs: &[(&str, &str)]) -> Uuid {
         let assignments = (0..).zip(partitions).map(|(index, replicas)| {
             CreatableReplicaAssignment::default()
@@ -199,20 +204,20 @@ impl RecordingClient {
             .with_assignments(assignments.collect())
             .with_configs(configs.collect());
         let request = CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(10_000);
-        let response = self.quiet(1, 7, &request);
+        let response = self.unrecorded(1, 7, &request);
         assert_eq!(response.topics[0].error_code, 0, "{:?}", response.topics[0].error_message);
         let id = response.topics[0].topic_id;
         for broker in 1..=3 {
-            self.known(broker, name);
+            self.wait_for_topic(broker, name);
         }
         for (index, replicas) in (0..).zip(partitions) {
-            self.led(replicas[0], name, index);
+            self.wait_for_leader(replicas[0], name, index);
         }
         id
     }
 
-    /// Waits until a partition's leader takes requests for it, which is a moment after everybody knows that it leads.
-    fn led(&mut self, leader: i32, name: &str, index: i32) {
+    /// Waits until a partition's leader serves requests, which can be slightly later than the metadata names it.
+    fn wait_for_leader(&mut self, leader: i32, name: &str, index: i32) {
         use kafka_protocol::messages::ListOffsetsRequest;
         use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
         let partition = ListOffsetsPartition::default().with_partition_index(index).with_timestamp(-1);
@@ -220,25 +225,25 @@ impl RecordingClient {
         let topic = ListOffsetsTopic::default().with_name(self.topic(name)).with_partitions(vec![partition]);
         let request = ListOffsetsRequest::default().with_replica_id((-1).into()).with_topics(vec![topic]);
         self.until(&format!("the leader of {name}-{index}"), |client| {
-            let response = client.quiet(leader, 7, &request);
+            let response = client.unrecorded(leader, 7, &request);
             (response.topics[0].partitions[0].error_code == 0).then_some(())
         });
     }
 
-    /// Waits until a broker knows a topic with a leader for every partition.
-    pub(crate) fn known(&mut self, broker: i32, name: &str) {
+    /// Waits until a broker has the metadata of a topic, with a leader for every partition.
+    pub(crate) fn wait_for_topic(&mut self, broker: i32, name: &str) {
         use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
         let topic = MetadataRequestTopic::default().with_name(Some(self.topic(name)));
         let request = MetadataRequest::default().with_topics(Some(vec![topic])).with_allow_auto_topic_creation(false);
         self.until(&format!("{name} at broker {broker}"), |client| {
-            let response = client.quiet(broker, 12, &request);
+            let response = client.unrecorded(broker, 12, &request);
             let topic = &response.topics[0];
-            let led = topic.partitions.iter().all(|partition| partition.leader_id.0 > 0);
-            (topic.error_code == 0 && led).then_some(())
+            let has_leader = topic.partitions.iter().all(|partition| partition.leader_id.0 > 0);
+            (topic.error_code == 0 && has_leader).then_some(())
         });
     }
 
-    /// Tries until there is a value, for at most 20 seconds.
+    /// Retries until `attempt` returns a value, for at most 20 seconds.
     pub(crate) fn until<T>(&mut self, what: &str, mut attempt: impl FnMut(&mut Self) -> Option<T>) -> T {
         let deadline = Instant::now() + Duration::from_secs(20);
         loop {
@@ -251,7 +256,7 @@ impl RecordingClient {
     }
 }
 
-/// `CreateTopics` of `kafka_protocol::messages::create_topics_request::CreateTopicsRequest`.
+/// The name of a request type's API, such as `CreateTopics` for `kafka_protocol::messages::CreateTopicsRequest`.
 fn api<R>() -> &'static str {
     let name = std::any::type_name::<R>();
     name.rsplit("::").next().unwrap_or(name).trim_end_matches("Request")

@@ -19,28 +19,28 @@ use crate::batch::Batch;
 use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
-    ("create partitions: more of them", more_partitions),
-    ("create partitions: what is refused", partitions_that_are_refused),
-    ("create partitions: assignments that are refused", partition_assignments_that_are_refused),
+    ("create partitions: in every version", more_partitions),
+    ("create partitions: invalid requests", invalid_partition_requests),
+    ("create partitions: invalid assignments", invalid_partition_assignments),
     ("create partitions: validate only", partitions_validate_only),
     ("delete topics: by name in every version", delete_by_name),
     ("delete topics: by id", delete_by_id),
-    ("delete topics: what is refused", delete_what_is_refused),
+    ("delete topics: invalid requests", invalid_deletions),
     ("describe topic partitions: limit and cursor", limit_and_cursor),
-    ("describe topic partitions: what is refused", describe_topic_partitions_refused),
+    ("describe topic partitions: invalid topics", describe_invalid_topics),
     ("describe cluster: every version", describe_cluster),
-    ("describe quorum: what is stable", describe_quorum),
-    ("update features: what is refused", update_features),
+    ("describe quorum: voters and errors", describe_quorum),
+    ("update features: invalid updates", update_features),
     ("describe log dirs: sizes", describe_log_dirs),
-    ("alter replica log dirs: what is refused", alter_replica_log_dirs),
-    ("telemetry: nobody subscribes", telemetry),
+    ("alter replica log dirs: invalid requests", alter_replica_log_dirs),
+    ("telemetry: no subscriptions", telemetry),
 ];
 
 fn partitions(topics: Vec<CreatePartitionsTopic>) -> CreatePartitionsRequest {
     CreatePartitionsRequest::default().with_topics(topics).with_timeout_ms(10_000)
 }
 
-fn grown(name: &TopicName, count: i32, assignments: Option<&[&[i32]]>) -> CreatePartitionsTopic {
+fn new_count(name: &TopicName, count: i32, assignments: Option<&[&[i32]]>) -> CreatePartitionsTopic {
     let assignment = |replicas: &&[i32]| {
         let replicas = replicas.iter().copied().map(BrokerId);
         CreatePartitionsAssignment::default().with_broker_ids(replicas.collect())
@@ -49,46 +49,47 @@ fn grown(name: &TopicName, count: i32, assignments: Option<&[&[i32]]>) -> Create
     CreatePartitionsTopic::default().with_name(name.clone()).with_count(count).with_assignments(assignments)
 }
 
-/// The replicas of each partition, once there are as many as that.
-fn replicas(client: &mut RecordingClient, name: &str, count: usize) {
+/// Waits until a topic has `count` partitions with leaders, and records their replicas.
+fn record_replicas(client: &mut RecordingClient, name: &str, count: usize) {
     let topic = TopicRequest::default().with_name(client.topic(name));
     let request = DescribeTopicPartitionsRequest::default().with_topics(vec![topic]).with_response_partition_limit(99);
-    let told = client.until("the partitions", |client| {
-        let topic = client.quiet(1, 0, &request).topics.remove(0);
-        let led = topic.partitions.iter().all(|partition| partition.leader_id.0 > 0);
-        (topic.partitions.len() == count && led).then_some(topic)
+    let described = client.until("the partitions", |client| {
+        let topic = client.unrecorded(1, 0, &request).topics.remove(0);
+        let has_leader = topic.partitions.iter().all(|partition| partition.leader_id.0 > 0);
+        (topic.partitions.len() == count && has_leader).then_some(topic)
     });
-    client.note("the topic", &told);
+    client.record("the topic", &described);
 }
 
 fn more_partitions(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let name = client.topic("orders");
     for (version, count) in (0..=3).zip([2, 3, 4, 5]) {
-        client.request(2, version, &partitions(vec![grown(&name, count, Some(&[&[2, 3]]))]));
+        client.request(2, version, &partitions(vec![new_count(&name, count, Some(&[&[2, 3]]))]));
     }
-    replicas(client, "orders", 5);
+    record_replicas(client, "orders", 5);
 }
 
-fn partitions_that_are_refused(client: &mut RecordingClient) {
+fn invalid_partition_requests(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2], &[2, 3]], &[]);
     let name = client.topic("orders");
     for count in [2, 1, 0, -1] {
-        client.request(1, 3, &partitions(vec![grown(&name, count, None)]));
+        client.request(1, 3, &partitions(vec![new_count(&name, count, None)]));
     }
     for wrong in ["nowhere", "", "a b"] {
-        client.request(1, 3, &partitions(vec![grown(&TopicName(text(wrong)), 3, None)]));
+        client.request(1, 3, &partitions(vec![new_count(&TopicName(text(wrong)), 3, None)]));
     }
     let sort = |response: &mut kafka_protocol::messages::CreatePartitionsResponse| {
         response.results.sort_by_key(|result| (result.name.clone(), result.error_code));
     };
-    let twice = vec![grown(&name, 3, None), grown(&name, 4, None), grown(&TopicName(text("nowhere")), 3, None)];
+    let twice =
+        vec![new_count(&name, 3, None), new_count(&name, 4, None), new_count(&TopicName(text("nowhere")), 3, None)];
     client.request_sorted(1, 3, &partitions(twice), sort);
     client.request(1, 3, &partitions(Vec::new()));
-    replicas(client, "orders", 2);
+    record_replicas(client, "orders", 2);
 }
 
-fn partition_assignments_that_are_refused(client: &mut RecordingClient) {
+fn invalid_partition_assignments(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let name = client.topic("orders");
     let wrong: [(i32, &[&[i32]]); 8] = [
@@ -102,18 +103,18 @@ fn partition_assignments_that_are_refused(client: &mut RecordingClient) {
         (2, &[&[1, 2, 3]]),
     ];
     for (count, assignments) in wrong {
-        client.request(1, 3, &partitions(vec![grown(&name, count, Some(assignments))]));
+        client.request(1, 3, &partitions(vec![new_count(&name, count, Some(assignments))]));
     }
-    client.request(1, 3, &partitions(vec![grown(&name, 2, Some(&[&[-1, 1]]))]));
+    client.request(1, 3, &partitions(vec![new_count(&name, 2, Some(&[&[-1, 1]]))]));
 }
 
 fn partitions_validate_only(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let name = client.topic("orders");
     for count in [3, 1] {
-        client.request(1, 3, &partitions(vec![grown(&name, count, None)]).with_validate_only(true));
+        client.request(1, 3, &partitions(vec![new_count(&name, count, None)]).with_validate_only(true));
     }
-    replicas(client, "orders", 1);
+    record_replicas(client, "orders", 1);
 }
 
 fn delete_by_name(client: &mut RecordingClient) {
@@ -128,8 +129,8 @@ fn delete_by_name(client: &mut RecordingClient) {
             request.with_topics(vec![DeleteTopicState::default().with_name(Some(name))])
         };
         client.request(2, version, &request);
-        client.until("the topic is gone", |client| {
-            let again = client.quiet(2, version, &request);
+        client.until("the topic is deleted", |client| {
+            let again = client.unrecorded(2, version, &request);
             (again.responses[0].error_code == 3).then_some(())
         });
         client.request(2, version, &request);
@@ -146,10 +147,10 @@ fn delete_by_id(client: &mut RecordingClient) {
     client.request(1, 6, &request(vec![by_id(id)]));
     client.request(1, 6, &request(vec![by_id(Uuid::from_u128(7))]));
     let again = client.create("orders", &[&[1]], &[]);
-    assert_ne!(id, again, "a topic that is made again has another id");
+    assert_ne!(id, again, "a recreated topic has a new id");
 }
 
-fn delete_what_is_refused(client: &mut RecordingClient) {
+fn invalid_deletions(client: &mut RecordingClient) {
     let id = client.create("orders", &[&[1]], &[]);
     let name = client.topic("orders");
     let request = |topics| DeleteTopicsRequest::default().with_timeout_ms(10_000).with_topics(topics);
@@ -166,7 +167,7 @@ fn delete_what_is_refused(client: &mut RecordingClient) {
     client.request_sorted(1, 6, &request(vec![named(&name), named(&name)]), sort);
     client.request_sorted(1, 6, &request(vec![by_id(id), by_id(id)]), sort);
     client.request_sorted(1, 6, &request(vec![named(&name), by_id(id)]), sort);
-    replicas(client, "orders", 1);
+    record_replicas(client, "orders", 1);
 }
 
 fn limit_and_cursor(client: &mut RecordingClient) {
@@ -190,12 +191,12 @@ fn limit_and_cursor(client: &mut RecordingClient) {
         let name = client.topic(name);
         let mut connection = client.connect(1);
         let request = request.clone().with_response_partition_limit(10).with_cursor(cursor(name, index));
-        let answer = connection.request(0, &request);
-        client.note(&format!("from {index}"), &answer);
+        let reply = connection.request(0, &request);
+        client.record(&format!("from {index}"), &reply);
     }
 }
 
-fn describe_topic_partitions_refused(client: &mut RecordingClient) {
+fn describe_invalid_topics(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let named = |name| TopicRequest::default().with_name(TopicName(text(name)));
     let orders = TopicRequest::default().with_name(client.topic("orders"));
@@ -207,8 +208,8 @@ fn describe_topic_partitions_refused(client: &mut RecordingClient) {
 }
 
 fn describe_cluster(client: &mut RecordingClient) {
-    let first = client.quiet(1, 2, &DescribeClusterRequest::default().with_endpoint_type(1));
-    client.call(&first.cluster_id, "cluster id");
+    let first = client.unrecorded(1, 2, &DescribeClusterRequest::default().with_endpoint_type(1));
+    client.alias(&first.cluster_id, "cluster id");
     for version in 0..=2 {
         for operations in [false, true] {
             let request = DescribeClusterRequest::default()
@@ -217,7 +218,7 @@ fn describe_cluster(client: &mut RecordingClient) {
                 .with_include_fenced_brokers(version == 2);
             client.request_sorted(2, version, &request, |response| {
                 response.brokers.sort_by_key(|broker| broker.broker_id);
-                // Under KRaft any broker is named.
+                // Under KRaft, the response names an arbitrary broker as the controller.
                 response.controller_id = 1.into();
             });
         }
@@ -235,15 +236,16 @@ fn describe_quorum(client: &mut RecordingClient) {
     };
     let request = |topics| DescribeQuorumRequest::default().with_topics(topics);
     for version in 0..=2 {
-        let response = client.quiet(1, version, &request(vec![topic("__cluster_metadata", &[0])]));
+        let response = client.unrecorded(1, version, &request(vec![topic("__cluster_metadata", &[0])]));
         let partition = &response.topics[0].partitions[0];
         let mut voters: Vec<_> = partition.current_voters.iter().map(|voter| voter.replica_id).collect();
         voters.sort();
-        let led = voters.contains(&partition.leader_id);
+        let has_leader = voters.contains(&partition.leader_id);
         let mut nodes: Vec<_> = response.nodes.iter().map(|node| node.node_id).collect();
         nodes.sort();
-        let told = (response.error_code, partition.error_code, &partition.error_message, voters, nodes, led);
-        client.note(&format!("v{version}"), &(told, partition.observers.len()));
+        let described =
+            (response.error_code, partition.error_code, &partition.error_message, voters, nodes, has_leader);
+        client.record(&format!("v{version}"), &(described, partition.observers.len()));
     }
     client.request(1, 2, &request(vec![topic("orders", &[0])]));
     client.request(1, 2, &request(vec![topic("__cluster_metadata", &[1])]));
@@ -274,30 +276,31 @@ fn update_features(client: &mut RecordingClient) {
         ("metadata.version", 0, 3),
         ("", 1, 1),
     ] {
-        client.note("asking", &(feature, level, kind));
+        client.record("request", &(feature, level, kind));
         for version in [1, 2] {
-            ask_features(client, version, &request(vec![update(feature, level, kind)]));
+            request_features(client, version, &request(vec![update(feature, level, kind)]));
         }
     }
-    ask_features(client, 2, &request(Vec::new()));
-    ask_features(client, 1, &request(vec![update("group.version", 1, 1), update("no.such.feature", 1, 1)]));
-    ask_features(
+    request_features(client, 2, &request(Vec::new()));
+    request_features(client, 1, &request(vec![update("group.version", 1, 1), update("no.such.feature", 1, 1)]));
+    request_features(
         client,
         0,
         &UpdateFeaturesRequest::default().with_feature_updates(vec![update("group.version", 99, 1)]),
     );
 }
 
-/// Any of the three may be the controller that refuses.
-fn ask_features(client: &mut RecordingClient, version: i16, request: &UpdateFeaturesRequest) {
+/// Sends an `UpdateFeatures` request. Any controller may reject it, so controller ids are removed from messages.
+fn request_features(client: &mut RecordingClient, version: i16, request: &UpdateFeaturesRequest) {
     client.request_sorted(1, version, request, |response| {
         for message in std::iter::once(&mut response.error_message)
             .chain(response.results.iter_mut().map(|r| &mut r.error_message))
         {
-            let Some(said) = message else { continue };
-            let said =
-                (1..=3).fold(said.to_string(), |said, id| said.replace(&format!("controller {id} "), "controller "));
-            *message = Some(text(&said));
+            let Some(original) = message else { continue };
+            let original = (1..=3).fold(original.to_string(), |original, id| {
+                original.replace(&format!("controller {id} "), "controller ")
+            });
+            *message = Some(text(&original));
         }
         response.results.sort_by_key(|result| result.feature.clone());
     });
@@ -307,19 +310,19 @@ fn describe_log_dirs(client: &mut RecordingClient) {
     let id = client.create("orders", &[&[1, 2], &[3, 1], &[2, 3]], &[]);
     assert!(!id.is_nil(), "topics have ids");
     let produce = super::produce::request(client, "orders", 0, Batch::of(&["a", "b"]).bytes());
-    client.quiet(1, 11, &produce);
+    client.unrecorded(1, 11, &produce);
     let topic = DescribableLogDirTopic::default().with_topic(client.topic("orders")).with_partitions(vec![0, 1, 2, 9]);
     let nowhere = DescribableLogDirTopic::default().with_topic(client.topic("nowhere")).with_partitions(vec![0]);
     for version in 1..=4 {
         let request = DescribeLogDirsRequest::default().with_topics(Some(vec![topic.clone(), nowhere.clone()]));
-        let mut response = client.quiet(1, version, &request);
+        let mut response = client.unrecorded(1, version, &request);
         for result in &mut response.results {
             result.log_dir = text("folder");
             result.total_bytes = result.total_bytes.signum();
             result.usable_bytes = result.usable_bytes.signum();
             result.topics.iter_mut().for_each(|topic| topic.partitions.sort_by_key(|found| found.partition_index));
         }
-        client.note(&format!("v{version}"), &response);
+        client.record(&format!("v{version}"), &response);
     }
     client.request_sorted(1, 4, &DescribeLogDirsRequest::default().with_topics(Some(Vec::new())), |response| {
         for result in &mut response.results {
@@ -354,19 +357,19 @@ fn alter_replica_log_dirs(client: &mut RecordingClient) {
 
 fn telemetry(client: &mut RecordingClient) {
     let mut connection = client.connect(1);
-    let mut answer = connection.request(0, &GetTelemetrySubscriptionsRequest::default());
-    if let Some(answer) = &mut answer {
-        // It is a hash of what the client shows of itself and of what is subscribed to.
-        answer.subscription_id = 0;
+    let mut response = connection.request(0, &GetTelemetrySubscriptionsRequest::default());
+    if let Some(response) = &mut response {
+        // The subscription id is a hash of the client's identity and of its subscriptions.
+        response.subscription_id = 0;
     }
-    client.note("subscriptions", &answer);
+    client.record("subscriptions", &response);
     let mut connection = client.connect(1);
     for request in [
         PushTelemetryRequest::default(),
         PushTelemetryRequest::default().with_client_instance_id(Uuid::from_u128(7)),
         PushTelemetryRequest::default().with_client_instance_id(Uuid::from_u128(7)).with_compression_type(9),
     ] {
-        let answer = connection.request(0, &request);
-        client.note("push", &answer);
+        let response = connection.request(0, &request);
+        client.record("push", &response);
     }
 }

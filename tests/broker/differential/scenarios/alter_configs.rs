@@ -4,28 +4,30 @@ use kafka_protocol::messages::{
     AlterConfigsRequest, IncrementalAlterConfigsRequest, ListConfigResourcesRequest, alter_configs_request,
 };
 
-use super::configs::{BROKER, GROUP, LOGGER, METRICS, TOPIC, change, describe, incremental, resource, settled, tell};
+use super::configs::{
+    BROKER, GROUP, LOGGER, METRICS, TOPIC, await_value, change, describe, incremental, record_table, resource,
+};
 use crate::Scenario;
 use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("alter configs: a topic", alter_a_topic),
-    ("alter configs: what is refused", alter_what_is_refused),
+    ("alter configs: invalid requests", alter_invalid_requests),
     ("alter configs: validate only", alter_validate_only),
     ("incremental alter configs: set and delete", set_and_delete),
     ("incremental alter configs: append and subtract", append_and_subtract),
-    ("incremental alter configs: what is refused", incremental_what_is_refused),
-    ("incremental alter configs: values that are refused", values_that_are_refused),
-    ("incremental alter configs: twice in one request", incremental_twice),
+    ("incremental alter configs: invalid requests", incremental_invalid_requests),
+    ("incremental alter configs: invalid topic values", invalid_topic_values),
+    ("incremental alter configs: duplicates in one request", incremental_duplicates),
     ("incremental alter configs: validate only", incremental_validate_only),
     ("incremental alter configs: brokers", incremental_brokers),
-    ("incremental alter configs: broker values that are refused", broker_values_that_are_refused),
+    ("incremental alter configs: invalid broker values", invalid_broker_values),
     ("incremental alter configs: a group", incremental_group),
     ("incremental alter configs: client metrics", incremental_client_metrics),
     ("list config resources: each type", list_resources),
 ];
 
-/// AlterConfigs of one resource.
+/// An AlterConfigs request for one resource.
 fn alter(kind: i8, name: &str, configs: &[(&str, Option<&str>)]) -> AlterConfigsRequest {
     let configs = configs.iter().map(|(key, value)| {
         alter_configs_request::AlterableConfig::default().with_name(text(key)).with_value(value.map(text))
@@ -43,15 +45,15 @@ fn alter_a_topic(client: &mut RecordingClient) {
     for version in 0..=2 {
         let value = format!("{}", 6000 + i32::from(version));
         client.request(1, version, &alter(TOPIC, &name, &[("retention.ms", Some(&value))]));
-        settled(client, 1, TOPIC, &name, "retention.ms", Some(&value));
+        await_value(client, 1, TOPIC, &name, "retention.ms", Some(&value));
     }
-    // What is not named goes back to its default.
-    tell(client, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
+    // Configs that the request omits return to their defaults.
+    record_table(client, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
     client.request(1, 2, &alter(TOPIC, &name, &[]));
-    settled(client, 1, TOPIC, &name, "retention.ms", Some("604800000"));
+    await_value(client, 1, TOPIC, &name, "retention.ms", Some("604800000"));
 }
 
-fn alter_what_is_refused(client: &mut RecordingClient) {
+fn alter_invalid_requests(client: &mut RecordingClient) {
     client.create("orders", &[&[1]], &[]);
     let name = client.name("orders");
     let wrong: [&[(&str, Option<&str>)]; 6] = [
@@ -81,17 +83,17 @@ fn alter_validate_only(client: &mut RecordingClient) {
         let request = alter(TOPIC, &name, &[("retention.ms", Some(value))]).with_validate_only(true);
         client.request(1, 2, &request);
     }
-    tell(client, 1, TOPIC, &name, Some(&["retention.ms"]));
+    record_table(client, 1, TOPIC, &name, Some(&["retention.ms"]));
 }
 
 fn set_and_delete(client: &mut RecordingClient) {
     client.create("orders", &[&[1]], &[("segment.ms", "77000")]);
     let name = client.name("orders");
     incremental(client, 1, TOPIC, &name, &[("retention.ms", 0, Some("9000")), ("segment.ms", 1, None)]);
-    settled(client, 1, TOPIC, &name, "retention.ms", Some("9000"));
-    tell(client, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
+    await_value(client, 1, TOPIC, &name, "retention.ms", Some("9000"));
+    record_table(client, 1, TOPIC, &name, Some(&["retention.ms", "segment.ms"]));
     incremental(client, 2, TOPIC, &name, &[("retention.ms", 1, Some("ignored")), ("flush.ms", 1, None)]);
-    settled(client, 1, TOPIC, &name, "retention.ms", Some("604800000"));
+    await_value(client, 1, TOPIC, &name, "retention.ms", Some("604800000"));
     client.request(1, 0, &change(TOPIC, &name, &[]));
 }
 
@@ -106,9 +108,9 @@ fn append_and_subtract(client: &mut RecordingClient) {
         ("leader.replication.throttled.replicas", 2, "0:1,0:2", "0:1,0:2"),
         ("leader.replication.throttled.replicas", 3, "0:1", "0:2"),
     ];
-    for (key, operation, value, then) in steps {
+    for (key, operation, value, expected) in steps {
         incremental(client, 1, TOPIC, &name, &[(key, operation, Some(value))]);
-        settled(client, 1, TOPIC, &name, key, Some(then));
+        await_value(client, 1, TOPIC, &name, key, Some(expected));
     }
     for (key, operation, value) in [
         ("retention.ms", 2, Some("1")),
@@ -120,10 +122,10 @@ fn append_and_subtract(client: &mut RecordingClient) {
     ] {
         incremental(client, 1, TOPIC, &name, &[(key, operation, value)]);
     }
-    tell(client, 1, TOPIC, &name, Some(&["cleanup.policy", "leader.replication.throttled.replicas"]));
+    record_table(client, 1, TOPIC, &name, Some(&["cleanup.policy", "leader.replication.throttled.replicas"]));
 }
 
-fn incremental_what_is_refused(client: &mut RecordingClient) {
+fn incremental_invalid_requests(client: &mut RecordingClient) {
     client.create("orders", &[&[1]], &[]);
     let name = client.name("orders");
     for (kind, resource) in [
@@ -154,7 +156,7 @@ fn incremental_what_is_refused(client: &mut RecordingClient) {
     client.request(1, 1, &IncrementalAlterConfigsRequest::default());
 }
 
-fn values_that_are_refused(client: &mut RecordingClient) {
+fn invalid_topic_values(client: &mut RecordingClient) {
     client.create("orders", &[&[1]], &[]);
     let name = client.name("orders");
     for (key, value) in [
@@ -198,31 +200,32 @@ fn values_that_are_refused(client: &mut RecordingClient) {
     ] {
         incremental(client, 1, TOPIC, &name, &[(key, 0, Some(value))]);
     }
-    // Blanks around a number are no part of it.
+    // Spaces around a number are ignored.
     incremental(client, 1, TOPIC, &name, &[("retention.ms", 0, Some(" 7000 "))]);
     let request = describe(vec![resource(TOPIC, &name, Some(&["retention.ms"]))]);
     let described = client.until("retention.ms", |client| {
-        let response = client.quiet(1, 4, &request);
+        let response = client.unrecorded(1, 4, &request);
         (response.results[0].configs[0].config_source == 1).then_some(response)
     });
-    client.note("retention.ms", &described);
+    client.record("retention.ms", &described);
 }
 
-fn incremental_twice(client: &mut RecordingClient) {
+fn incremental_duplicates(client: &mut RecordingClient) {
     client.create("orders", &[&[1]], &[]);
     client.create("bills", &[&[1]], &[]);
     let (orders, bills) = (client.name("orders"), client.name("bills"));
     incremental(client, 1, TOPIC, &orders, &[("flush.ms", 0, Some("1")), ("flush.ms", 0, Some("2"))]);
     incremental(client, 1, TOPIC, &orders, &[("flush.ms", 0, Some("1")), ("flush.ms", 1, None)]);
-    let of = |name: &str, value| change(TOPIC, name, &[("flush.ms", 0, Some(value))]).resources[0].clone();
-    let resources = vec![of(&orders, "1"), of(&bills, "2"), of(&orders, "3"), of(&bills, "x")];
+    let resource_of = |name: &str, value| change(TOPIC, name, &[("flush.ms", 0, Some(value))]).resources[0].clone();
+    let resources =
+        vec![resource_of(&orders, "1"), resource_of(&bills, "2"), resource_of(&orders, "3"), resource_of(&bills, "x")];
     let sort = |response: &mut kafka_protocol::messages::IncrementalAlterConfigsResponse| {
         response.responses.sort_by_key(|result| (result.resource_name.clone(), result.error_code));
     };
     client.request_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
-    let resources = vec![of(&orders, "5"), of(&bills, "x"), of("nowhere", "5")];
+    let resources = vec![resource_of(&orders, "5"), resource_of(&bills, "x"), resource_of("nowhere", "5")];
     client.request_sorted(1, 1, &IncrementalAlterConfigsRequest::default().with_resources(resources), sort);
-    settled(client, 1, TOPIC, &orders, "flush.ms", Some("5"));
+    await_value(client, 1, TOPIC, &orders, "flush.ms", Some("5"));
 }
 
 fn incremental_validate_only(client: &mut RecordingClient) {
@@ -233,20 +236,20 @@ fn incremental_validate_only(client: &mut RecordingClient) {
     }
     client.request(1, 1, &change(BROKER, "1", &[("log.retention.ms", 0, Some("1000"))]).with_validate_only(true));
     client.request(1, 1, &change(BROKER, "", &[("log.retention.ms", 0, Some("x"))]).with_validate_only(true));
-    tell(client, 1, TOPIC, &name, Some(&["retention.ms"]));
+    record_table(client, 1, TOPIC, &name, Some(&["retention.ms"]));
 }
 
 fn incremental_brokers(client: &mut RecordingClient) {
     incremental(client, 2, BROKER, "2", &[("log.cleaner.backoff.ms", 0, Some("16000"))]);
-    settled(client, 2, BROKER, "2", "log.cleaner.backoff.ms", Some("16000"));
-    tell(client, 2, BROKER, "2", Some(&["log.cleaner.backoff.ms"]));
-    // Another broker is not asked about it.
-    tell(client, 1, BROKER, "2", Some(&["log.cleaner.backoff.ms"]));
+    await_value(client, 2, BROKER, "2", "log.cleaner.backoff.ms", Some("16000"));
+    record_table(client, 2, BROKER, "2", Some(&["log.cleaner.backoff.ms"]));
+    // Broker 1 cannot describe the configs of broker 2.
+    record_table(client, 1, BROKER, "2", Some(&["log.cleaner.backoff.ms"]));
     incremental(client, 2, BROKER, "2", &[("log.cleaner.backoff.ms", 1, None)]);
-    settled(client, 2, BROKER, "2", "log.cleaner.backoff.ms", Some("15000"));
+    await_value(client, 2, BROKER, "2", "log.cleaner.backoff.ms", Some("15000"));
 }
 
-fn broker_values_that_are_refused(client: &mut RecordingClient) {
+fn invalid_broker_values(client: &mut RecordingClient) {
     for (broker, key, value) in [
         ("1", "node.id", "7"),
         ("1", "log.dirs", "/x"),
@@ -265,7 +268,7 @@ fn broker_values_that_are_refused(client: &mut RecordingClient) {
         ("", "message.max.bytes", "x"),
         ("", "advertised.listeners", "PLAINTEXT://x:1"),
     ] {
-        client.note("setting", &(broker, key, value));
+        client.record("setting", &(broker, key, value));
         let request = change(BROKER, broker, &[(key, 0, Some(value))]).with_validate_only(true);
         client.request(1, 1, &request);
     }
@@ -274,8 +277,8 @@ fn broker_values_that_are_refused(client: &mut RecordingClient) {
 fn incremental_group(client: &mut RecordingClient) {
     let group = client.name("group");
     incremental(client, 1, GROUP, &group, &[("consumer.session.timeout.ms", 0, Some("46000"))]);
-    settled(client, 1, GROUP, &group, "consumer.session.timeout.ms", Some("46000"));
-    tell(client, 1, GROUP, &group, None);
+    await_value(client, 1, GROUP, &group, "consumer.session.timeout.ms", Some("46000"));
+    record_table(client, 1, GROUP, &group, None);
     for (key, value) in [
         ("consumer.session.timeout.ms", "1"),
         ("consumer.session.timeout.ms", "99999999"),
@@ -292,7 +295,7 @@ fn incremental_group(client: &mut RecordingClient) {
     }
     incremental(client, 1, GROUP, "", &[("consumer.session.timeout.ms", 0, Some("46000"))]);
     incremental(client, 1, GROUP, &group, &[("consumer.session.timeout.ms", 1, None)]);
-    settled(client, 1, GROUP, &group, "consumer.session.timeout.ms", Some("45000"));
+    await_value(client, 1, GROUP, &group, "consumer.session.timeout.ms", Some("45000"));
 }
 
 fn incremental_client_metrics(client: &mut RecordingClient) {
@@ -303,8 +306,8 @@ fn incremental_client_metrics(client: &mut RecordingClient) {
         ("match", 0, Some("client_id=nobody")),
     ];
     incremental(client, 1, METRICS, &name, &all);
-    settled(client, 1, METRICS, &name, "interval.ms", Some("1000"));
-    tell(client, 1, METRICS, &name, None);
+    await_value(client, 1, METRICS, &name, "interval.ms", Some("1000"));
+    record_table(client, 1, METRICS, &name, None);
     for (key, value) in [
         ("interval.ms", "1"),
         ("interval.ms", "x"),
@@ -318,8 +321,8 @@ fn incremental_client_metrics(client: &mut RecordingClient) {
     }
     incremental(client, 1, METRICS, "", &[("interval.ms", 0, Some("1000"))]);
     incremental(client, 1, METRICS, &name, &[("interval.ms", 1, None), ("metrics", 1, None), ("match", 1, None)]);
-    settled(client, 1, METRICS, &name, "interval.ms", Some("300000"));
-    tell(client, 1, METRICS, &name, None);
+    await_value(client, 1, METRICS, &name, "interval.ms", Some("300000"));
+    record_table(client, 1, METRICS, &name, None);
 }
 
 fn list_resources(client: &mut RecordingClient) {
@@ -328,24 +331,24 @@ fn list_resources(client: &mut RecordingClient) {
     let group = client.name("group");
     incremental(client, 1, METRICS, &metrics, &[("interval.ms", 0, Some("1000"))]);
     incremental(client, 1, GROUP, &group, &[("consumer.session.timeout.ms", 0, Some("46000"))]);
-    settled(client, 1, METRICS, &metrics, "interval.ms", Some("1000"));
-    settled(client, 1, GROUP, &group, "consumer.session.timeout.ms", Some("46000"));
+    await_value(client, 1, METRICS, &metrics, "interval.ms", Some("1000"));
+    await_value(client, 1, GROUP, &group, "consumer.session.timeout.ms", Some("46000"));
     let types: [&[i8]; 10] =
         [&[], &[TOPIC], &[BROKER], &[LOGGER], &[METRICS], &[GROUP], &[0], &[1], &[99], &[TOPIC, TOPIC]];
     for types in types {
         let request = ListConfigResourcesRequest::default().with_resource_types(types.to_vec());
-        let mut response = client.quiet(1, 1, &request);
+        let mut response = client.unrecorded(1, 1, &request);
         let prefix = client.prefix.clone();
         response.config_resources.retain(|resource| {
             resource.resource_name.starts_with(&prefix) || [BROKER, LOGGER].contains(&resource.resource_type)
         });
         response.config_resources.sort_by_key(|found| (found.resource_type, found.resource_name.clone()));
-        client.note(&format!("{types:?}"), &response);
+        client.record(&format!("{types:?}"), &response);
     }
-    let mut response = client.quiet(1, 0, &ListConfigResourcesRequest::default());
+    let mut response = client.unrecorded(1, 0, &ListConfigResourcesRequest::default());
     let prefix = client.prefix.clone();
     response.config_resources.retain(|resource| resource.resource_name.starts_with(&prefix));
-    client.note("v0", &response);
+    client.record("v0", &response);
     incremental(client, 1, METRICS, &metrics, &[("interval.ms", 1, None)]);
     incremental(client, 1, GROUP, &group, &[("consumer.session.timeout.ms", 1, None)]);
 }

@@ -16,10 +16,10 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     ("describe configs: every config of a broker", every_broker_config),
     ("describe configs: keys", keys),
     ("describe configs: synonyms of each source", synonyms),
-    ("describe configs: of what is not there", of_what_is_not_there),
-    ("describe configs: of the wrong broker", of_the_wrong_broker),
-    ("describe configs: of a group", of_a_group),
-    ("describe configs: of client metrics", of_client_metrics),
+    ("describe configs: of unknown resources", unknown_resources),
+    ("describe configs: of the wrong broker", wrong_broker),
+    ("describe configs: of a group", group_configs),
+    ("describe configs: of client metrics", client_metrics_configs),
     ("describe configs: documentation", documentation),
 ];
 
@@ -29,8 +29,8 @@ pub(super) const LOGGER: i8 = 8;
 pub(super) const METRICS: i8 = 16;
 pub(super) const GROUP: i8 = 32;
 
-/// The places and identities of a broker, which no two clusters share.
-const OWN: &[&str] = &[
+/// The configs with a broker's addresses, directories and identity, which differ between any two clusters.
+const INSTANCE_CONFIGS: &[&str] = &[
     "advertised.listeners",
     "controller.listener.names",
     "controller.quorum.voters",
@@ -44,8 +44,8 @@ const OWN: &[&str] = &[
     "sasl.enabled.mechanisms",
 ];
 
-/// What the Java processes were given to be small, and what the running cluster was given besides.
-const SMALL: &[&str] = &[
+/// The configs that the harness sets to keep Apache Kafka's processes small, or that an external cluster may override.
+const SIZING_CONFIGS: &[&str] = &[
     "background.threads",
     "log.cleaner.dedupe.buffer.size",
     "log.cleaner.threads",
@@ -76,7 +76,7 @@ fn sort(response: &mut DescribeConfigsResponse) {
     }
 }
 
-/// One line for each config: what it is, and what it comes from.
+/// One line for each config, with its value, source, type and synonyms.
 fn table(result: &DescribeConfigsResult) -> Vec<String> {
     let line = |config: &kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult| {
         let synonyms = config.synonyms.iter().map(|s| {
@@ -96,20 +96,27 @@ fn table(result: &DescribeConfigsResult) -> Vec<String> {
     result.configs.iter().map(line).collect()
 }
 
-/// Describes and writes a table down.
-pub(super) fn tell(client: &mut RecordingClient, broker: i32, kind: i8, name: &str, keys: Option<&[&str]>) {
-    let mut response = client.quiet(broker, 4, &describe(vec![resource(kind, name, keys)]));
+/// Describes a resource, and records its configs as a table.
+pub(super) fn record_table(client: &mut RecordingClient, broker: i32, kind: i8, name: &str, keys: Option<&[&str]>) {
+    let mut response = client.unrecorded(broker, 4, &describe(vec![resource(kind, name, keys)]));
     sort(&mut response);
     for result in &response.results {
-        client.note(&format!("{kind} {name}"), &(result.error_code, &result.error_message, table(result)));
+        client.record(&format!("{kind} {name}"), &(result.error_code, &result.error_message, table(result)));
     }
 }
 
-/// Describes until the keys have these values at a broker: Kafka's brokers learn of a change a moment later.
-pub(super) fn settled(client: &mut RecordingClient, broker: i32, kind: i8, name: &str, key: &str, value: Option<&str>) {
+/// Waits until a broker reports this value, because a change reaches Kafka's brokers with a delay.
+pub(super) fn await_value(
+    client: &mut RecordingClient,
+    broker: i32,
+    kind: i8,
+    name: &str,
+    key: &str,
+    value: Option<&str>,
+) {
     let request = describe(vec![resource(kind, name, Some(&[key]))]);
     client.until(&format!("{key} of {name}"), |client| {
-        let response = client.quiet(broker, 4, &request);
+        let response = client.unrecorded(broker, 4, &request);
         let configs = &response.results[0].configs;
         let now = configs.first().and_then(|config| config.value.clone());
         (now.as_deref() == value).then_some(())
@@ -130,20 +137,20 @@ fn topic_in_every_version(client: &mut RecordingClient) {
 fn every_topic_config(client: &mut RecordingClient) {
     client.create("orders", &[&[1]], &[("max.message.bytes", "5000"), ("flush.ms", "7")]);
     let name = client.name("orders");
-    tell(client, 2, TOPIC, &name, None);
+    record_table(client, 2, TOPIC, &name, None);
 }
 
 fn every_broker_config(client: &mut RecordingClient) {
     for broker in ["2", ""] {
-        let mut response = client.quiet(2, 4, &describe(vec![resource(BROKER, broker, None)]));
+        let mut response = client.unrecorded(2, 4, &describe(vec![resource(BROKER, broker, None)]));
         sort(&mut response);
         for result in &mut response.results {
             result.configs.retain(|config| {
-                let own = OWN.contains(&&*config.name) || config.name.starts_with("listener.name.");
-                !own && !SMALL.contains(&&*config.name)
+                let own = INSTANCE_CONFIGS.contains(&&*config.name) || config.name.starts_with("listener.name.");
+                !own && !SIZING_CONFIGS.contains(&&*config.name)
             });
             let lines = table(result);
-            client.note(&format!("broker {broker}"), &(result.error_code, &result.error_message, lines));
+            client.record(&format!("broker {broker}"), &(result.error_code, &result.error_message, lines));
         }
     }
 }
@@ -153,11 +160,11 @@ fn keys(client: &mut RecordingClient) {
     let name = client.name("orders");
     let none: &[&str] = &[];
     for keys in [none, &["no.such.key"], &["retention.ms", "no.such.key", "retention.ms"], &["RETENTION.MS"], &[""]] {
-        tell(client, 1, TOPIC, &name, Some(keys));
+        record_table(client, 1, TOPIC, &name, Some(keys));
     }
-    tell(client, 1, BROKER, "1", Some(&["log.retention.ms", "log.retention.hours", "broker.rack", "node.id"]));
-    tell(client, 1, BROKER, "1", Some(&["super.users", "ssl.keystore.password", "no.such.key"]));
-    tell(client, 1, BROKER, "", Some(&["log.retention.ms"]));
+    record_table(client, 1, BROKER, "1", Some(&["log.retention.ms", "log.retention.hours", "broker.rack", "node.id"]));
+    record_table(client, 1, BROKER, "1", Some(&["super.users", "ssl.keystore.password", "no.such.key"]));
+    record_table(client, 1, BROKER, "", Some(&["log.retention.ms"]));
 }
 
 fn synonyms(client: &mut RecordingClient) {
@@ -165,19 +172,19 @@ fn synonyms(client: &mut RecordingClient) {
     let name = client.name("orders");
     incremental(client, 1, BROKER, "1", &[("log.roll.ms", 0, Some("88000"))]);
     incremental(client, 1, BROKER, "", &[("log.roll.ms", 0, Some("99000"))]);
-    settled(client, 1, BROKER, "", "log.roll.ms", Some("99000"));
-    settled(client, 1, BROKER, "1", "log.roll.ms", Some("88000"));
-    tell(client, 1, TOPIC, &name, Some(&["segment.ms", "min.insync.replicas"]));
-    tell(client, 1, BROKER, "1", Some(&["log.roll.ms", "log.roll.hours"]));
-    tell(client, 1, BROKER, "", Some(&["log.roll.ms", "log.roll.hours"]));
+    await_value(client, 1, BROKER, "", "log.roll.ms", Some("99000"));
+    await_value(client, 1, BROKER, "1", "log.roll.ms", Some("88000"));
+    record_table(client, 1, TOPIC, &name, Some(&["segment.ms", "min.insync.replicas"]));
+    record_table(client, 1, BROKER, "1", Some(&["log.roll.ms", "log.roll.hours"]));
+    record_table(client, 1, BROKER, "", Some(&["log.roll.ms", "log.roll.hours"]));
     incremental(client, 1, BROKER, "1", &[("log.roll.ms", 1, None)]);
     incremental(client, 1, BROKER, "", &[("log.roll.ms", 1, None)]);
-    settled(client, 1, BROKER, "1", "log.roll.ms", None);
-    settled(client, 1, BROKER, "", "log.roll.ms", None);
-    tell(client, 1, BROKER, "1", Some(&["log.roll.ms"]));
+    await_value(client, 1, BROKER, "1", "log.roll.ms", None);
+    await_value(client, 1, BROKER, "", "log.roll.ms", None);
+    record_table(client, 1, BROKER, "1", Some(&["log.roll.ms"]));
 }
 
-fn of_what_is_not_there(client: &mut RecordingClient) {
+fn unknown_resources(client: &mut RecordingClient) {
     for (kind, name) in [
         (TOPIC, "nowhere"),
         (TOPIC, ""),
@@ -190,37 +197,37 @@ fn of_what_is_not_there(client: &mut RecordingClient) {
         (64, ""),
     ] {
         let mut connection = client.connect(1);
-        let answer = connection.request(4, &describe(vec![resource(kind, name, None)]));
-        client.note(&format!("{kind} {name:?}"), &answer);
+        let response = connection.request(4, &describe(vec![resource(kind, name, None)]));
+        client.record(&format!("{kind} {name:?}"), &response);
     }
     client.request(1, 4, &describe(Vec::new()));
 }
 
-fn of_the_wrong_broker(client: &mut RecordingClient) {
+fn wrong_broker(client: &mut RecordingClient) {
     for name in ["2", "9", "-1", "one", "1.0", " 1"] {
         for kind in [BROKER, LOGGER] {
-            let mut response = client.quiet(1, 4, &describe(vec![resource(kind, name, None)]));
+            let mut response = client.unrecorded(1, 4, &describe(vec![resource(kind, name, None)]));
             response.results.iter_mut().for_each(|result| result.configs.clear());
-            client.note(&format!("{kind} {name}"), &response);
+            client.record(&format!("{kind} {name}"), &response);
         }
     }
-    let mut response = client.quiet(1, 4, &describe(vec![resource(LOGGER, "", None)]));
+    let mut response = client.unrecorded(1, 4, &describe(vec![resource(LOGGER, "", None)]));
     response.results.iter_mut().for_each(|result| result.configs.clear());
-    client.note("loggers of none", &response);
+    client.record("loggers of none", &response);
 }
 
-fn of_a_group(client: &mut RecordingClient) {
+fn group_configs(client: &mut RecordingClient) {
     let name = client.name("group");
-    tell(client, 1, GROUP, &name, None);
-    tell(client, 1, GROUP, &name, Some(&["consumer.session.timeout.ms"]));
-    tell(client, 1, GROUP, "", None);
+    record_table(client, 1, GROUP, &name, None);
+    record_table(client, 1, GROUP, &name, Some(&["consumer.session.timeout.ms"]));
+    record_table(client, 1, GROUP, "", None);
 }
 
-fn of_client_metrics(client: &mut RecordingClient) {
+fn client_metrics_configs(client: &mut RecordingClient) {
     let name = client.name("metrics");
-    tell(client, 1, METRICS, &name, None);
-    tell(client, 1, METRICS, &name, Some(&["interval.ms"]));
-    tell(client, 1, METRICS, "", None);
+    record_table(client, 1, METRICS, &name, None);
+    record_table(client, 1, METRICS, &name, Some(&["interval.ms"]));
+    record_table(client, 1, METRICS, "", None);
 }
 
 fn documentation(client: &mut RecordingClient) {
@@ -228,15 +235,15 @@ fn documentation(client: &mut RecordingClient) {
     let name = client.name("orders");
     for (kind, name) in [(TOPIC, name.as_str()), (BROKER, "1")] {
         let request = describe(vec![resource(kind, name, Some(&["compression.type", "min.insync.replicas"]))]);
-        let mut response = client.quiet(1, 4, &request.with_include_documentation(true));
+        let mut response = client.unrecorded(1, 4, &request.with_include_documentation(true));
         sort(&mut response);
-        let told = response.results[0].configs.iter();
-        let told: Vec<_> = told.map(|config| (&config.name, config.documentation.is_some())).collect();
-        client.note("documented", &told);
+        let documented = response.results[0].configs.iter();
+        let documented: Vec<_> = documented.map(|config| (&config.name, config.documentation.is_some())).collect();
+        client.record("documented", &documented);
     }
 }
 
-/// IncrementalAlterConfigs of one resource: key, operation, value.
+/// An IncrementalAlterConfigs request for one resource. Each entry is a key, an operation and a value.
 pub(super) fn change(kind: i8, name: &str, configs: &[(&str, i8, Option<&str>)]) -> IncrementalAlterConfigsRequest {
     let configs = configs.iter().map(|(key, operation, value)| {
         incremental::AlterableConfig::default()

@@ -2,7 +2,7 @@
 
 use kafka_protocol::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest};
 
-use super::groups::{alone, assignment, group, join, leave, member, sync};
+use super::groups::{assignment, group, join, join_alone, leave, member, sync};
 use crate::Scenario;
 use crate::recording_client::{RecordingClient, text};
 
@@ -18,26 +18,26 @@ fn described(client: &mut RecordingClient) {
     for version in [0, 5, 6] {
         client.request(broker, version, &request);
     }
-    // Kafka shows a new group only once something of it is in its log, so this one has had a member.
-    let before = alone(client, broker, &group, &[]);
-    client.quiet(broker, 5, &leave(&group, &[(&before.id, None)]));
-    let first = client.quiet(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
+    // Kafka describes a new group only once it has a record in the offsets topic, so a member first joins and leaves.
+    let before = join_alone(client, broker, &group, &[]);
+    client.unrecorded(broker, 5, &leave(&group, &[(&before.id, None)]));
+    let first = client.unrecorded(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
     client.request(broker, 6, &request);
     let first = member(&group, &first, Some("one"));
     let assigned = vec![assignment(&first.id, b"all")];
-    client.quiet(broker, 5, &sync(&first).with_assignments(assigned));
+    client.unrecorded(broker, 5, &sync(&first).with_assignments(assigned));
     for version in 0..=6 {
         let request = request.clone().with_include_authorized_operations(version >= 3);
         client.request(broker, version, &request);
     }
-    client.quiet(broker, 5, &leave(&group, &[("", Some("one"))]));
+    client.unrecorded(broker, 5, &leave(&group, &[("", Some("one"))]));
     client.request(broker, 6, &request);
     client.request(broker, 6, &DescribeGroupsRequest::default());
 }
 
 fn listed(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
-    let only = alone(client, broker, &group, &[]);
+    let only = join_alone(client, broker, &group, &[]);
     let filters: [(&[&str], &[&str]); 9] = [
         (&[], &[]),
         (&["Stable"], &[]),
@@ -58,13 +58,13 @@ fn listed(client: &mut RecordingClient) {
                 let request = ListGroupsRequest::default()
                     .with_states_filter(states.iter().map(|state| text(state)).collect())
                     .with_types_filter(types.iter().map(|kind| text(kind)).collect());
-                client.note(&format!("{state}, {states:?}, {types:?}"), &());
+                client.record(&format!("{state}, {states:?}, {types:?}"), &());
                 client.request_sorted(broker, version, &request, |response| {
                     response.groups.retain(|listed| listed.group_id == group);
                 });
             }
         }
-        client.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
+        client.unrecorded(broker, 5, &leave(&group, &[(&only.id, None)]));
     }
 }
 
@@ -72,10 +72,10 @@ fn deleted(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
     let request = DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]);
     client.request(broker, 2, &request);
-    let only = alone(client, broker, &group, &[]);
+    let only = join_alone(client, broker, &group, &[]);
     client.request(broker, 0, &request);
     client.request(broker, 2, &request);
-    client.quiet(broker, 5, &leave(&group, &[(&only.id, None)]));
+    client.unrecorded(broker, 5, &leave(&group, &[(&only.id, None)]));
     client.request(broker, 2, &request);
     client.request(broker, 2, &request);
     client.request(broker, 6, &DescribeGroupsRequest::default().with_groups(vec![group]));

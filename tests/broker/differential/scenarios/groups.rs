@@ -17,22 +17,22 @@ use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("join group: in every version", joined_in_every_version),
-    ("join group: what it refuses", join_refused),
-    ("join group: a member that is not known", unknown_member_joins),
-    ("join group: protocols that nobody shares", inconsistent_protocols),
-    ("join group: the same member again", joins_again),
+    ("join group: invalid requests", invalid_joins),
+    ("join group: an unknown member", unknown_member_joins),
+    ("join group: inconsistent protocols", inconsistent_protocols),
+    ("join group: a member rejoins", member_rejoins),
     ("groups: two members", two_members),
-    ("groups: a static member comes back", static_member_returns),
+    ("groups: a static member rejoins", static_member_returns),
     ("groups: a static member is fenced", static_member_fenced),
-    ("sync group: what it refuses", sync_refused),
+    ("sync group: invalid requests", invalid_syncs),
     ("sync group: a follower before its leader", follower_syncs_first),
-    ("heartbeat: what it refuses", heartbeat_refused),
+    ("heartbeat: invalid requests", invalid_heartbeats),
     ("leave group: in every version", left_in_every_version),
-    ("leave group: several at once", several_leave),
-    ("groups: at a broker that does not coordinate", wrong_coordinator),
+    ("leave group: several members", several_leave),
+    ("groups: the wrong coordinator", wrong_coordinator),
 ];
 
-/// A classic group's member: what it sends all the time.
+/// The identity of a classic group's member, which all its requests carry.
 #[derive(Clone)]
 pub(crate) struct Member {
     pub(crate) group: GroupId,
@@ -41,18 +41,18 @@ pub(crate) struct Member {
     pub(crate) generation: i32,
 }
 
-/// A group of the scenario, and the broker that coordinates it and is ready to.
+/// Returns a group id with the scenario's prefix, and its coordinator, once that is ready.
 pub(crate) fn group(client: &mut RecordingClient, name: &str) -> (GroupId, i32) {
     let group = GroupId(text(&client.name(name)));
     let broker = coordinator_of(client, &group.0, 0);
     let probe = HeartbeatRequest::default().with_group_id(group.clone()).with_member_id(text("nobody"));
-    client.until("the coordinator knows that it is one", |client| {
-        (client.quiet(broker, 4, &probe).error_code == 25).then_some(())
+    client.until("the coordinator has loaded the group", |client| {
+        (client.unrecorded(broker, 4, &probe).error_code == 25).then_some(())
     });
     (group, broker)
 }
 
-/// What a consumer of these topics says about itself.
+/// The encoded consumer subscription to these topics.
 pub(crate) fn subscription(topics: &[StrBytes]) -> Bytes {
     let mut out = vec![0, 0];
     out.extend(i32::try_from(topics.len()).expect("few topics").to_be_bytes());
@@ -107,16 +107,16 @@ pub(crate) fn leave(group: &GroupId, members: &[(&str, Option<&str>)]) -> LeaveG
     LeaveGroupRequest::default().with_group_id(group.clone()).with_members(members.iter().map(identity).collect())
 }
 
-/// Joins as the only member of a group that is empty, and syncs: the group is stable then.
-pub(crate) fn alone(client: &mut RecordingClient, broker: i32, group: &GroupId, topics: &[StrBytes]) -> Member {
+/// Joins an empty group as its only member and syncs, which makes the group stable.
+pub(crate) fn join_alone(client: &mut RecordingClient, broker: i32, group: &GroupId, topics: &[StrBytes]) -> Member {
     let mut request = join(group, "");
     request.protocols[0].metadata = subscription(topics);
-    request.member_id = client.quiet(broker, 9, &request).member_id;
-    let joined = client.quiet(broker, 9, &request);
+    request.member_id = client.unrecorded(broker, 9, &request).member_id;
+    let joined = client.unrecorded(broker, 9, &request);
     assert_eq!(joined.error_code, 0, "the only member joins");
     let member = member(group, &joined, None);
     let request = sync(&member).with_assignments(vec![assignment(&member.id, b"all")]);
-    assert_eq!(client.quiet(broker, 5, &request).error_code, 0, "the only member syncs");
+    assert_eq!(client.unrecorded(broker, 5, &request).error_code, 0, "the only member syncs");
     member
 }
 
@@ -129,15 +129,15 @@ pub(crate) fn member(group: &GroupId, joined: &JoinGroupResponse, instance: Opti
     }
 }
 
-/// Waits for the answer to a join on a connection of its own, and writes it down with its members in order.
-fn joined(client: &mut RecordingClient, about: &str, connection: &mut Connection) -> JoinGroupResponse {
-    let mut response = connection.receive::<JoinGroupRequest>(9).expect("the broker answers");
-    by_metadata(&mut response);
-    client.note(about, &response);
+/// Receives a JoinGroup response on a separate connection, and records it with its members sorted.
+fn receive_join(client: &mut RecordingClient, about: &str, connection: &mut Connection) -> JoinGroupResponse {
+    let mut response = connection.receive::<JoinGroupRequest>(9).expect("the broker responds");
+    sort_members(&mut response);
+    client.record(about, &response);
     response
 }
 
-fn by_metadata(response: &mut JoinGroupResponse) {
+fn sort_members(response: &mut JoinGroupResponse) {
     response.members.sort_by_key(|member| member.metadata.clone());
 }
 
@@ -160,7 +160,7 @@ fn joined_in_every_version(client: &mut RecordingClient) {
     }
 }
 
-fn join_refused(client: &mut RecordingClient) {
+fn invalid_joins(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
     for timeout in [0, -1, 5999, 1_800_001] {
         client.request(broker, 9, &join(&group, "").with_session_timeout_ms(timeout));
@@ -177,14 +177,14 @@ fn unknown_member_joins(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
     client.request(broker, 9, &join(&group, "nobody"));
     client.request(broker, 3, &join(&group, "nobody"));
-    alone(client, broker, &group, &[]);
+    join_alone(client, broker, &group, &[]);
     client.request(broker, 9, &join(&group, "nobody"));
     client.request(broker, 9, &join(&group, "nobody").with_group_instance_id(Some(text("nothing"))));
 }
 
 fn inconsistent_protocols(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
-    let only = alone(client, broker, &group, &[]);
+    let only = join_alone(client, broker, &group, &[]);
     client.request(broker, 9, &join(&group, "").with_protocol_type(text("connect")));
     client.request(broker, 9, &join(&group, "").with_protocols(vec![protocol("sticky", Bytes::new())]));
     client.request(broker, 9, &join(&group, &only.id).with_protocol_type(text("connect")));
@@ -192,10 +192,10 @@ fn inconsistent_protocols(client: &mut RecordingClient) {
     client.request(broker, 4, &heartbeat(&only));
 }
 
-fn joins_again(client: &mut RecordingClient) {
+fn member_rejoins(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
-    let only = alone(client, broker, &group, &[]);
-    // The leader that joins again makes a new generation; so does changed metadata.
+    let only = join_alone(client, broker, &group, &[]);
+    // A rejoin of the leader starts a new generation, and so does changed metadata.
     client.request(broker, 9, &join(&group, &only.id));
     client.request(broker, 9, &join(&group, &only.id));
     let both = vec![protocol("sticky", Bytes::new()), protocol("range", Bytes::new())];
@@ -206,24 +206,24 @@ fn joins_again(client: &mut RecordingClient) {
 
 fn two_members(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
-    let mut first = alone(client, broker, &group, &[]);
+    let mut first = join_alone(client, broker, &group, &[]);
     let mut other = client.connect(broker);
     let mut request = join(&group, "").with_protocols(vec![protocol("range", subscription(&[text("b")]))]);
-    request.member_id = other.request(9, &request).expect("the broker answers").member_id;
+    request.member_id = other.request(9, &request).expect("the broker responds").member_id;
     other.send(9, &request);
     client.until("the group rebalances", |client| {
-        (client.quiet(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
+        (client.unrecorded(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
     });
     client.request(broker, 4, &heartbeat(&first));
     client.request(broker, 5, &sync(&first));
-    let response = client.request_sorted(broker, 9, &join(&group, &first.id), by_metadata);
+    let response = client.request_sorted(broker, 9, &join(&group, &first.id), sort_members);
     first.generation = response.generation_id;
-    let second = member(&group, &joined(client, "the second", &mut other), None);
+    let second = member(&group, &receive_join(client, "the second", &mut other), None);
     client.request(broker, 4, &heartbeat(&first));
     other.send(5, &sync(&second));
     let both = vec![assignment(&first.id, b"one"), assignment(&second.id, b"two")];
     client.request(broker, 5, &sync(&first).with_assignments(both));
-    client.note("the second", &other.receive::<SyncGroupRequest>(5));
+    client.record("the second", &other.receive::<SyncGroupRequest>(5));
     client.request(broker, 5, &sync(&second));
     client.request(broker, 4, &heartbeat(&second));
     client.request(broker, 5, &leave(&group, &[(&second.id, None)]));
@@ -246,7 +246,7 @@ fn static_member_returns(client: &mut RecordingClient) {
     }
     client.request(broker, 5, &sync(&first));
     client.request(broker, 4, &heartbeat(&first));
-    // Other protocols: a rebalance has to be.
+    // A change of the protocols forces a rebalance.
     let changed = request.clone().with_protocols(vec![protocol("range", subscription(&[text("new")]))]);
     client.request(broker, 9, &changed);
 }
@@ -254,10 +254,10 @@ fn static_member_returns(client: &mut RecordingClient) {
 fn static_member_fenced(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
     let request = join(&group, "").with_group_instance_id(Some(text("one")));
-    let old = member(&group, &client.quiet(broker, 9, &request), Some("one"));
+    let old = member(&group, &client.unrecorded(broker, 9, &request), Some("one"));
     let assigned = vec![assignment(&old.id, b"all")];
-    client.quiet(broker, 5, &sync(&old).with_assignments(assigned));
-    let new = member(&group, &client.quiet(broker, 9, &request), Some("one"));
+    client.unrecorded(broker, 5, &sync(&old).with_assignments(assigned));
+    let new = member(&group, &client.unrecorded(broker, 9, &request), Some("one"));
     client.request(broker, 4, &heartbeat(&old));
     client.request(broker, 5, &sync(&old));
     client.request(broker, 9, &request.clone().with_member_id(old.id.clone()));
@@ -271,12 +271,12 @@ fn static_member_fenced(client: &mut RecordingClient) {
     client.request(broker, 4, &heartbeat(&new));
 }
 
-fn sync_refused(client: &mut RecordingClient) {
+fn invalid_syncs(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
-    let nobody = Member { group: group.clone(), id: text("nobody"), instance: None, generation: 1 };
-    client.request(broker, 5, &sync(&nobody));
-    let only = alone(client, broker, &group, &[]);
-    client.request(broker, 5, &sync(&nobody));
+    let unknown = Member { group: group.clone(), id: text("nobody"), instance: None, generation: 1 };
+    client.request(broker, 5, &sync(&unknown));
+    let only = join_alone(client, broker, &group, &[]);
+    client.request(broker, 5, &sync(&unknown));
     for generation in [0, 2, -1] {
         client.request(broker, 5, &sync(&Member { generation, ..only.clone() }));
     }
@@ -290,29 +290,29 @@ fn sync_refused(client: &mut RecordingClient) {
 
 fn follower_syncs_first(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
-    let mut first = alone(client, broker, &group, &[]);
+    let mut first = join_alone(client, broker, &group, &[]);
     let mut other = client.connect(broker);
     let mut request = join(&group, "").with_protocols(vec![protocol("range", subscription(&[text("b")]))]);
-    request.member_id = other.request(9, &request).expect("the broker answers").member_id;
+    request.member_id = other.request(9, &request).expect("the broker responds").member_id;
     other.send(9, &request);
     client.until("the group rebalances", |client| {
-        (client.quiet(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
+        (client.unrecorded(broker, 4, &heartbeat(&first)).error_code == 27).then_some(())
     });
-    first.generation = client.quiet(broker, 9, &join(&group, &first.id)).generation_id;
-    let second = member(&group, &joined(client, "the second", &mut other), None);
-    // Who leaves while others wait for the leader's assignment makes them join again.
+    first.generation = client.unrecorded(broker, 9, &join(&group, &first.id)).generation_id;
+    let second = member(&group, &receive_join(client, "the second", &mut other), None);
+    // If the leader leaves while other members wait for its assignment, they have to rejoin.
     other.send(5, &sync(&second));
     client.request(broker, 5, &leave(&group, &[(&first.id, None)]));
-    client.note("the second", &other.receive::<SyncGroupRequest>(5));
-    client.note("the second", &other.request(4, &heartbeat(&second)));
+    client.record("the second", &other.receive::<SyncGroupRequest>(5));
+    client.record("the second", &other.request(4, &heartbeat(&second)));
 }
 
-fn heartbeat_refused(client: &mut RecordingClient) {
+fn invalid_heartbeats(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
-    let nobody = Member { group: group.clone(), id: text("nobody"), instance: None, generation: 1 };
-    client.request(broker, 4, &heartbeat(&nobody));
-    let only = alone(client, broker, &group, &[]);
-    client.request(broker, 4, &heartbeat(&nobody));
+    let unknown = Member { group: group.clone(), id: text("nobody"), instance: None, generation: 1 };
+    client.request(broker, 4, &heartbeat(&unknown));
+    let only = join_alone(client, broker, &group, &[]);
+    client.request(broker, 4, &heartbeat(&unknown));
     for generation in [0, 2, -1] {
         client.request(broker, 4, &heartbeat(&Member { generation, ..only.clone() }));
     }
@@ -327,7 +327,7 @@ fn heartbeat_refused(client: &mut RecordingClient) {
 fn left_in_every_version(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
     for version in 0..=5 {
-        for id in [text("nobody"), alone(client, broker, &group, &[]).id] {
+        for id in [text("nobody"), join_alone(client, broker, &group, &[]).id] {
             let request = match version {
                 0..=2 => LeaveGroupRequest::default().with_group_id(group.clone()).with_member_id(id),
                 _ => leave(&group, &[(&id, None)]),
@@ -344,9 +344,9 @@ fn left_in_every_version(client: &mut RecordingClient) {
 
 fn several_leave(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
-    let one = client.quiet(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
+    let one = client.unrecorded(broker, 9, &join(&group, "").with_group_instance_id(Some(text("one"))));
     let one = member(&group, &one, Some("one"));
-    let pending = client.quiet(broker, 9, &join(&group, "")).member_id;
+    let pending = client.unrecorded(broker, 9, &join(&group, "")).member_id;
     let request = [
         ("nobody", None),
         ("nobody", Some("one")),
@@ -363,7 +363,7 @@ fn several_leave(client: &mut RecordingClient) {
 
 fn wrong_coordinator(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
-    let only = alone(client, broker, &group, &[]);
+    let only = join_alone(client, broker, &group, &[]);
     let other = broker % 3 + 1;
     client.request(other, 9, &join(&group, ""));
     client.request(other, 5, &sync(&only));

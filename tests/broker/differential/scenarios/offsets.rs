@@ -1,4 +1,4 @@
-//! Offsets of groups: committed, fetched, deleted.
+//! OffsetCommit, OffsetFetch and OffsetDelete.
 
 use kafka_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use kafka_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
@@ -9,18 +9,18 @@ use kafka_protocol::messages::{
     GroupId, OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, OffsetFetchResponse, TopicName,
 };
 
-use super::groups::{alone, group};
+use super::groups::{group, join_alone};
 use crate::Scenario;
 use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("offset commit: in every version", committed_in_every_version),
-    ("offset commit: what it refuses", commit_refused),
+    ("offset commit: invalid requests", invalid_commits),
     ("offset commit: of a group with members", committed_by_members),
     ("offset fetch: in every version", fetched_in_every_version),
-    ("offset fetch: what is not there", fetched_what_is_not_there),
+    ("offset fetch: unknown partitions and members", fetch_of_unknown_offsets),
     ("offset fetch: several groups", several_groups),
-    ("offset delete: of every kind", deleted),
+    ("offset delete: empty and subscribed groups", deleted),
 ];
 
 pub(crate) fn partition(index: i32, offset: i64) -> OffsetCommitRequestPartition {
@@ -39,7 +39,7 @@ pub(crate) fn commit(
     OffsetCommitRequest::default().with_group_id(group.clone()).with_topics(vec![topic])
 }
 
-/// Offsets of these partitions of a topic, or of everything.
+/// An OffsetFetch request for these partitions of a topic, or for all topics.
 pub(crate) fn fetch(group: &GroupId, topic: Option<(TopicName, &[i32])>) -> OffsetFetchRequest {
     let topics = topic.map(|(name, partitions)| {
         vec![OffsetFetchRequestTopics::default().with_name(name).with_partition_indexes(partitions.to_vec())]
@@ -62,7 +62,7 @@ pub(crate) fn delete(group: &GroupId, topic: TopicName, partitions: &[i32]) -> O
     OffsetDeleteRequest::default().with_group_id(group.clone()).with_topics(vec![topic])
 }
 
-/// Kafka keeps offsets in maps: topics and partitions get an order here.
+/// Sorts groups, topics and partitions, which Kafka stores in hash maps.
 pub(crate) fn in_order(response: &mut OffsetFetchResponse) {
     response.topics.sort_by_key(|topic| topic.name.clone());
     for topic in &mut response.topics {
@@ -77,7 +77,7 @@ pub(crate) fn in_order(response: &mut OffsetFetchResponse) {
     }
 }
 
-/// What a broker says about offsets of a group that another coordinates.
+/// Sends each offset request to a broker that is not the group's coordinator.
 pub(crate) fn at_the_wrong_broker(client: &mut RecordingClient, broker: i32, group: &GroupId) {
     client.create("orders", &[&[1, 2]], &[]);
     let topic = client.topic("orders");
@@ -102,7 +102,7 @@ fn committed_in_every_version(client: &mut RecordingClient) {
     }
 }
 
-fn commit_refused(client: &mut RecordingClient) {
+fn invalid_commits(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (group, broker) = group(client, "group");
     let topic = client.topic("orders");
@@ -117,11 +117,11 @@ fn commit_refused(client: &mut RecordingClient) {
         client.request(broker, 9, &commit(&group, topic.clone(), vec![partition]));
         client.request(broker, 9, &fetch(&group, None));
     }
-    let stranger = commit(&group, topic.clone(), vec![partition(0, 1)]).with_member_id(text("nobody"));
-    client.request(broker, 9, &stranger);
-    client.request(broker, 9, &stranger.clone().with_generation_id_or_member_epoch(1));
-    client.request(broker, 8, &stranger.clone().with_generation_id_or_member_epoch(1));
-    client.request(broker, 9, &stranger.with_member_id(text("")).with_group_instance_id(Some(text("one"))));
+    let unknown_member = commit(&group, topic.clone(), vec![partition(0, 1)]).with_member_id(text("nobody"));
+    client.request(broker, 9, &unknown_member);
+    client.request(broker, 9, &unknown_member.clone().with_generation_id_or_member_epoch(1));
+    client.request(broker, 8, &unknown_member.clone().with_generation_id_or_member_epoch(1));
+    client.request(broker, 9, &unknown_member.with_member_id(text("")).with_group_instance_id(Some(text("one"))));
     client.request(broker, 9, &commit(&group, topic, vec![partition(0, 1)]).with_topics(vec![]));
     let (nowhere, broker) = super::groups::group(client, "nowhere");
     let topic = client.topic("orders");
@@ -136,7 +136,7 @@ fn commit_refused(client: &mut RecordingClient) {
 fn committed_by_members(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (group, broker) = group(client, "group");
-    let only = alone(client, broker, &group, &[]);
+    let only = join_alone(client, broker, &group, &[]);
     let topic = client.topic("orders");
     let request = commit(&group, topic.clone(), vec![partition(0, 5)]).with_member_id(only.id.clone());
     for generation in [only.generation, only.generation + 1, only.generation - 1, -1] {
@@ -145,7 +145,7 @@ fn committed_by_members(client: &mut RecordingClient) {
     client.request(broker, 9, &request.clone().with_generation_id_or_member_epoch(1).with_member_id(text("nobody")));
     let instance = request.clone().with_generation_id_or_member_epoch(1).with_group_instance_id(Some(text("one")));
     client.request(broker, 9, &instance);
-    // Without a member, while there are some.
+    // A commit without a member id, while the group has members.
     client.request(broker, 9, &commit(&group, topic, vec![partition(0, 6)]));
     client.request(broker, 9, &fetch(&group, None));
 }
@@ -168,7 +168,7 @@ fn fetched_in_every_version(client: &mut RecordingClient) {
     }
 }
 
-fn fetched_what_is_not_there(client: &mut RecordingClient) {
+fn fetch_of_unknown_offsets(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (group, broker) = group(client, "group");
     let known = client.topic("orders");
@@ -184,8 +184,8 @@ fn fetched_what_is_not_there(client: &mut RecordingClient) {
     request.groups[0].member_epoch = 0;
     client.request(broker, 9, &request);
     client.request(broker, 9, &OffsetFetchRequest::default());
-    // A topic that has gone takes its offsets along.
-    let only = alone(client, broker, &group, &[]);
+    // The same fetch on a group with a member: with the member's epoch, with a wrong epoch, and from an unknown member.
+    let only = join_alone(client, broker, &group, &[]);
     for (member, epoch) in [(&*only.id, 1), (&*only.id, 9), ("nobody", 1)] {
         request.groups[0].member_id = Some(text(member));
         request.groups[0].member_epoch = epoch;
@@ -197,16 +197,16 @@ fn several_groups(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let topic = client.topic("orders");
     let (first, broker) = group(client, "group");
-    client.quiet(broker, 9, &commit(&first, topic.clone(), vec![partition(0, 3)]));
+    client.unrecorded(broker, 9, &commit(&first, topic.clone(), vec![partition(0, 3)]));
     let mut request = fetch(&first, None);
     for other in ["a", "b"] {
         let other = GroupId(text(&client.name(other)));
         request.groups.extend(fetch(&other, Some((topic.clone(), &[0]))).groups);
     }
-    // Whether the others have their coordinator here depends on the cluster.
+    // Whether this broker also coordinates the other groups differs between clusters.
     client.request_sorted(broker, 9, &request, |response| {
         in_order(response);
-        response.groups.retain(|answered| answered.group_id == first);
+        response.groups.retain(|result| result.group_id == first);
     });
     request.groups.truncate(1);
     request.groups.push(request.groups[0].clone());
@@ -219,12 +219,12 @@ fn deleted(client: &mut RecordingClient) {
     let (group, broker) = group(client, "group");
     let orders = client.topic("orders");
     client.request(broker, 0, &delete(&group, orders.clone(), &[0]));
-    client.quiet(broker, 9, &commit(&group, orders.clone(), vec![partition(0, 3), partition(1, 4)]));
-    client.quiet(broker, 9, &commit(&group, client.topic("bills"), vec![partition(0, 3)]));
+    client.unrecorded(broker, 9, &commit(&group, orders.clone(), vec![partition(0, 3), partition(1, 4)]));
+    client.unrecorded(broker, 9, &commit(&group, client.topic("bills"), vec![partition(0, 3)]));
     client.request(broker, 0, &delete(&group, orders.clone(), &[0, 7]));
     client.request(broker, 0, &delete(&group, client.topic("nowhere"), &[0]));
     client.request_sorted(broker, 9, &fetch(&group, None), in_order);
-    alone(client, broker, &group, std::slice::from_ref(&orders.0));
+    join_alone(client, broker, &group, std::slice::from_ref(&orders.0));
     client.request(broker, 0, &delete(&group, orders, &[1]));
     client.request(broker, 0, &delete(&group, client.topic("bills"), &[0]));
     client.request_sorted(broker, 9, &fetch(&group, None), in_order);

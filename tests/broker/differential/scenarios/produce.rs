@@ -1,4 +1,4 @@
-//! Produce, down to the fields of the batch.
+//! Produce, including the validation of each field of a batch.
 
 use bytes::Bytes;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
@@ -10,20 +10,20 @@ use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("produce: in every version", in_every_version),
-    ("produce: to what is not there", to_what_is_not_there),
-    ("produce: to a broker that does not lead", to_a_follower),
-    ("produce: acks that are none", acks_that_are_none),
-    ("produce: acks 0", without_an_answer),
-    ("produce: acks 0 of what is refused", without_an_answer_refused),
+    ("produce: to unknown partitions", to_unknown_partitions),
+    ("produce: to a broker that is not the leader", to_a_follower),
+    ("produce: invalid acks", invalid_acks),
+    ("produce: acks 0", acks_zero),
+    ("produce: acks 0 with an error", acks_zero_with_an_error),
     ("produce: no records", no_records),
     ("produce: a wrong checksum", wrong_checksum),
     ("produce: an old magic", old_magic),
-    ("produce: cut off", cut_off),
+    ("produce: a truncated batch", truncated_batch),
     ("produce: two batches at once", two_batches),
-    ("produce: a count that is not true", wrong_count),
-    ("produce: offset deltas that are not true", wrong_deltas),
+    ("produce: a wrong record count", wrong_count),
+    ("produce: wrong offset deltas", wrong_deltas),
     ("produce: an unknown codec", unknown_codec),
-    ("produce: compressed nonsense", compressed_nonsense),
+    ("produce: corrupt compressed data", corrupt_compressed_data),
     ("produce: a control batch", control_batch),
     ("produce: no key on a compacted topic", compacted_without_key),
     ("produce: too large", too_large),
@@ -34,28 +34,28 @@ pub(crate) const SCENARIOS: &[Scenario] = &[
     ("produce: an unknown producer", unknown_producer),
     ("produce: transactional without a transaction", transactional_without_transaction),
     ("produce: a transactional batch without an id", transactional_without_id),
-    ("produce: one good and one bad partition", good_and_bad),
+    ("produce: valid and invalid partitions", valid_and_invalid_partitions),
 ];
 
-/// A request for one partition of a topic of the scenario.
+/// A Produce request for one partition of a topic of the scenario.
 pub(crate) fn request(client: &RecordingClient, topic: &str, partition: i32, records: Bytes) -> ProduceRequest {
     let data = PartitionProduceData::default().with_index(partition).with_records(Some(records));
     let topic = TopicProduceData::default().with_name(client.topic(topic)).with_partition_data(vec![data]);
     ProduceRequest::default().with_acks(-1).with_timeout_ms(5000).with_topic_data(vec![topic])
 }
 
-/// Produces to partition 0 at broker 1 and writes the answer down.
+/// Produces to partition 0 on broker 1, and records the response.
 pub(crate) fn produce(client: &mut RecordingClient, topic: &str, records: Bytes) -> ProduceResponse {
     let request = request(client, topic, 0, records);
     client.request(1, 11, &request)
 }
 
-/// A new idempotent producer: its id and epoch.
+/// Initializes an idempotent producer, and returns its id and epoch.
 pub(crate) fn producer(client: &mut RecordingClient) -> (i64, i16) {
     let request = InitProducerIdRequest::default().with_transactional_id(None).with_transaction_timeout_ms(60_000);
     let request = request.with_producer_id((-1).into()).with_producer_epoch(-1);
     let response = client.until("a producer id", |client| {
-        let response = client.quiet(1, 4, &request);
+        let response = client.unrecorded(1, 4, &request);
         (response.error_code == 0).then_some(response)
     });
     (response.producer_id.0, response.producer_epoch)
@@ -73,7 +73,7 @@ fn in_every_version(client: &mut RecordingClient) {
     }
 }
 
-fn to_what_is_not_there(client: &mut RecordingClient) {
+fn to_unknown_partitions(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let records = Batch::of(&["a"]).bytes();
     for (topic, partition) in [("nowhere", 0), ("orders", 1), ("orders", -1)] {
@@ -96,7 +96,7 @@ fn to_a_follower(client: &mut RecordingClient) {
     }
 }
 
-fn acks_that_are_none(client: &mut RecordingClient) {
+fn invalid_acks(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     for acks in [2, -2] {
         let request = request(client, "orders", 0, Batch::of(&["a"]).bytes()).with_acks(acks);
@@ -104,18 +104,18 @@ fn acks_that_are_none(client: &mut RecordingClient) {
     }
 }
 
-fn without_an_answer(client: &mut RecordingClient) {
+fn acks_zero(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let blind = request(client, "orders", 0, Batch::of(&["a"]).bytes()).with_acks(0);
-    client.connection(1).send(11, &blind);
-    // The next answer on the connection is that of the next request.
+    let unacknowledged = request(client, "orders", 0, Batch::of(&["a"]).bytes()).with_acks(0);
+    client.connection(1).send(11, &unacknowledged);
+    // The next response on the connection must belong to the next request.
     produce(client, "orders", Batch::of(&["b"]).bytes());
 }
 
-fn without_an_answer_refused(client: &mut RecordingClient) {
+fn acks_zero_with_an_error(client: &mut RecordingClient) {
     let mut connection = client.connect(1);
     connection.send(11, &request(client, "nowhere", 0, Batch::of(&["a"]).bytes()).with_acks(0));
-    client.note("the answer", &connection.frame());
+    client.record("the response", &connection.frame());
 }
 
 fn no_records(client: &mut RecordingClient) {
@@ -138,18 +138,18 @@ fn old_magic(client: &mut RecordingClient) {
     for magic in [0, 1, 3] {
         let batch = Batch { magic, ..Batch::of(&["a"]) };
         let mut connection = client.connect(1);
-        let answer = connection.request(11, &request(client, "orders", 0, batch.bytes()));
-        client.note(&format!("magic {magic}"), &answer);
+        let response = connection.request(11, &request(client, "orders", 0, batch.bytes()));
+        client.record(&format!("magic {magic}"), &response);
     }
 }
 
-fn cut_off(client: &mut RecordingClient) {
+fn truncated_batch(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let bytes = Batch::of(&["a", "b"]).bytes();
     for length in [5, 20, 61, bytes.len() - 1] {
         let mut connection = client.connect(1);
-        let answer = connection.request(11, &request(client, "orders", 0, bytes.slice(..length)));
-        client.note(&format!("{length} bytes"), &answer);
+        let response = connection.request(11, &request(client, "orders", 0, bytes.slice(..length)));
+        client.record(&format!("{length} bytes"), &response);
     }
 }
 
@@ -157,8 +157,8 @@ fn two_batches(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let bytes = [Batch::of(&["a"]).bytes(), Batch::of(&["b"]).bytes()].concat();
     let mut connection = client.connect(1);
-    let answer = connection.request(11, &request(client, "orders", 0, bytes.into()));
-    client.note("the answer", &answer);
+    let response = connection.request(11, &request(client, "orders", 0, bytes.into()));
+    client.record("the response", &response);
 }
 
 fn wrong_count(client: &mut RecordingClient) {
@@ -181,24 +181,24 @@ fn wrong_deltas(client: &mut RecordingClient) {
 fn unknown_codec(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let mut connection = client.connect(1);
-    let answer =
+    let response =
         connection.request(11, &request(client, "orders", 0, Batch { attributes: 5, ..Batch::of(&["a"]) }.bytes()));
-    client.note("the answer", &answer);
+    client.record("the response", &response);
 }
 
-fn compressed_nonsense(client: &mut RecordingClient) {
+fn corrupt_compressed_data(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     for codec in 1..=4 {
-        let response = produce_quietly(client, Batch { attributes: codec, ..Batch::of(&["a"]) }.bytes());
-        client.note(&format!("codec {codec}"), &response);
+        let response = produce_error_code(client, Batch { attributes: codec, ..Batch::of(&["a"]) }.bytes());
+        client.record(&format!("codec {codec}"), &response);
     }
 }
 
-/// The error code alone: texts of decompressors are their own.
-fn produce_quietly(client: &mut RecordingClient, records: Bytes) -> Option<i16> {
+/// Produces and returns only the error code, because the messages of decompressors differ between implementations.
+fn produce_error_code(client: &mut RecordingClient, records: Bytes) -> Option<i16> {
     let mut connection = client.connect(1);
-    let answer = connection.request(11, &request(client, "orders", 0, records));
-    answer.map(|answer| answer.responses[0].partition_responses[0].error_code)
+    let response = connection.request(11, &request(client, "orders", 0, records));
+    response.map(|response| response.responses[0].partition_responses[0].error_code)
 }
 
 fn control_batch(client: &mut RecordingClient) {
@@ -232,10 +232,10 @@ fn timestamps_out_of_bounds(client: &mut RecordingClient) {
             entries: vec![at(timestamp)],
             ..Batch::of(&["v"])
         };
-        let answer = client.quiet(1, 11, &request(client, "orders", 0, batch.bytes()));
-        let partition = &answer.responses[0].partition_responses[0];
+        let response = client.unrecorded(1, 11, &request(client, "orders", 0, batch.bytes()));
+        let partition = &response.responses[0].partition_responses[0];
         let errors: Vec<i32> = partition.record_errors.iter().map(|error| error.batch_index).collect();
-        client.note(&format!("{timestamp}"), &(partition.error_code, &partition.error_message, errors));
+        client.record(&format!("{timestamp}"), &(partition.error_code, &partition.error_message, errors));
     }
 }
 
@@ -243,41 +243,41 @@ fn sequences(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (id, epoch) = producer(client);
     for sequence in [0, 2, 5, 4, 7, 6] {
-        produce(client, "orders", Batch::of(&["a", "b"]).by(id, epoch, sequence).bytes());
+        produce(client, "orders", Batch::of(&["a", "b"]).with_producer(id, epoch, sequence).bytes());
     }
     let (id, epoch) = producer(client);
-    produce(client, "orders", Batch::of(&["a"]).by(id, epoch, 3).bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(id, epoch, 3).bytes());
 }
 
 fn duplicates(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (id, epoch) = producer(client);
     for sequence in 0..7 {
-        let request = request(client, "orders", 0, Batch::of(&["a"]).by(id, epoch, sequence).bytes());
-        client.quiet(1, 11, &request);
+        let request = request(client, "orders", 0, Batch::of(&["a"]).with_producer(id, epoch, sequence).bytes());
+        client.unrecorded(1, 11, &request);
     }
-    // The last five are remembered.
+    // The broker caches the sequences of the last five batches.
     for sequence in [6, 4, 2, 1, 0] {
-        produce(client, "orders", Batch::of(&["a"]).by(id, epoch, sequence).bytes());
+        produce(client, "orders", Batch::of(&["a"]).with_producer(id, epoch, sequence).bytes());
     }
-    produce(client, "orders", Batch::of(&["a", "b"]).by(id, epoch, 5).bytes());
+    produce(client, "orders", Batch::of(&["a", "b"]).with_producer(id, epoch, 5).bytes());
 }
 
 fn epochs(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (id, epoch) = producer(client);
-    produce(client, "orders", Batch::of(&["a"]).by(id, epoch, 0).bytes());
-    produce(client, "orders", Batch::of(&["a"]).by(id, epoch + 2, 1).bytes());
-    produce(client, "orders", Batch::of(&["a"]).by(id, epoch + 2, 0).bytes());
-    produce(client, "orders", Batch::of(&["a"]).by(id, epoch, 1).bytes());
-    produce(client, "orders", Batch::of(&["a"]).by(id, -1, 1).bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(id, epoch, 0).bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(id, epoch + 2, 1).bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(id, epoch + 2, 0).bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(id, epoch, 1).bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(id, -1, 1).bytes());
 }
 
 fn unknown_producer(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    produce(client, "orders", Batch::of(&["a"]).by(77_777_777, 0, 0).bytes());
-    produce(client, "orders", Batch::of(&["a"]).by(77_777_778, 0, 5).bytes());
-    produce(client, "orders", Batch::of(&["a"]).by(77_777_779, 0, -1).bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(77_777_777, 0, 0).bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(77_777_778, 0, 5).bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(77_777_779, 0, -1).bytes());
 }
 
 fn transactional_without_transaction(client: &mut RecordingClient) {
@@ -287,11 +287,12 @@ fn transactional_without_transaction(client: &mut RecordingClient) {
         InitProducerIdRequest::default().with_transactional_id(Some(id.clone())).with_transaction_timeout_ms(60_000);
     let init = init.with_producer_id((-1).into()).with_producer_epoch(-1);
     let coordinator = super::coordinators::coordinator(client, &id.0);
-    let known = client.until("a producer id", |client| {
-        let response = client.quiet(coordinator, 4, &init);
+    let initialized = client.until("a producer id", |client| {
+        let response = client.unrecorded(coordinator, 4, &init);
         (response.error_code == 0).then_some(response)
     });
-    let batch = Batch::of(&["a"]).by(known.producer_id.0, known.producer_epoch, 0).transactional();
+    let batch =
+        Batch::of(&["a"]).with_producer(initialized.producer_id.0, initialized.producer_epoch, 0).transactional();
     let request = request(client, "orders", 0, batch.bytes()).with_transactional_id(Some(id));
     // Before version 12 the partition has to be added first.
     client.request(1, 11, &request);
@@ -301,10 +302,10 @@ fn transactional_without_transaction(client: &mut RecordingClient) {
 fn transactional_without_id(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (id, epoch) = producer(client);
-    produce(client, "orders", Batch::of(&["a"]).by(id, epoch, 0).transactional().bytes());
+    produce(client, "orders", Batch::of(&["a"]).with_producer(id, epoch, 0).transactional().bytes());
 }
 
-fn good_and_bad(client: &mut RecordingClient) {
+fn valid_and_invalid_partitions(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2], &[1, 2], &[2, 1]], &[]);
     let mut request = request(client, "orders", 0, Batch::of(&["a"]).bytes());
     for index in [1, 2, 3] {

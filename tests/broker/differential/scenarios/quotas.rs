@@ -1,4 +1,4 @@
-//! Quotas, SCRAM users and ACLs: described, altered, refused.
+//! The APIs that describe and alter quotas, SCRAM users and ACLs.
 
 use bytes::Bytes;
 use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
@@ -18,15 +18,15 @@ use crate::Scenario;
 use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
-    ("quotas: set described and removed", quotas_set_and_removed),
+    ("quotas: set describe and remove", quotas_set_and_removed),
     ("quotas: filters", quota_filters),
-    ("quotas: filters that are refused", quota_filters_that_are_refused),
-    ("quotas: what is refused", quotas_that_are_refused),
+    ("quotas: invalid filters", invalid_quota_filters),
+    ("quotas: invalid requests", invalid_quotas),
     ("quotas: validate only", quotas_validate_only),
     ("scram: users", scram_users),
-    ("scram: what is refused", scram_refused),
-    ("acls: made described and removed", acls_made_and_removed),
-    ("acls: what is refused", acls_refused),
+    ("scram: invalid requests", invalid_scram_requests),
+    ("acls: create describe and delete", acls_created_and_deleted),
+    ("acls: invalid requests", invalid_acls),
     ("acls: filters", acl_filters),
 ];
 
@@ -45,17 +45,18 @@ fn alter_quotas(entries: &[(Entity<'_>, &[(&str, Option<f64>)])]) -> AlterClient
     AlterClientQuotasRequest::default().with_entries(entries.collect())
 }
 
-/// Components: type, match type (0 exact, 1 default, 2 any), name.
+/// A DescribeClientQuotas request. A component is an entity type, a match type (0 exact, 1 default, 2 any) and a name.
 fn quotas_of(components: &[(&str, i8, Option<&str>)], strict: bool) -> DescribeClientQuotasRequest {
-    let components = components.iter().map(|(kind, how, name)| {
-        ComponentData::default().with_entity_type(text(kind)).with_match_type(*how).with_match(name.map(text))
+    let components = components.iter().map(|(kind, match_type, name)| {
+        ComponentData::default().with_entity_type(text(kind)).with_match_type(*match_type).with_match(name.map(text))
     });
     DescribeClientQuotasRequest::default().with_components(components.collect()).with_strict(strict)
 }
 
-/// Kafka orders what it finds by hash, and another run's quotas may be there.
-fn told(client: &mut RecordingClient, request: &DescribeClientQuotasRequest) -> Vec<String> {
-    let response = client.quiet(1, 1, request);
+/// One line for each quota of this scenario. Kafka orders quotas by hash and may have those of other runs, so the lines
+/// are filtered and sorted.
+fn quota_lines(client: &mut RecordingClient, request: &DescribeClientQuotasRequest) -> Vec<String> {
+    let response = client.unrecorded(1, 1, request);
     assert_eq!(response.error_code, 0, "{:?}", response.error_message);
     let mut lines: Vec<_> = response
         .entries
@@ -74,13 +75,13 @@ fn told(client: &mut RecordingClient, request: &DescribeClientQuotasRequest) -> 
     lines
 }
 
-fn tell_quotas(client: &mut RecordingClient, components: &[(&str, i8, Option<&str>)], strict: bool, count: usize) {
+fn record_quotas(client: &mut RecordingClient, components: &[(&str, i8, Option<&str>)], strict: bool, count: usize) {
     let request = quotas_of(components, strict);
     let lines = client.until(&format!("{count} quotas"), |client| {
-        let lines = told(client, &request);
+        let lines = quota_lines(client, &request);
         (lines.len() == count).then_some(lines)
     });
-    client.note(&format!("{count} quotas, strict: {strict}"), &lines);
+    client.record(&format!("{count} quotas, strict: {strict}"), &lines);
 }
 
 fn quotas_set_and_removed(client: &mut RecordingClient) {
@@ -94,42 +95,42 @@ fn quotas_set_and_removed(client: &mut RecordingClient) {
             ("controller_mutation_rate", Some(7.0)),
         ];
         client.request(1, version, &alter_quotas(&[(both, all)]));
-        tell_quotas(client, &[("user", 0, Some(&user))], false, 1);
+        record_quotas(client, &[("user", 0, Some(&user))], false, 1);
         client.request(1, version, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
         let rest: &[(&str, Option<f64>)] =
             &[("consumer_byte_rate", None), ("request_percentage", None), ("controller_mutation_rate", None)];
         client.request(1, version, &alter_quotas(&[(both, rest)]));
-        tell_quotas(client, &[("user", 0, Some(&user))], false, 0);
+        record_quotas(client, &[("user", 0, Some(&user))], false, 0);
     }
-    // What is not there may be removed.
+    // Removing a quota that does not exist succeeds.
     client.request(1, 1, &alter_quotas(&[(both, &[("producer_byte_rate", None)])]));
 }
 
 fn quota_filters(client: &mut RecordingClient) {
     let (user, client_id) = (client.name("user"), client.name("client"));
     let rate: &[(&str, Option<f64>)] = &[("producer_byte_rate", Some(1e6))];
-    let gone: &[(&str, Option<f64>)] = &[("producer_byte_rate", None)];
+    let no_rate: &[(&str, Option<f64>)] = &[("producer_byte_rate", None)];
     let entities: [Entity<'_>; 4] = [
         &[("user", Some(&user))],
         &[("client-id", Some(&client_id))],
         &[("user", Some(&user)), ("client-id", Some(&client_id))],
         &[("user", Some(&user)), ("client-id", None)],
     ];
-    client.quiet(1, 1, &alter_quotas(&entities.map(|entity| (entity, rate))));
-    tell_quotas(client, &[], false, 4);
-    tell_quotas(client, &[], true, 0);
+    client.unrecorded(1, 1, &alter_quotas(&entities.map(|entity| (entity, rate))));
+    record_quotas(client, &[], false, 4);
+    record_quotas(client, &[], true, 0);
     for (strict, counts) in [(false, [3, 3, 2, 1, 2]), (true, [1, 1, 2, 1, 1])] {
-        tell_quotas(client, &[("user", 0, Some(&user))], strict, counts[0]);
-        tell_quotas(client, &[("user", 2, None)], strict, counts[1]);
-        tell_quotas(client, &[("user", 0, Some(&user)), ("client-id", 2, None)], strict, counts[2]);
-        tell_quotas(client, &[("user", 0, Some(&user)), ("client-id", 1, None)], strict, counts[3]);
-        tell_quotas(client, &[("client-id", 0, Some(&client_id))], strict, counts[4]);
+        record_quotas(client, &[("user", 0, Some(&user))], strict, counts[0]);
+        record_quotas(client, &[("user", 2, None)], strict, counts[1]);
+        record_quotas(client, &[("user", 0, Some(&user)), ("client-id", 2, None)], strict, counts[2]);
+        record_quotas(client, &[("user", 0, Some(&user)), ("client-id", 1, None)], strict, counts[3]);
+        record_quotas(client, &[("client-id", 0, Some(&client_id))], strict, counts[4]);
     }
-    client.quiet(1, 1, &alter_quotas(&entities.map(|entity| (entity, gone))));
-    tell_quotas(client, &[], false, 0);
+    client.unrecorded(1, 1, &alter_quotas(&entities.map(|entity| (entity, no_rate))));
+    record_quotas(client, &[], false, 0);
 }
 
-fn quota_filters_that_are_refused(client: &mut RecordingClient) {
+fn invalid_quota_filters(client: &mut RecordingClient) {
     for components in [
         &[("shoe", 0, Some("7"))][..],
         &[("", 2, None)],
@@ -143,12 +144,12 @@ fn quota_filters_that_are_refused(client: &mut RecordingClient) {
         &[("ip", 0, Some("no ip"))],
     ] {
         let mut connection = client.connect(1);
-        let answer = connection.request(1, &quotas_of(components, false));
-        client.note(&format!("{components:?}"), &answer);
+        let response = connection.request(1, &quotas_of(components, false));
+        client.record(&format!("{components:?}"), &response);
     }
 }
 
-fn quotas_that_are_refused(client: &mut RecordingClient) {
+fn invalid_quotas(client: &mut RecordingClient) {
     let user = client.name("user");
     let one: Entity<'_> = &[("user", Some(&user))];
     let good: &[(&str, Option<f64>)] = &[("producer_byte_rate", Some(1.0))];
@@ -164,7 +165,7 @@ fn quotas_that_are_refused(client: &mut RecordingClient) {
         &[("producer_byte_rate", Some(1.0)), ("producer_byte_rate", None)],
     ];
     for operations in values {
-        client.note("asking", &operations);
+        client.record("request", &operations);
         client.request(1, 1, &alter_quotas(&[(one, operations)]).with_validate_only(true));
     }
     let entities: [Entity<'_>; 9] = [
@@ -179,7 +180,7 @@ fn quotas_that_are_refused(client: &mut RecordingClient) {
         &[("client-id", None)],
     ];
     for entity in entities {
-        client.note("asking", &entity);
+        client.record("request", &entity);
         client.request_sorted(1, 1, &alter_quotas(&[(entity, good)]).with_validate_only(true), |response| {
             response.entries.iter_mut().for_each(|entry| entry.entity.sort_by_key(|part| part.entity_type.clone()));
         });
@@ -197,14 +198,14 @@ fn quotas_that_are_refused(client: &mut RecordingClient) {
     client.request_sorted(1, 1, &alter_quotas(&[(one, good), (one, bad)]).with_validate_only(true), |response| {
         response.entries.sort_by_key(|entry| entry.error_code);
     });
-    tell_quotas(client, &[], false, 0);
+    record_quotas(client, &[], false, 0);
 }
 
 fn quotas_validate_only(client: &mut RecordingClient) {
     let user = client.name("user");
     let request = alter_quotas(&[(&[("user", Some(&user))], &[("producer_byte_rate", Some(1.0))])]);
     client.request(1, 1, &request.with_validate_only(true));
-    tell_quotas(client, &[], false, 0);
+    record_quotas(client, &[], false, 0);
 }
 
 fn scram(name: &str, mechanism: i8, iterations: i32) -> ScramCredentialUpsertion {
@@ -216,11 +217,11 @@ fn scram(name: &str, mechanism: i8, iterations: i32) -> ScramCredentialUpsertion
         .with_salted_password(Bytes::from(vec![7; if mechanism == 1 { 32 } else { 64 }]))
 }
 
-fn unscram(name: &str, mechanism: i8) -> ScramCredentialDeletion {
+fn scram_deletion(name: &str, mechanism: i8) -> ScramCredentialDeletion {
     ScramCredentialDeletion::default().with_name(text(name)).with_mechanism(mechanism)
 }
 
-/// Deletions and upsertions; Kafka orders what it tells by hash.
+/// Sends deletions and upsertions, and sorts the results, which Kafka orders by hash.
 fn alter_scram(
     client: &mut RecordingClient,
     deletions: Vec<ScramCredentialDeletion>,
@@ -234,7 +235,7 @@ fn describe_scram(client: &mut RecordingClient, users: &[&str], credentials: usi
     let users = users.iter().map(|user| UserName::default().with_name(text(user)));
     let request = DescribeUserScramCredentialsRequest::default().with_users(Some(users.collect()));
     let mut response = client.until("the credentials", |client| {
-        let response = client.quiet(1, 0, &request);
+        let response = client.unrecorded(1, 0, &request);
         let count: usize = response.results.iter().map(|result| result.credential_infos.len()).sum();
         (count == credentials).then_some(response)
     });
@@ -242,7 +243,7 @@ fn describe_scram(client: &mut RecordingClient, users: &[&str], credentials: usi
     for result in &mut response.results {
         result.credential_infos.sort_by_key(|info| info.mechanism);
     }
-    client.note("scram users", &response);
+    client.record("scram users", &response);
 }
 
 fn scram_users(client: &mut RecordingClient) {
@@ -250,36 +251,36 @@ fn scram_users(client: &mut RecordingClient) {
     alter_scram(client, vec![], vec![scram(&ann, 1, 4096), scram(&ben, 2, 8192)]);
     describe_scram(client, &[&ann, &ben], 2);
     alter_scram(client, vec![], vec![scram(&ann, 2, 5000), scram(&ann, 1, 6000)]);
-    // One change at a time, seen before the next: Kafka's brokers may miss one of two that come to them at once.
-    alter_scram(client, vec![unscram(&ben, 2)], vec![]);
+    // Each change must be visible before the next, because Kafka's brokers can miss one of two simultaneous changes.
+    alter_scram(client, vec![scram_deletion(&ben, 2)], vec![]);
     describe_scram(client, &[&ann, &ben], 1);
     alter_scram(client, vec![], vec![scram(&ann, 2, 5000)]);
     describe_scram(client, &[&ann], 2);
-    alter_scram(client, vec![unscram(&ann, 1)], vec![]);
+    alter_scram(client, vec![scram_deletion(&ann, 1)], vec![]);
     describe_scram(client, &[&ann], 1);
-    alter_scram(client, vec![unscram(&ann, 2)], vec![]);
+    alter_scram(client, vec![scram_deletion(&ann, 2)], vec![]);
     describe_scram(client, &[&ann, &ben], 0);
 }
 
-fn scram_refused(client: &mut RecordingClient) {
+fn invalid_scram_requests(client: &mut RecordingClient) {
     let ann = client.name("ann");
-    alter_scram(client, vec![unscram(&ann, 1)], vec![]);
-    alter_scram(client, vec![unscram(&ann, 0)], vec![]);
-    alter_scram(client, vec![unscram(&ann, 9)], vec![]);
-    alter_scram(client, vec![unscram("", 1)], vec![]);
-    alter_scram(client, vec![unscram(&ann, 1), unscram(&ann, 1)], vec![]);
+    alter_scram(client, vec![scram_deletion(&ann, 1)], vec![]);
+    alter_scram(client, vec![scram_deletion(&ann, 0)], vec![]);
+    alter_scram(client, vec![scram_deletion(&ann, 9)], vec![]);
+    alter_scram(client, vec![scram_deletion("", 1)], vec![]);
+    alter_scram(client, vec![scram_deletion(&ann, 1), scram_deletion(&ann, 1)], vec![]);
     for (mechanism, iterations) in [(1, 4095), (1, 16385), (2, 0), (1, -1), (0, 4096), (3, 4096)] {
         alter_scram(client, vec![], vec![scram(&ann, mechanism, iterations)]);
     }
     alter_scram(client, vec![], vec![scram("", 1, 4096)]);
     alter_scram(client, vec![], vec![scram(&ann, 1, 4096), scram(&ann, 1, 5000)]);
-    alter_scram(client, vec![unscram(&ann, 1)], vec![scram(&ann, 1, 4096)]);
+    alter_scram(client, vec![scram_deletion(&ann, 1)], vec![scram(&ann, 1, 4096)]);
     alter_scram(client, vec![], vec![scram(&ann, 1, 4096).with_salt(Bytes::new())]);
     alter_scram(client, vec![], vec![scram(&ann, 1, 4096).with_salted_password(Bytes::new())]);
     alter_scram(client, vec![], vec![]);
     describe_scram(client, &[&ann], 1);
     describe_scram(client, &[&ann, &ann], 0);
-    alter_scram(client, vec![unscram(&ann, 1)], vec![]);
+    alter_scram(client, vec![scram_deletion(&ann, 1)], vec![]);
     describe_scram(client, &[&ann], 0);
     describe_scram(client, &[""], 0);
 }
@@ -287,7 +288,7 @@ fn scram_refused(client: &mut RecordingClient) {
 /// Resource type, name, pattern type, principal, host, operation, permission.
 type Acl<'a> = (i8, &'a str, i8, &'a str, &'a str, i8, i8);
 
-fn creation((kind, name, pattern, principal, host, operation, permission): Acl<'_>) -> AclCreation {
+pub(super) fn creation((kind, name, pattern, principal, host, operation, permission): Acl<'_>) -> AclCreation {
     AclCreation::default()
         .with_resource_type(kind)
         .with_resource_name(text(name))
@@ -302,8 +303,8 @@ fn create_acls(acls: &[Acl<'_>]) -> CreateAclsRequest {
     CreateAclsRequest::default().with_creations(acls.iter().copied().map(creation).collect())
 }
 
-/// Every ACL of one resource name, of any pattern that matches it or only those that name it.
-fn acls_of(kind: i8, name: &str, pattern: i8) -> DescribeAclsRequest {
+/// A DescribeAcls request for a resource name. `pattern` is 1 (any), 2 (match), 3 (literal) or 4 (prefixed).
+pub(super) fn acls_of(kind: i8, name: &str, pattern: i8) -> DescribeAclsRequest {
     DescribeAclsRequest::default()
         .with_resource_type_filter(kind)
         .with_resource_name_filter(Some(text(name)))
@@ -314,7 +315,7 @@ fn acls_of(kind: i8, name: &str, pattern: i8) -> DescribeAclsRequest {
         .with_permission_type(1)
 }
 
-fn removal(kind: i8, name: &str, pattern: i8) -> DeleteAclsFilter {
+pub(super) fn removal(kind: i8, name: &str, pattern: i8) -> DeleteAclsFilter {
     DeleteAclsFilter::default()
         .with_resource_type_filter(kind)
         .with_resource_name_filter(Some(text(name)))
@@ -334,14 +335,14 @@ fn sort(response: &mut DescribeAclsResponse) {
     }
 }
 
-fn tell_acls(client: &mut RecordingClient, request: &DescribeAclsRequest, count: usize) {
+fn record_acls(client: &mut RecordingClient, request: &DescribeAclsRequest, count: usize) {
     let mut response = client.until(&format!("{count} acls"), |client| {
-        let response = client.quiet(1, 3, request);
+        let response = client.unrecorded(1, 3, request);
         let found: usize = response.resources.iter().map(|resource| resource.acls.len()).sum();
         (found == count).then_some(response)
     });
     sort(&mut response);
-    client.note("acls", &response);
+    client.record("acls", &response);
 }
 
 fn remove_acls(client: &mut RecordingClient, filters: Vec<DeleteAclsFilter>) {
@@ -354,7 +355,7 @@ fn remove_acls(client: &mut RecordingClient, filters: Vec<DeleteAclsFilter>) {
     });
 }
 
-fn acls_made_and_removed(client: &mut RecordingClient) {
+fn acls_created_and_deleted(client: &mut RecordingClient) {
     let name = client.name("orders");
     let acls: [Acl<'_>; 4] = [
         (2, &name, 3, "User:ann", "*", 3, 3),
@@ -366,17 +367,17 @@ fn acls_made_and_removed(client: &mut RecordingClient) {
         client.request(1, version, &create_acls(&acls));
     }
     for kind in [2, 3, 5] {
-        tell_acls(client, &acls_of(kind, &name, 1), if kind == 2 { 2 } else { 1 });
+        record_acls(client, &acls_of(kind, &name, 1), if kind == 2 { 2 } else { 1 });
     }
     for version in 1..=3 {
         client.request_sorted(1, version, &acls_of(2, &name, 1), sort);
     }
     remove_acls(client, vec![removal(2, &name, 3), removal(2, &name, 1), removal(3, "nothing", 1)]);
     remove_acls(client, vec![removal(1, &name, 1)]);
-    tell_acls(client, &acls_of(1, &name, 1), 0);
+    record_acls(client, &acls_of(1, &name, 1), 0);
 }
 
-fn acls_refused(client: &mut RecordingClient) {
+fn invalid_acls(client: &mut RecordingClient) {
     let name = client.name("orders");
     let wrong: [Acl<'_>; 20] = [
         (0, &name, 3, "User:ann", "*", 3, 3),
@@ -402,8 +403,8 @@ fn acls_refused(client: &mut RecordingClient) {
     ];
     for acl in wrong {
         let mut connection = client.connect(1);
-        let answer = connection.request(3, &create_acls(&[acl]));
-        client.note(&format!("{acl:?}"), &answer);
+        let response = connection.request(3, &create_acls(&[acl]));
+        client.record(&format!("{acl:?}"), &response);
     }
     remove_acls(client, vec![removal(4, "kafka-cluster", 4)]);
     remove_acls(client, vec![removal(1, &name, 1), removal(2, "", 1)]);
@@ -419,17 +420,17 @@ fn acl_filters(client: &mut RecordingClient) {
         (2, &orders, 4, "User:ben", "10.0.0.1", 8, 3),
         (2, &order, 3, "User:cat", "*", 3, 3),
     ];
-    client.quiet(1, 3, &create_acls(&acls));
-    tell_acls(client, &acls_of(2, &orders, 1), 2);
-    tell_acls(client, &acls_of(2, &orders, 3), 1);
-    tell_acls(client, &acls_of(2, &orders, 4), 1);
-    tell_acls(client, &acls_of(2, &orders, 2), 3);
-    tell_acls(client, &acls_of(2, &order, 2), 2);
+    client.unrecorded(1, 3, &create_acls(&acls));
+    record_acls(client, &acls_of(2, &orders, 1), 2);
+    record_acls(client, &acls_of(2, &orders, 3), 1);
+    record_acls(client, &acls_of(2, &orders, 4), 1);
+    record_acls(client, &acls_of(2, &orders, 2), 3);
+    record_acls(client, &acls_of(2, &order, 2), 2);
     let all = acls_of(2, &orders, 2);
-    tell_acls(client, &all.clone().with_principal_filter(Some(text("User:ben"))), 2);
-    tell_acls(client, &all.clone().with_host_filter(Some(text("10.0.0.1"))), 1);
-    tell_acls(client, &all.clone().with_operation(4), 1);
-    tell_acls(client, &all.clone().with_permission_type(2), 1);
+    record_acls(client, &all.clone().with_principal_filter(Some(text("User:ben"))), 2);
+    record_acls(client, &all.clone().with_host_filter(Some(text("10.0.0.1"))), 1);
+    record_acls(client, &all.clone().with_operation(4), 1);
+    record_acls(client, &all.clone().with_permission_type(2), 1);
     for wrong in [
         acls_of(0, &orders, 1),
         acls_of(99, &orders, 1),
@@ -441,12 +442,12 @@ fn acl_filters(client: &mut RecordingClient) {
         all.clone().with_principal_filter(Some(text("ben"))),
     ] {
         let mut connection = client.connect(1);
-        let answer = connection.request(3, &wrong);
-        client.note("the answer", &answer);
+        let response = connection.request(3, &wrong);
+        client.record("the response", &response);
     }
     let mut connection = client.connect(1);
     let unknown = DeleteAclsRequest::default().with_filters(vec![removal(0, &orders, 1)]);
-    let answer = connection.request(3, &unknown);
-    client.note("a filter of no type", &answer);
+    let response = connection.request(3, &unknown);
+    client.record("a filter of no type", &response);
     remove_acls(client, vec![removal(2, &orders, 2), removal(2, &order, 1)]);
 }

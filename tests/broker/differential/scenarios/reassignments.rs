@@ -1,4 +1,4 @@
-//! Who leads and who holds replicas: reassignments and elections.
+//! Partition reassignments and leader elections.
 
 use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
@@ -12,14 +12,14 @@ use crate::Scenario;
 use crate::recording_client::RecordingClient;
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
-    ("reassignments: what is refused", refused),
+    ("reassignments: invalid requests", invalid_reassignments),
     ("reassignments: replicas move", replicas_move),
-    ("reassignments: the factor changes", the_factor_changes),
+    ("reassignments: the replication factor changes", replication_factor_changes),
     ("reassignments: none to cancel", none_to_cancel),
     ("reassignments: listed", listed),
-    ("elect leaders: none is needed", none_is_needed),
-    ("elect leaders: the preferred leads again", preferred_leads_again),
-    ("elect leaders: what is refused", elections_that_are_refused),
+    ("elect leaders: no election is needed", election_not_needed),
+    ("elect leaders: a preferred election", preferred_election),
+    ("elect leaders: invalid requests", invalid_elections),
 ];
 
 fn reassign(
@@ -35,33 +35,33 @@ fn reassign(
     AlterPartitionReassignmentsRequest::default().with_timeout_ms(10_000).with_topics(vec![topic])
 }
 
-/// Waits until nothing moves in a topic.
-fn at_rest(client: &mut RecordingClient, name: &str, partitions: Vec<i32>) {
+/// Waits until these partitions have no reassignment in progress.
+fn wait_for_reassignment(client: &mut RecordingClient, name: &str, partitions: Vec<i32>) {
     let topic =
         ListPartitionReassignmentsTopics::default().with_name(client.topic(name)).with_partition_indexes(partitions);
     let request = ListPartitionReassignmentsRequest::default().with_timeout_ms(10_000).with_topics(Some(vec![topic]));
-    client.until("an end of the reassignment", |client| {
-        let response = client.quiet(1, 0, &request);
+    client.until("the reassignment completes", |client| {
+        let response = client.unrecorded(1, 0, &request);
         response.topics.is_empty().then_some(())
     });
 }
 
-/// Replicas, leader and ISR of a partition once every replica is in sync.
-fn settled(client: &mut RecordingClient, name: &str, wanted: &[i32]) {
+/// Waits until partition 0 has these replicas, all in sync, and records its replicas, ISR and leader.
+fn record_replicas(client: &mut RecordingClient, name: &str, wanted: &[i32]) {
     use kafka_protocol::messages::MetadataRequest;
     use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
     let topic = MetadataRequestTopic::default().with_name(Some(client.topic(name)));
     let request = MetadataRequest::default().with_topics(Some(vec![topic]));
-    let told = client.until("the replicas", |client| {
-        let mut partition = client.quiet(1, 12, &request).topics[0].partitions[0].clone();
+    let state = client.until("the replicas", |client| {
+        let mut partition = client.unrecorded(1, 12, &request).topics[0].partitions[0].clone();
         partition.isr_nodes.sort();
         let replicas: Vec<i32> = partition.replica_nodes.iter().map(|broker| broker.0).collect();
         (replicas == wanted && partition.isr_nodes.len() == wanted.len()).then_some(partition)
     });
-    client.note("replicas, in sync, leads", &(told.replica_nodes, told.isr_nodes, told.leader_id));
+    client.record("replicas, ISR, leader", &(state.replica_nodes, state.isr_nodes, state.leader_id));
 }
 
-fn refused(client: &mut RecordingClient) {
+fn invalid_reassignments(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let wrong: [&[(i32, Option<&[i32]>)]; 9] = [
         &[(0, Some(&[]))],
@@ -90,29 +90,29 @@ fn replicas_move(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let request = reassign(client, "orders", &[(0, Some(&[3, 2]))]);
     client.request(1, 0, &request);
-    at_rest(client, "orders", vec![0]);
-    settled(client, "orders", &[3, 2]);
-    // To where they are already.
+    wait_for_reassignment(client, "orders", vec![0]);
+    record_replicas(client, "orders", &[3, 2]);
+    // A reassignment to the current replicas.
     client.request(1, 1, &request);
-    at_rest(client, "orders", vec![0]);
-    // In another order.
+    wait_for_reassignment(client, "orders", vec![0]);
+    // A reassignment to the same replicas in another order.
     let request = reassign(client, "orders", &[(0, Some(&[2, 3]))]);
     client.request(1, 1, &request);
-    settled(client, "orders", &[2, 3]);
+    record_replicas(client, "orders", &[2, 3]);
 }
 
-fn the_factor_changes(client: &mut RecordingClient) {
+fn replication_factor_changes(client: &mut RecordingClient) {
     client.create("orders", &[&[1]], &[]);
     for replicas in [&[1, 2, 3][..], &[3][..], &[3, 1]] {
         let request = reassign(client, "orders", &[(0, Some(replicas))]);
         client.request(1, 1, &request);
-        at_rest(client, "orders", vec![0]);
-        settled(client, "orders", replicas);
+        wait_for_reassignment(client, "orders", vec![0]);
+        record_replicas(client, "orders", replicas);
     }
     let request = reassign(client, "orders", &[(0, Some(&[1, 2]))]).with_allow_replication_factor_change(false);
     client.request(1, 1, &request);
-    at_rest(client, "orders", vec![0]);
-    settled(client, "orders", &[1, 2]);
+    wait_for_reassignment(client, "orders", vec![0]);
+    record_replicas(client, "orders", &[1, 2]);
 }
 
 fn none_to_cancel(client: &mut RecordingClient) {
@@ -153,7 +153,7 @@ fn sort(response: &mut ElectLeadersResponse) {
     }
 }
 
-fn none_is_needed(client: &mut RecordingClient) {
+fn election_not_needed(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2], &[2, 3]], &[]);
     let preferred = elect(client, 0, &[("orders", &[0, 1])]);
     for version in 0..=2 {
@@ -163,23 +163,23 @@ fn none_is_needed(client: &mut RecordingClient) {
     client.request_sorted(1, 2, &unclean, sort);
 }
 
-fn preferred_leads_again(client: &mut RecordingClient) {
+fn preferred_election(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    // The order changes, the leader does not.
+    // Reordering the replicas does not change the leader.
     let request = reassign(client, "orders", &[(0, Some(&[2, 1]))]);
-    client.quiet(1, 1, &request);
-    at_rest(client, "orders", vec![0]);
-    settled(client, "orders", &[2, 1]);
+    client.unrecorded(1, 1, &request);
+    wait_for_reassignment(client, "orders", vec![0]);
+    record_replicas(client, "orders", &[2, 1]);
     let preferred = elect(client, 0, &[("orders", &[0])]);
     client.request_sorted(1, 2, &preferred, sort);
     client.until("broker 2 leads", |client| {
-        let response = client.quiet(1, 2, &preferred);
+        let response = client.unrecorded(1, 2, &preferred);
         (response.replica_election_results[0].partition_result[0].error_code == 84).then_some(())
     });
-    settled(client, "orders", &[2, 1]);
+    record_replicas(client, "orders", &[2, 1]);
 }
 
-fn elections_that_are_refused(client: &mut RecordingClient) {
+fn invalid_elections(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     for (kind, topics) in [
         (0, &[("nowhere", &[0][..])][..]),
@@ -195,11 +195,11 @@ fn elections_that_are_refused(client: &mut RecordingClient) {
     }
     for kind in [2, -1] {
         let mut connection = client.connect(1);
-        let answer = connection.request(2, &elect(client, kind, &[("orders", &[0])]));
-        client.note(&format!("type {kind}"), &answer);
+        let reply = connection.request(2, &elect(client, kind, &[("orders", &[0])]));
+        client.record(&format!("type {kind}"), &reply);
     }
-    // All partitions of the cluster: only those that were elected are told.
-    let mut response = client.quiet(1, 2, &ElectLeadersRequest::default().with_topic_partitions(None));
+    // For all partitions of the cluster, the response lists only those that had an election.
+    let mut response = client.unrecorded(1, 2, &ElectLeadersRequest::default().with_topic_partitions(None));
     response.replica_election_results.clear();
-    client.note("everywhere", &response);
+    client.record("all partitions", &response);
 }

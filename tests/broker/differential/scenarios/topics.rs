@@ -1,4 +1,4 @@
-//! Topics: made, changed, removed.
+//! CreateTopics.
 
 use kafka_protocol::messages::CreateTopicsRequest;
 use kafka_protocol::messages::create_topics_request::{
@@ -11,11 +11,11 @@ use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("create topics: by assignment", by_assignment),
-    ("create topics: names that are refused", names_that_are_refused),
-    ("create topics: counts that are refused", counts_that_are_refused),
-    ("create topics: assignments that are refused", assignments_that_are_refused),
-    ("create topics: configs that are refused", configs_that_are_refused),
-    ("create topics: twice in one request", twice_in_one_request),
+    ("create topics: invalid names", invalid_names),
+    ("create topics: invalid counts", invalid_counts),
+    ("create topics: invalid assignments", invalid_assignments),
+    ("create topics: invalid configs", invalid_configs),
+    ("create topics: duplicates in one request", twice_in_one_request),
     ("create topics: validate only", validate_only),
 ];
 
@@ -54,24 +54,24 @@ fn by_assignment(client: &mut RecordingClient) {
     client.request(2, 7, &request(vec![topic]));
 }
 
-fn names_that_are_refused(client: &mut RecordingClient) {
+fn invalid_names(client: &mut RecordingClient) {
     let long = "x".repeat(250);
     for name in ["", ".", "..", "a b", "a/b", "ä", &long, "__cluster_metadata"] {
         client.request(1, 7, &request(vec![topic(&TopicName(text(name)), 1, 1)]));
     }
-    let (dot, dash) = (client.topic("a.b"), client.topic("a_b"));
-    client.quiet(1, 7, &request(vec![topic(&dot, 1, 1)]));
-    client.request(1, 7, &request(vec![topic(&dash, 1, 1)]));
+    let (dot, underscore) = (client.topic("a.b"), client.topic("a_b"));
+    client.unrecorded(1, 7, &request(vec![topic(&dot, 1, 1)]));
+    client.request(1, 7, &request(vec![topic(&underscore, 1, 1)]));
 }
 
-fn counts_that_are_refused(client: &mut RecordingClient) {
+fn invalid_counts(client: &mut RecordingClient) {
     let name = client.topic("orders");
     for (partitions, factor) in [(0, 1), (-2, 1), (1, 0), (1, -2), (1, 4), (1, 100), (-3, -3)] {
         client.request(1, 7, &request(vec![topic(&name, partitions, factor)]));
     }
 }
 
-fn assignments_that_are_refused(client: &mut RecordingClient) {
+fn invalid_assignments(client: &mut RecordingClient) {
     let name = client.topic("orders");
     let wrong: [&[(i32, &[i32])]; 9] = [
         &[(0, &[])],
@@ -91,7 +91,7 @@ fn assignments_that_are_refused(client: &mut RecordingClient) {
     client.request(1, 7, &request(vec![assigned(&name, &[(0, &[1])]).with_replication_factor(1)]));
 }
 
-fn configs_that_are_refused(client: &mut RecordingClient) {
+fn invalid_configs(client: &mut RecordingClient) {
     let name = client.topic("orders");
     let wrong: [&[(&str, Option<&str>)]; 14] = [
         &[("no.such.config", Some("1"))],
@@ -126,11 +126,11 @@ fn twice_in_one_request(client: &mut RecordingClient) {
 fn validate_only(client: &mut RecordingClient) {
     let name = client.topic("orders");
     let check = request(vec![configured(&name, &[("retention.ms", Some("1000"))])]).with_validate_only(true);
-    let short = |response: &mut kafka_protocol::messages::CreateTopicsResponse| {
+    let only_retention = |response: &mut kafka_protocol::messages::CreateTopicsResponse| {
         for topic in &mut response.topics {
             topic.configs.iter_mut().for_each(|configs| configs.retain(|config| &*config.name == "retention.ms"));
         }
     };
-    client.request_sorted(1, 7, &check, short);
-    client.request_sorted(1, 7, &check, short);
+    client.request_sorted(1, 7, &check, only_retention);
+    client.request_sorted(1, 7, &check, only_retention);
 }

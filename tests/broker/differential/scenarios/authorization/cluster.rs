@@ -1,6 +1,5 @@
 //! Authorization of requests for the cluster, and how ACLs combine.
 
-use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use kafka_protocol::messages::{
     AlterClientQuotasRequest, AlterPartitionReassignmentsRequest, AlterUserScramCredentialsRequest, CreateAclsRequest,
@@ -9,36 +8,30 @@ use kafka_protocol::messages::{
     ElectLeadersRequest, ListPartitionReassignmentsRequest, MetadataRequest, UpdateFeaturesRequest,
 };
 
-use super::{TOPIC, closed_cluster, grant, open, two_topics};
+use super::{TOPIC, grant, two_topics, unrestrict, with_restricted_cluster};
 use crate::Scenario;
 use crate::batch::Batch;
 use crate::recording_client::{RecordingClient, text};
+use crate::scenarios::quotas::creation;
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("denied: acls quotas and users", acls_quotas_users),
     ("denied: the cluster", the_cluster),
     ("allowed: authorized operations follow acls", authorized_operations),
-    ("denied: deny outweighs allow", deny_outweighs_allow),
+    ("denied: deny overrides allow", deny_overrides_allow),
 ];
 
 fn acls_quotas_users(client: &mut RecordingClient) {
     use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
     use kafka_protocol::messages::alter_user_scram_credentials_request::ScramCredentialDeletion;
-    closed_cluster(client, |client| {
+    with_restricted_cluster(client, |client| {
         let any = DescribeAclsRequest::default()
             .with_resource_type_filter(1)
             .with_pattern_type_filter(1)
             .with_operation(1)
             .with_permission_type(1);
         client.request_as("alice", 1, 3, &any);
-        let acl = AclCreation::default()
-            .with_resource_type(TOPIC)
-            .with_resource_name(text("x"))
-            .with_resource_pattern_type(3)
-            .with_principal(text("User:alice"))
-            .with_host(text("*"))
-            .with_operation(3)
-            .with_permission_type(3);
+        let acl = creation((TOPIC, "x", 3, "User:alice", "*", 3, 3));
         client.request_as("alice", 1, 3, &CreateAclsRequest::default().with_creations(vec![acl]));
         let filter = DeleteAclsFilter::default()
             .with_resource_type_filter(TOPIC)
@@ -63,19 +56,18 @@ fn the_cluster(client: &mut RecordingClient) {
     use kafka_protocol::messages::describe_producers_request::TopicRequest;
     use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
     let (hidden, _) = two_topics(client);
-    let known = client.quiet(1, 2, &DescribeClusterRequest::default().with_endpoint_type(1));
-    client.call(&known.cluster_id, "cluster id");
-    closed_cluster(client, |client| {
+    let described = client.unrecorded(1, 2, &DescribeClusterRequest::default().with_endpoint_type(1));
+    client.alias(&described.cluster_id, "cluster id");
+    with_restricted_cluster(client, |client| {
         for user in ["alice", "bob"] {
             let request = DescribeClusterRequest::default()
                 .with_endpoint_type(1)
                 .with_include_cluster_authorized_operations(true);
-            let mut connection = client.stranger(1);
-            connection.authenticate(user, &format!("{user}-secret"));
-            let mut answer = connection.request(1, &request).expect("an answer");
-            answer.brokers.sort_by_key(|broker| broker.broker_id);
-            answer.controller_id = 1.into();
-            client.note(user, &answer);
+            let mut connection = client.login(user, 1);
+            let mut response = connection.request(1, &request).expect("a response");
+            response.brokers.sort_by_key(|broker| broker.broker_id);
+            response.controller_id = 1.into();
+            client.record(user, &response);
         }
         client.request_as("alice", 1, 2, &DescribeQuorumRequest::default());
         client.request_as("alice", 1, 2, &UpdateFeaturesRequest::default().with_validate_only(true));
@@ -91,7 +83,7 @@ fn the_cluster(client: &mut RecordingClient) {
         let topic = TopicRequest::default().with_name(client.topic("hidden")).with_partition_indexes(vec![0]);
         client.request_as("alice", 1, 0, &DescribeProducersRequest::default().with_topics(vec![topic]));
     });
-    open(client, TOPIC, &hidden);
+    unrestrict(client, TOPIC, &hidden);
 }
 
 fn authorized_operations(client: &mut RecordingClient) {
@@ -111,23 +103,22 @@ fn authorized_operations(client: &mut RecordingClient) {
     ];
     for grants in grants {
         grant(client, TOPIC, &orders, grants);
-        let mut connection = client.stranger(1);
-        connection.authenticate("alice", "alice-secret");
-        let answer = connection.request(9, &request).expect("an answer");
-        let told = (answer.topics[0].error_code, answer.topics[0].topic_authorized_operations);
-        client.note(&format!("{grants:?}"), &told);
-        open(client, TOPIC, &orders);
+        let mut connection = client.login("alice", 1);
+        let response = connection.request(9, &request).expect("a response");
+        let summary = (response.topics[0].error_code, response.topics[0].topic_authorized_operations);
+        client.record(&format!("{grants:?}"), &summary);
+        unrestrict(client, TOPIC, &orders);
     }
 }
 
-fn deny_outweighs_allow(client: &mut RecordingClient) {
+fn deny_overrides_allow(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let orders = client.name("orders");
     grant(client, TOPIC, &orders, &[("alice", 2, 3), ("*", 4, 2)]);
     let request = crate::scenarios::produce::request(client, "orders", 0, Batch::of(&["a"]).bytes());
     client.request_as("alice", 1, 11, &request);
-    open(client, TOPIC, &orders);
+    unrestrict(client, TOPIC, &orders);
     grant(client, TOPIC, &orders, &[("*", 4, 3)]);
     client.request_as("alice", 1, 11, &request);
-    open(client, TOPIC, &orders);
+    unrestrict(client, TOPIC, &orders);
 }

@@ -7,30 +7,30 @@ use kafka_protocol::messages::{
     OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, SyncGroupRequest,
 };
 
-use super::{GROUP, TOPIC, close, open, two_topics};
+use super::{GROUP, TOPIC, restrict, two_topics, unrestrict};
 use crate::Scenario;
 use crate::recording_client::{RecordingClient, text};
 use crate::scenarios::coordinators::coordinator_of;
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("denied: joining a group", joining_a_group),
-    ("denied: a group of the new protocol", new_protocol),
-    ("denied: groups described listed and deleted", groups_described),
+    ("denied: a group with the consumer protocol", new_protocol),
+    ("denied: describing listing and deleting groups", groups_described),
     ("denied: offsets of a group", offsets_of_a_group),
-    ("denied: offsets of a topic in an open group", offsets_of_a_topic),
+    ("denied: offsets of a topic in an unrestricted group", offsets_of_a_topic),
 ];
 
-/// A group that is bob's alone, and its coordinator.
-fn closed_group(client: &mut RecordingClient) -> (GroupId, i32) {
+/// A group that only bob may access, and its coordinator.
+fn restricted_group(client: &mut RecordingClient) -> (GroupId, i32) {
     let group = client.name("group");
     let coordinator = coordinator_of(client, &group, 0);
-    close(client, GROUP, &group);
+    restrict(client, GROUP, &group);
     (GroupId(text(&group)), coordinator)
 }
 
 fn joining_a_group(client: &mut RecordingClient) {
     use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
-    let (group, coordinator) = closed_group(client);
+    let (group, coordinator) = restricted_group(client);
     let find = FindCoordinatorRequest::default().with_coordinator_keys(vec![group.0.clone()]);
     client.request_as("alice", 1, 4, &find);
     client.request_as("alice", 1, 2, &FindCoordinatorRequest::default().with_key(group.0.clone()));
@@ -48,17 +48,17 @@ fn joining_a_group(client: &mut RecordingClient) {
     let sync = SyncGroupRequest::default().with_group_id(group.clone()).with_member_id(member.clone());
     let sync = sync.with_protocol_type(Some(text("consumer"))).with_protocol_name(Some(text("range")));
     client.request_as("alice", coordinator, 5, &sync);
-    let beat = HeartbeatRequest::default().with_group_id(group.clone()).with_member_id(member.clone());
-    client.request_as("alice", coordinator, 4, &beat);
+    let heartbeat = HeartbeatRequest::default().with_group_id(group.clone()).with_member_id(member.clone());
+    client.request_as("alice", coordinator, 4, &heartbeat);
     let leave = LeaveGroupRequest::default().with_group_id(group.clone());
     client.request_as("alice", coordinator, 5, &leave);
-    open(client, GROUP, &group.0);
+    unrestrict(client, GROUP, &group.0);
 }
 
 fn new_protocol(client: &mut RecordingClient) {
-    let (group, coordinator) = closed_group(client);
+    let (group, coordinator) = restricted_group(client);
     let (hidden, _) = two_topics(client);
-    let beat = |group: &GroupId, client: &RecordingClient| {
+    let heartbeat = |group: &GroupId, client: &RecordingClient| {
         ConsumerGroupHeartbeatRequest::default()
             .with_group_id(group.clone())
             .with_member_id(text("a-member-that-names-itself"))
@@ -66,21 +66,21 @@ fn new_protocol(client: &mut RecordingClient) {
             .with_subscribed_topic_names(Some(vec![client.topic("hidden")]))
             .with_topic_partitions(Some(Vec::new()))
     };
-    let request = beat(&group, client);
+    let request = heartbeat(&group, client);
     client.request_as("alice", coordinator, 1, &request);
     let describe = ConsumerGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
     client.request_as("alice", coordinator, 1, &describe);
-    // An open group, and a topic that is not.
+    // The group is unrestricted, but its topic is restricted.
     let other = GroupId(text(&client.name("open")));
     let coordinator = coordinator_of(client, &other.0, 0);
-    let request = beat(&other, client);
+    let request = heartbeat(&other, client);
     client.request_as("alice", coordinator, 1, &request);
-    open(client, GROUP, &group.0);
-    open(client, TOPIC, &hidden);
+    unrestrict(client, GROUP, &group.0);
+    unrestrict(client, TOPIC, &hidden);
 }
 
 fn groups_described(client: &mut RecordingClient) {
-    let (group, coordinator) = closed_group(client);
+    let (group, coordinator) = restricted_group(client);
     let describe = DescribeGroupsRequest::default().with_groups(vec![group.clone()]);
     for version in [0, 5, 6] {
         let describe = describe.clone().with_include_authorized_operations(version > 3);
@@ -88,11 +88,10 @@ fn groups_described(client: &mut RecordingClient) {
         client.request_as("bob", coordinator, version, &describe);
     }
     client.request_as("alice", coordinator, 2, &DeleteGroupsRequest::default().with_groups_names(vec![group.clone()]));
-    let mut connection = client.stranger(coordinator);
-    connection.authenticate("alice", "alice-secret");
-    let listed = connection.request(5, &ListGroupsRequest::default()).expect("an answer");
-    client.note("listed", &(listed.error_code, listed.groups.iter().any(|found| found.group_id == group)));
-    open(client, GROUP, &group.0);
+    let mut connection = client.login("alice", coordinator);
+    let listed = connection.request(5, &ListGroupsRequest::default()).expect("a response");
+    client.record("listed", &(listed.error_code, listed.groups.iter().any(|found| found.group_id == group)));
+    unrestrict(client, GROUP, &group.0);
 }
 
 /// Commits, fetches and deletes an offset of partition 0 of a topic.
@@ -102,34 +101,34 @@ fn offsets(client: &mut RecordingClient, user: &str, group: &GroupId, coordinato
     use kafka_protocol::messages::offset_fetch_request as fetch;
     let topic = client.topic(topic);
     let partition = commit::OffsetCommitRequestPartition::default().with_committed_offset(1);
-    let asked = commit::OffsetCommitRequestTopic::default().with_name(topic.clone()).with_partitions(vec![partition]);
+    let entry = commit::OffsetCommitRequestTopic::default().with_name(topic.clone()).with_partitions(vec![partition]);
     let request = OffsetCommitRequest::default()
         .with_group_id(group.clone())
         .with_generation_id_or_member_epoch(-1)
-        .with_topics(vec![asked]);
+        .with_topics(vec![entry]);
     client.request_as(user, coordinator, 8, &request);
-    let asked = fetch::OffsetFetchRequestTopics::default().with_name(topic.clone()).with_partition_indexes(vec![0]);
-    for topics in [Some(vec![asked]), None] {
-        let asked = fetch::OffsetFetchRequestGroup::default().with_group_id(group.clone()).with_topics(topics);
-        client.request_as(user, coordinator, 8, &OffsetFetchRequest::default().with_groups(vec![asked]));
+    let entry = fetch::OffsetFetchRequestTopics::default().with_name(topic.clone()).with_partition_indexes(vec![0]);
+    for topics in [Some(vec![entry]), None] {
+        let entry = fetch::OffsetFetchRequestGroup::default().with_group_id(group.clone()).with_topics(topics);
+        client.request_as(user, coordinator, 8, &OffsetFetchRequest::default().with_groups(vec![entry]));
     }
-    let asked = fetch::OffsetFetchRequestTopic::default().with_name(topic.clone()).with_partition_indexes(vec![0]);
-    let request = OffsetFetchRequest::default().with_group_id(group.clone()).with_topics(Some(vec![asked]));
+    let entry = fetch::OffsetFetchRequestTopic::default().with_name(topic.clone()).with_partition_indexes(vec![0]);
+    let request = OffsetFetchRequest::default().with_group_id(group.clone()).with_topics(Some(vec![entry]));
     client.request_as(user, coordinator, 5, &request);
-    let asked = delete::OffsetDeleteRequestTopic::default().with_name(topic).with_partitions(vec![Default::default()]);
+    let entry = delete::OffsetDeleteRequestTopic::default().with_name(topic).with_partitions(vec![Default::default()]);
     client.request_as(
         user,
         coordinator,
         0,
-        &OffsetDeleteRequest::default().with_group_id(group.clone()).with_topics(vec![asked]),
+        &OffsetDeleteRequest::default().with_group_id(group.clone()).with_topics(vec![entry]),
     );
 }
 
 fn offsets_of_a_group(client: &mut RecordingClient) {
     client.create("shown", &[&[1, 2]], &[]);
-    let (group, coordinator) = closed_group(client);
+    let (group, coordinator) = restricted_group(client);
     offsets(client, "alice", &group, coordinator, "shown");
-    open(client, GROUP, &group.0);
+    unrestrict(client, GROUP, &group.0);
 }
 
 fn offsets_of_a_topic(client: &mut RecordingClient) {
@@ -138,5 +137,5 @@ fn offsets_of_a_topic(client: &mut RecordingClient) {
     let coordinator = coordinator_of(client, &group.0, 0);
     offsets(client, "bob", &group, coordinator, "hidden");
     offsets(client, "alice", &group, coordinator, "hidden");
-    open(client, TOPIC, &hidden);
+    unrestrict(client, TOPIC, &hidden);
 }

@@ -6,7 +6,7 @@ use kafka_protocol::messages::{
     ListOffsetsRequest, MetadataRequest, OffsetForLeaderEpochRequest,
 };
 
-use super::{GROUP, TOPIC, close, closed_cluster, grant, open, two_topics};
+use super::{GROUP, TOPIC, grant, restrict, two_topics, unrestrict, with_restricted_cluster};
 use crate::Scenario;
 use crate::batch::Batch;
 use crate::recording_client::{RecordingClient, text};
@@ -26,28 +26,26 @@ fn metadata_hides_topics(client: &mut RecordingClient) {
     use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
     let id = client.create("hidden", &[&[1, 2]], &[]);
     let hidden = client.name("hidden");
-    close(client, TOPIC, &hidden);
+    restrict(client, TOPIC, &hidden);
     let named = MetadataRequestTopic::default().with_name(Some(client.topic("hidden")));
     let by_id = MetadataRequestTopic::default().with_name(None).with_topic_id(id);
     for (version, topic) in [(1, &named), (9, &named), (12, &named), (12, &by_id)] {
         let request = MetadataRequest::default().with_topics(Some(vec![topic.clone()]));
         let request = request.with_include_topic_authorized_operations(version == 9);
         for user in ["alice", "bob"] {
-            let mut connection = client.stranger(1);
-            connection.authenticate(user, &format!("{user}-secret"));
-            let answer = connection.request(version, &request).map(|answer| answer.topics);
-            client.note(&format!("{user} v{version}"), &answer);
+            let mut connection = client.login(user, 1);
+            let response = connection.request(version, &request).map(|response| response.topics);
+            client.record(&format!("{user} v{version}"), &response);
         }
     }
-    let mut connection = client.stranger(1);
-    connection.authenticate("alice", "alice-secret");
-    let all = connection.request(12, &MetadataRequest::default().with_topics(None)).expect("an answer");
+    let mut connection = client.login("alice", 1);
+    let all = connection.request(12, &MetadataRequest::default().with_topics(None)).expect("a response");
     let seen = all.topics.iter().any(|topic| topic.name.as_ref().is_some_and(|name| *name.0 == *hidden));
-    client.note("among all", &seen);
+    client.record("among all", &seen);
     let topic = TopicRequest::default().with_name(client.topic("hidden"));
     let request = DescribeTopicPartitionsRequest::default().with_topics(vec![topic]).with_response_partition_limit(9);
     client.request_as("alice", 1, 0, &request);
-    open(client, TOPIC, &hidden);
+    unrestrict(client, TOPIC, &hidden);
 }
 
 fn produce(client: &mut RecordingClient) {
@@ -57,13 +55,12 @@ fn produce(client: &mut RecordingClient) {
     client.request_as("alice", 1, 11, &request);
     client.request_as("bob", 1, 11, &request);
     request.topic_data.extend(shown.topic_data);
-    let mut connection = client.stranger(1);
-    connection.authenticate("alice", "alice-secret");
-    let mut answer = connection.request(9, &request).expect("an answer");
-    answer.responses.sort_by_key(|topic| topic.name.clone());
-    client.note("one of two", &answer);
-    // Whoever may write may describe, but not read.
-    open(client, TOPIC, &hidden);
+    let mut connection = client.login("alice", 1);
+    let mut response = connection.request(9, &request).expect("a response");
+    response.responses.sort_by_key(|topic| topic.name.clone());
+    client.record("one of two", &response);
+    // A user with only Read may describe the topic, but may not produce to it.
+    unrestrict(client, TOPIC, &hidden);
     grant(client, TOPIC, &hidden, &[("alice", 3, 3)]);
     client.request_as(
         "alice",
@@ -71,7 +68,7 @@ fn produce(client: &mut RecordingClient) {
         11,
         &crate::scenarios::produce::request(client, "hidden", 0, Batch::of(&["a"]).bytes()),
     );
-    open(client, TOPIC, &hidden);
+    unrestrict(client, TOPIC, &hidden);
 }
 
 fn fetch(client: &mut RecordingClient) {
@@ -96,27 +93,26 @@ fn fetch(client: &mut RecordingClient) {
         let topic = delete::DeleteRecordsTopic::default().with_name(name.clone()).with_partitions(vec![partition]);
         client.request_as(user, 1, 2, &DeleteRecordsRequest::default().with_topics(vec![topic]).with_timeout_ms(5000));
     }
-    open(client, TOPIC, &hidden);
+    unrestrict(client, TOPIC, &hidden);
 }
 
 fn create_topics(client: &mut RecordingClient) {
     use kafka_protocol::messages::create_topics_request::CreatableTopic;
     let mine = client.name("mine");
-    close(client, TOPIC, &mine);
+    restrict(client, TOPIC, &mine);
     let topic = |client: &RecordingClient, name: &str| {
         CreatableTopic::default().with_name(client.topic(name)).with_num_partitions(1).with_replication_factor(1)
     };
-    closed_cluster(client, |client| {
+    with_restricted_cluster(client, |client| {
         let topics = vec![topic(client, "mine"), topic(client, "other")];
         let request = CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(5000).with_validate_only(true);
-        let mut connection = client.stranger(1);
-        connection.authenticate("alice", "alice-secret");
-        let mut answer = connection.request(7, &request).expect("an answer");
-        answer.topics.sort_by_key(|topic| topic.name.clone());
-        answer.topics.iter_mut().for_each(|topic| topic.configs = None);
-        client.note("alice", &answer);
+        let mut connection = client.login("alice", 1);
+        let mut response = connection.request(7, &request).expect("a response");
+        response.topics.sort_by_key(|topic| topic.name.clone());
+        response.topics.iter_mut().for_each(|topic| topic.configs = None);
+        client.record("alice", &response);
     });
-    open(client, TOPIC, &mine);
+    unrestrict(client, TOPIC, &mine);
 }
 
 fn delete_topics(client: &mut RecordingClient) {
@@ -124,10 +120,10 @@ fn delete_topics(client: &mut RecordingClient) {
     use kafka_protocol::messages::delete_topics_request::DeleteTopicState;
     let id = client.create("hidden", &[&[1, 2]], &[]);
     let hidden = client.name("hidden");
-    close(client, TOPIC, &hidden);
+    restrict(client, TOPIC, &hidden);
     let by_name = DeleteTopicState::default().with_name(Some(client.topic("hidden")));
     let by_id = DeleteTopicState::default().with_name(None).with_topic_id(id);
-    closed_cluster(client, |client| {
+    with_restricted_cluster(client, |client| {
         for topic in [&by_name, &by_id] {
             let request = DeleteTopicsRequest::default().with_topics(vec![topic.clone()]).with_timeout_ms(5000);
             client.request_as("alice", 1, 6, &request);
@@ -136,16 +132,16 @@ fn delete_topics(client: &mut RecordingClient) {
             CreatePartitionsTopic::default().with_name(client.topic("hidden")).with_count(2).with_assignments(None);
         let request = CreatePartitionsRequest::default().with_topics(vec![more]).with_timeout_ms(5000);
         client.request_as("alice", 1, 3, &request);
-        open(client, TOPIC, &hidden);
-        // Who may describe may see the name.
+        unrestrict(client, TOPIC, &hidden);
+        // A user with Describe may see the name of the topic.
         grant(client, TOPIC, &hidden, &[("alice", 8, 3)]);
         let request = DeleteTopicsRequest::default().with_topics(vec![by_id]).with_timeout_ms(5000);
         client.request_as("alice", 1, 6, &request);
     });
-    open(client, TOPIC, &hidden);
+    unrestrict(client, TOPIC, &hidden);
 }
 
-/// DescribeConfigs and both ways to alter of one resource.
+/// Sends DescribeConfigs, IncrementalAlterConfigs and AlterConfigs for one resource.
 fn configs(client: &mut RecordingClient, user: &str, kind: i8, name: &str, key: &str) {
     use kafka_protocol::messages::alter_configs_request as alter;
     use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -179,18 +175,18 @@ fn topic_configs(client: &mut RecordingClient) {
     configs(client, "alice", TOPIC, &shown, "retention.ms");
     configs(client, "bob", TOPIC, &hidden, "retention.ms");
     configs(client, "alice", TOPIC, "nowhere", "retention.ms");
-    open(client, TOPIC, &hidden);
+    unrestrict(client, TOPIC, &hidden);
 }
 
 fn broker_configs(client: &mut RecordingClient) {
     let group = client.name("group");
-    close(client, GROUP, &group);
-    closed_cluster(client, |client| {
+    restrict(client, GROUP, &group);
+    with_restricted_cluster(client, |client| {
         configs(client, "alice", 4, "1", "log.retention.ms");
         configs(client, "alice", 4, "", "log.retention.ms");
         configs(client, "alice", 16, &client.name("metrics"), "interval.ms");
         configs(client, "alice", 32, &group, "consumer.session.timeout.ms");
         client.request_as("alice", 1, 1, &ListConfigResourcesRequest::default());
     });
-    open(client, GROUP, &group);
+    unrestrict(client, GROUP, &group);
 }

@@ -5,19 +5,19 @@ use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::{FetchRequest, ListOffsetsRequest, TransactionalId};
 
-use super::{Producer, batch, begin, end, ended, produce, producer, put, settled, transactional};
+use super::{Producer, append, batch, begin, end, end_txn, produce, producer, transactional, wait_for_completion};
 use crate::Scenario;
 use crate::batch::Batch;
 use crate::recording_client::{RecordingClient, text};
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("end txn: commit and abort", committed_and_aborted),
-    ("end txn: commit and abort of version 5", ended_with_new_epochs),
-    ("end txn: what it refuses", end_refused),
-    ("end txn: again", ended_again),
-    ("transactions: records without a partition", records_without_partition),
-    ("transactions: what is read while one is open", read_while_open),
-    ("transactions: offsets while one is open", offsets_while_open),
+    ("end txn: commit and abort in version 5", ended_with_new_epochs),
+    ("end txn: invalid requests", invalid_end_requests),
+    ("end txn: retries", repeated_end),
+    ("transactions: records before the partition is added", records_without_partition),
+    ("transactions: fetch during an open transaction", read_while_open),
+    ("transactions: list offsets during an open transaction", offsets_while_open),
 ];
 
 fn fetch(id: uuid::Uuid, offset: i64) -> FetchRequest {
@@ -32,17 +32,18 @@ fn fetch(id: uuid::Uuid, offset: i64) -> FetchRequest {
         .with_topics(vec![FetchTopic::default().with_topic_id(id).with_partitions(vec![partition])])
 }
 
-/// Fetches, and writes the answer down with batches that two clusters can share.
+/// Fetches, and records the response with its batches masked.
 fn read(client: &mut RecordingClient, version: i16, request: &FetchRequest) {
     client.request_sorted(1, version, request, |response| {
         for partition in response.responses.iter_mut().flat_map(|topic| &mut topic.partitions) {
-            partition.records = partition.records.take().map(|records| unmarked(&records));
+            partition.records = partition.records.take().map(|records| mask_batches(&records));
         }
     });
 }
 
-/// Batches without their checksums and producer ids, and markers without their times and coordinators' epochs.
-fn unmarked(records: &[u8]) -> Bytes {
+/// Zeroes the fields that differ between clusters: the checksum and producer id of each batch, and the timestamps and
+/// coordinator epoch of each marker.
+fn mask_batches(records: &[u8]) -> Bytes {
     let mut out = records.to_vec();
     let mut at = 0;
     while at + 61 <= out.len() {
@@ -61,13 +62,13 @@ fn unmarked(records: &[u8]) -> Bytes {
 
 fn committed_and_aborted(client: &mut RecordingClient) {
     let id = client.create("orders", &[&[1, 2]], &[]);
-    let known = producer(client, "id");
-    let turns = [(0, true), (1, false), (2, true), (3, false), (4, true)];
-    for (sequence, (version, committed)) in (0..).zip(turns) {
-        begin(client, &known);
-        put(client, &known, sequence, "value");
-        ended(client, version, &known, &end(&known, committed));
-        settled(client, &known);
+    let txn = producer(client, "id");
+    let cases = [(0, true), (1, false), (2, true), (3, false), (4, true)];
+    for (sequence, (version, committed)) in (0..).zip(cases) {
+        begin(client, &txn);
+        append(client, &txn, sequence, "value");
+        end_txn(client, version, &txn, &end(&txn, committed));
+        wait_for_completion(client, &txn);
     }
     read(client, 16, &fetch(id, 0));
     read(client, 16, &fetch(id, 4));
@@ -76,87 +77,88 @@ fn committed_and_aborted(client: &mut RecordingClient) {
 
 fn ended_with_new_epochs(client: &mut RecordingClient) {
     let id = client.create("orders", &[&[1, 2]], &[]);
-    let mut known = producer(client, "id");
+    let mut txn = producer(client, "id");
     for committed in [true, false] {
-        // From version 12 on a record adds its partition by itself.
-        let request = produce(client, &known, &batch(&known, 0, "value"));
-        client.until("the record is taken", |client| {
-            let response = client.quiet(1, 12, &request);
+        // From version 12 on, Produce adds its partition to the transaction implicitly.
+        let request = produce(client, &txn, &batch(&txn, 0, "value"));
+        client.until("the record is accepted", |client| {
+            let response = client.unrecorded(1, 12, &request);
             (response.responses[0].partition_responses[0].error_code == 0).then_some(())
         });
-        let response = ended(client, 5, &known, &end(&known, committed));
-        known.epoch = response.producer_epoch;
-        settled(client, &known);
+        let response = end_txn(client, 5, &txn, &end(&txn, committed));
+        txn.epoch = response.producer_epoch;
+        wait_for_completion(client, &txn);
     }
     read(client, 16, &fetch(id, 0));
-    // With nothing begun: an abort makes an epoch all the same.
-    let response = ended(client, 5, &known, &end(&known, false));
-    known.epoch = response.producer_epoch;
-    ended(client, 5, &known, &end(&known, true));
+    // An abort bumps the epoch even if no transaction is open.
+    let response = end_txn(client, 5, &txn, &end(&txn, false));
+    txn.epoch = response.producer_epoch;
+    end_txn(client, 5, &txn, &end(&txn, true));
 }
 
-fn end_refused(client: &mut RecordingClient) {
+fn invalid_end_requests(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let known = producer(client, "id");
+    let txn = producer(client, "id");
     for version in [1, 4, 5] {
-        for (producer, epoch) in [(known.number, 7), (known.number, -1), (987_654, known.epoch)] {
-            let wrong = Producer { number: producer, epoch, ..known.clone() };
-            client.request(known.broker, version, &end(&wrong, true));
+        for (producer, epoch) in [(txn.pid, 7), (txn.pid, -1), (987_654, txn.epoch)] {
+            let wrong = Producer { pid: producer, epoch, ..txn.clone() };
+            client.request(txn.broker, version, &end(&wrong, true));
         }
-        client.request(known.broker % 3 + 1, version, &end(&known, true));
+        client.request(txn.broker % 3 + 1, version, &end(&txn, true));
         let (id, broker) = transactional(client, "never-seen");
-        client.request(broker, version, &end(&Producer { id, ..known.clone() }, true));
-        client.request(known.broker, version, &end(&Producer { id: TransactionalId(text("")), ..known.clone() }, true));
+        client.request(broker, version, &end(&Producer { id, ..txn.clone() }, true));
+        client.request(txn.broker, version, &end(&Producer { id: TransactionalId(text("")), ..txn.clone() }, true));
     }
     for (version, committed) in [(4, true), (4, false), (5, true)] {
-        client.request(known.broker, version, &end(&known, committed));
+        client.request(txn.broker, version, &end(&txn, committed));
     }
 }
 
-fn ended_again(client: &mut RecordingClient) {
+fn repeated_end(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let mut known = producer(client, "id");
+    let mut txn = producer(client, "id");
     for (sequence, committed) in [(0, true), (1, false)] {
-        begin(client, &known);
-        put(client, &known, sequence, "value");
-        ended(client, 4, &known, &end(&known, committed));
-        settled(client, &known);
-        ended(client, 4, &known, &end(&known, committed));
-        ended(client, 4, &known, &end(&known, !committed));
+        begin(client, &txn);
+        append(client, &txn, sequence, "value");
+        end_txn(client, 4, &txn, &end(&txn, committed));
+        wait_for_completion(client, &txn);
+        end_txn(client, 4, &txn, &end(&txn, committed));
+        end_txn(client, 4, &txn, &end(&txn, !committed));
     }
-    begin(client, &known);
-    put(client, &known, 2, "value");
-    let response = ended(client, 5, &known, &end(&known, true));
-    settled(client, &known);
-    // The same request once more is a retry; the other result is not.
-    ended(client, 5, &known, &end(&known, true));
-    ended(client, 5, &known, &end(&known, false));
-    known.epoch = response.producer_epoch;
-    ended(client, 5, &known, &end(&known, true));
+    begin(client, &txn);
+    append(client, &txn, 2, "value");
+    let response = end_txn(client, 5, &txn, &end(&txn, true));
+    wait_for_completion(client, &txn);
+    // The same request again is a retry; a request with the other result is not.
+    end_txn(client, 5, &txn, &end(&txn, true));
+    end_txn(client, 5, &txn, &end(&txn, false));
+    txn.epoch = response.producer_epoch;
+    end_txn(client, 5, &txn, &end(&txn, true));
 }
 
 fn records_without_partition(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
-    let known = producer(client, "id");
-    // Kafka holds a sequence that failed here against the producer from then on, so it is another one's.
-    let hasty = producer(client, "hasty");
-    client.request(1, 11, &produce(client, &hasty, &batch(&hasty, 0, "a")));
-    // A plain record of the same producer, inside and outside.
-    let plain = Batch::of(&["plain"]).by(known.number, known.epoch, 0);
-    client.request(1, 11, &produce(client, &known, &plain));
-    begin(client, &known);
-    client.request(1, 11, &produce(client, &known, &batch(&known, 1, "b")));
-    client.request(1, 11, &produce(client, &known, &batch(&known, 2, "c")));
-    client.request(1, 11, &produce(client, &known, &batch(&known, 2, "c")));
-    client.request(1, 11, &produce(client, &known, &batch(&known, 9, "gap")));
-    client.request(1, 11, &produce(client, &known, &Batch::of(&["plain"]).by(known.number, known.epoch, 3)));
-    let wrong = Producer { id: TransactionalId(text(&client.name("other"))), ..known.clone() };
-    client.request(1, 11, &produce(client, &wrong, &batch(&known, 3, "d")));
-    let ahead = Producer { epoch: 5, ..known.clone() };
+    let txn = producer(client, "id");
+    // Kafka remembers the sequence of a batch that fails verification, which would affect the producer's later batches,
+    // so another producer sends this one.
+    let early = producer(client, "hasty");
+    client.request(1, 11, &produce(client, &early, &batch(&early, 0, "a")));
+    // The same producer sends a non-transactional record outside a transaction, and later inside one.
+    let plain = Batch::of(&["plain"]).with_producer(txn.pid, txn.epoch, 0);
+    client.request(1, 11, &produce(client, &txn, &plain));
+    begin(client, &txn);
+    client.request(1, 11, &produce(client, &txn, &batch(&txn, 1, "b")));
+    client.request(1, 11, &produce(client, &txn, &batch(&txn, 2, "c")));
+    client.request(1, 11, &produce(client, &txn, &batch(&txn, 2, "c")));
+    client.request(1, 11, &produce(client, &txn, &batch(&txn, 9, "gap")));
+    client.request(1, 11, &produce(client, &txn, &Batch::of(&["plain"]).with_producer(txn.pid, txn.epoch, 3)));
+    let wrong = Producer { id: TransactionalId(text(&client.name("other"))), ..txn.clone() };
+    client.request(1, 11, &produce(client, &wrong, &batch(&txn, 3, "d")));
+    let ahead = Producer { epoch: 5, ..txn.clone() };
     client.request(1, 11, &produce(client, &ahead, &batch(&ahead, 0, "e")));
-    ended(client, 4, &known, &end(&known, true));
-    settled(client, &known);
-    client.request(1, 11, &produce(client, &known, &batch(&known, 4, "f")));
+    end_txn(client, 4, &txn, &end(&txn, true));
+    wait_for_completion(client, &txn);
+    client.request(1, 11, &produce(client, &txn, &batch(&txn, 4, "f")));
 }
 
 fn read_while_open(client: &mut RecordingClient) {
@@ -164,19 +166,19 @@ fn read_while_open(client: &mut RecordingClient) {
     let aborted = producer(client, "aborted");
     let open = producer(client, "open");
     begin(client, &aborted);
-    put(client, &aborted, 0, "a");
+    append(client, &aborted, 0, "a");
     begin(client, &open);
-    put(client, &open, 0, "b");
-    put(client, &aborted, 1, "c");
+    append(client, &open, 0, "b");
+    append(client, &aborted, 1, "c");
     read(client, 16, &fetch(id, 0));
-    ended(client, 4, &aborted, &end(&aborted, false));
-    settled(client, &aborted);
+    end_txn(client, 4, &aborted, &end(&aborted, false));
+    wait_for_completion(client, &aborted);
     for offset in [0, 1, 2] {
         read(client, 16, &fetch(id, offset));
         read(client, 16, &fetch(id, offset).with_isolation_level(0));
     }
-    ended(client, 4, &open, &end(&open, true));
-    settled(client, &open);
+    end_txn(client, 4, &open, &end(&open, true));
+    wait_for_completion(client, &open);
     for version in [13, 16, 17] {
         for offset in [0, 1, 3, 4, 5] {
             read(client, version, &fetch(id, offset));
@@ -187,9 +189,9 @@ fn read_while_open(client: &mut RecordingClient) {
 fn offsets_while_open(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     crate::scenarios::produce::produce(client, "orders", Batch::of(&["plain"]).bytes());
-    let known = producer(client, "id");
-    begin(client, &known);
-    put(client, &known, 0, "a");
+    let txn = producer(client, "id");
+    begin(client, &txn);
+    append(client, &txn, 0, "a");
     for open in [true, false] {
         for isolation in [0, 1] {
             for timestamp in [-1, -2, -3, 0, 1000, 1001] {
@@ -198,13 +200,13 @@ fn offsets_while_open(client: &mut RecordingClient) {
                     ListOffsetsTopic::default().with_name(client.topic("orders")).with_partitions(vec![partition]);
                 let request = ListOffsetsRequest::default().with_replica_id((-1).into());
                 let request = request.with_isolation_level(isolation).with_topics(vec![topic]);
-                client.note(&format!("{timestamp} with isolation {isolation}, open {open}"), &());
+                client.record(&format!("{timestamp} with isolation {isolation}, open {open}"), &());
                 client.request(1, 8, &request);
             }
         }
         if open {
-            ended(client, 4, &known, &end(&known, true));
-            settled(client, &known);
+            end_txn(client, 4, &txn, &end(&txn, true));
+            wait_for_completion(client, &txn);
         }
     }
 }

@@ -5,40 +5,40 @@ use kafka_protocol::messages::txn_offset_commit_request::{
 };
 use kafka_protocol::messages::{AddOffsetsToTxnRequest, GroupId, TxnOffsetCommitRequest};
 
-use super::{Producer, end, ended, producer, settled};
+use super::{Producer, end, end_txn, producer, wait_for_completion};
 use crate::Scenario;
 use crate::recording_client::{RecordingClient, text};
-use crate::scenarios::groups::{alone, group};
+use crate::scenarios::groups::{group, join_alone};
 use crate::scenarios::offsets;
 
 pub(crate) const SCENARIOS: &[Scenario] = &[
     ("add offsets: of a group", offsets_added),
     ("txn offset commit: in every version", offsets_committed),
-    ("txn offset commit: what it refuses", offset_commit_refused),
+    ("txn offset commit: invalid requests", invalid_offset_commits),
     ("txn offset commit: pending and stable", pending_offsets),
 ];
 
 fn add_offsets(producer: &Producer, group: &GroupId) -> AddOffsetsToTxnRequest {
     AddOffsetsToTxnRequest::default()
         .with_transactional_id(producer.id.clone())
-        .with_producer_id(producer.number.into())
+        .with_producer_id(producer.pid.into())
         .with_producer_epoch(producer.epoch)
         .with_group_id(group.clone())
 }
 
 fn offsets_added(client: &mut RecordingClient) {
     let (group, _) = group(client, "group");
-    let known = producer(client, "id");
+    let txn = producer(client, "id");
     for version in 0..=4 {
-        client.request(known.broker, version, &add_offsets(&known, &group));
+        client.request(txn.broker, version, &add_offsets(&txn, &group));
     }
     for version in [1, 3] {
-        client.request(known.broker, version, &add_offsets(&Producer { epoch: 7, ..known.clone() }, &group));
+        client.request(txn.broker, version, &add_offsets(&Producer { epoch: 7, ..txn.clone() }, &group));
     }
-    client.request(known.broker, 3, &add_offsets(&Producer { number: 987_654, ..known.clone() }, &group));
-    client.request(known.broker, 3, &add_offsets(&known, &GroupId(text(""))));
-    client.request(known.broker % 3 + 1, 3, &add_offsets(&known, &group));
-    ended(client, 4, &known, &end(&known, true));
+    client.request(txn.broker, 3, &add_offsets(&Producer { pid: 987_654, ..txn.clone() }, &group));
+    client.request(txn.broker, 3, &add_offsets(&txn, &GroupId(text(""))));
+    client.request(txn.broker % 3 + 1, 3, &add_offsets(&txn, &group));
+    end_txn(client, 4, &txn, &end(&txn, true));
 }
 
 fn commit_offsets(
@@ -56,7 +56,7 @@ fn commit_offsets(
     TxnOffsetCommitRequest::default()
         .with_transactional_id(producer.id.clone())
         .with_group_id(group.clone())
-        .with_producer_id(producer.number.into())
+        .with_producer_id(producer.pid.into())
         .with_producer_epoch(producer.epoch)
         .with_topics(vec![topic])
 }
@@ -64,30 +64,30 @@ fn commit_offsets(
 fn offsets_committed(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (group, coordinator) = group(client, "group");
-    let known = producer(client, "id");
-    client.request(known.broker, 3, &add_offsets(&known, &group));
+    let txn = producer(client, "id");
+    client.request(txn.broker, 3, &add_offsets(&txn, &group));
     for version in 0..=5 {
-        client.request(coordinator, version, &commit_offsets(client, &known, &group, i64::from(version)));
+        client.request(coordinator, version, &commit_offsets(client, &txn, &group, i64::from(version)));
     }
     client.request(coordinator, 9, &offsets::fetch(&group, None));
-    ended(client, 4, &known, &end(&known, true));
-    settled(client, &known);
+    end_txn(client, 4, &txn, &end(&txn, true));
+    wait_for_completion(client, &txn);
     client.request(coordinator, 9, &offsets::fetch(&group, None));
 }
 
-fn offset_commit_refused(client: &mut RecordingClient) {
+fn invalid_offset_commits(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (group, coordinator) = group(client, "group");
-    let known = producer(client, "id");
-    // Of a group that was not added.
-    let request = commit_offsets(client, &known, &group, 1);
+    let txn = producer(client, "id");
+    // A commit for a group that was not added to the transaction.
+    let request = commit_offsets(client, &txn, &group, 1);
     client.request(coordinator, 3, &request);
     client.request(coordinator, 4, &request);
-    client.request(known.broker, 3, &add_offsets(&known, &group));
+    client.request(txn.broker, 3, &add_offsets(&txn, &group));
     for (generation, member) in [(1, "nobody"), (-1, "nobody"), (1, "")] {
         client.request(coordinator, 4, &request.clone().with_generation_id(generation).with_member_id(text(member)));
     }
-    let only = alone(client, coordinator, &group, &[]);
+    let only = join_alone(client, coordinator, &group, &[]);
     for (generation, member) in [(1, &*only.id), (2, &*only.id), (1, "nobody"), (-1, "")] {
         client.request(coordinator, 4, &request.clone().with_generation_id(generation).with_member_id(text(member)));
     }
@@ -107,21 +107,21 @@ fn offset_commit_refused(client: &mut RecordingClient) {
 fn pending_offsets(client: &mut RecordingClient) {
     client.create("orders", &[&[1, 2]], &[]);
     let (group, coordinator) = group(client, "group");
-    let known = producer(client, "id");
+    let txn = producer(client, "id");
     for (committed, offset) in [(true, 5), (false, 6)] {
         client.until("the group is added", |client| {
-            let response = client.quiet(known.broker, 3, &add_offsets(&known, &group));
+            let response = client.unrecorded(txn.broker, 3, &add_offsets(&txn, &group));
             (response.error_code == 0).then_some(())
         });
-        client.request(coordinator, 3, &commit_offsets(client, &known, &group, offset));
+        client.request(coordinator, 3, &commit_offsets(client, &txn, &group, offset));
         for stable in [true, false] {
             for topic in [Some((client.topic("orders"), &[0, 1][..])), None] {
                 let request = offsets::fetch(&group, topic).with_require_stable(stable);
                 client.request_sorted(coordinator, 9, &request, offsets::in_order);
             }
         }
-        ended(client, 4, &known, &end(&known, committed));
-        settled(client, &known);
+        end_txn(client, 4, &txn, &end(&txn, committed));
+        wait_for_completion(client, &txn);
         client.request(coordinator, 9, &offsets::fetch(&group, None).with_require_stable(true));
     }
 }
