@@ -43,11 +43,11 @@ public class Harness {
     static final Map<String, Scenario> SCENARIOS = new TreeMap<>();
 
     static {
-        SCENARIOS.put("a topic from birth to death", Harness::topicLifecycle);
-        SCENARIOS.put("topics that are refused", Harness::topicsRefused);
+        SCENARIOS.put("the life cycle of a topic", Harness::topicLifecycle);
+        SCENARIOS.put("invalid topics", Harness::topicsRefused);
         SCENARIOS.put("partitions are added", Harness::partitionsAdded);
         SCENARIOS.put("topic configs are altered", Harness::configsAltered);
-        SCENARIOS.put("configs that are refused", Harness::configsRefused);
+        SCENARIOS.put("invalid configs", Harness::configsRefused);
         SCENARIOS.put("broker configs are altered", Harness::brokerConfigs);
         SCENARIOS.put("records are deleted", Harness::recordsDeleted);
         SCENARIOS.put("offsets by time", Harness::offsetsByTime);
@@ -56,22 +56,22 @@ public class Harness {
         SCENARIOS.put("acls are altered", Harness::acls);
         SCENARIOS.put("a partition is reassigned", Harness::reassigned);
         SCENARIOS.put("leaders are elected", Harness::elected);
-        SCENARIOS.put("what the cluster says", Harness::described);
+        SCENARIOS.put("the cluster is described", Harness::described);
         SCENARIOS.put("features", Harness::features);
-        SCENARIOS.put("brokers and voters that are refused", Harness::nodeChangesRefused);
-        SCENARIOS.put("a share consumer holds a record for longer", Harness::renewed);
-        SCENARIOS.put("a share consumer wants one record at a time", Harness::oneAtATime);
-        SCENARIOS.put("producing what is refused", Harness::producingRefused);
+        SCENARIOS.put("invalid broker and voter changes", Harness::nodeChangesRefused);
+        SCENARIOS.put("a share consumer renews a record", Harness::renewed);
+        SCENARIOS.put("a share consumer polls one record at a time", Harness::oneAtATime);
+        SCENARIOS.put("invalid produce requests", Harness::producingRefused);
         SCENARIOS.put("every codec", Harness::codecs);
         SCENARIOS.put("headers nulls and timestamps", Harness::recordFields);
-        SCENARIOS.put("a compacted topic wants keys", Harness::compactionRequiresKeys);
+        SCENARIOS.put("a compacted topic requires keys", Harness::compactionRequiresKeys);
         SCENARIOS.put("log append time", Harness::logAppendTime);
         SCENARIOS.put("two consumers share a topic", client -> shares(client, "classic", RangeAssignor.class));
         SCENARIOS.put("two cooperative consumers share a topic", client -> shares(client, "classic", CooperativeStickyAssignor.class));
         SCENARIOS.put("two consumers of the new protocol share a topic", client -> shares(client, "consumer", null));
-        SCENARIOS.put("a static member comes back", Harness::staticMember);
+        SCENARIOS.put("a static member rejoins", Harness::staticMember);
         SCENARIOS.put("group offsets", Harness::groupOffsets);
-        SCENARIOS.put("groups that are refused", Harness::groupsRefused);
+        SCENARIOS.put("invalid group requests", Harness::groupsRefused);
         SCENARIOS.put("a transaction is committed and one is aborted", Harness::transactions);
         SCENARIOS.put("a fenced producer", Harness::fenced);
         SCENARIOS.put("offsets in a transaction", Harness::transactionalOffsets);
