@@ -1,4 +1,4 @@
-//! Rebuilds the binary when the sources that it carries change: the macro that embeds them cannot say so itself.
+//! Reruns the build when the embedded sources change, because `include_dir!` cannot tell Cargo to do so.
 
 fn main() {
     for folder in ["../runtime", "../runtime/auth", "../codec"] {

@@ -236,7 +236,7 @@ pub(crate) struct LintArgs {
     /// and report the deployment order of the services.
     #[arg(long, value_name = "REVISION")]
     pub(crate) against: Option<String>,
-    /// If there are no errors, also print this to stdout, as YAML or with `--format json` as JSON.
+    /// If there are no errors, also print this information to stdout: as YAML, or as JSON with `--format json`.
     #[arg(long, value_enum, value_name = "WHAT")]
     pub(crate) emit: Option<Emit>,
     /// Apply the safe fixes to the manifest and its included files, then report the remaining findings.
@@ -326,7 +326,7 @@ pub(crate) struct UpArgs {
     /// With `--wait`: how long to wait, including the build. Default: 15m.
     #[arg(long, value_name = "DURATION", requires = "wait", value_parser = duration)]
     pub(crate) timeout: Option<Duration>,
-    /// Run as the background process of `--detach`, and give the services this long to become ready.
+    /// Run as the background process of `--detach`, with this timeout for the services to become ready.
     #[arg(long, hide = true, value_name = "DURATION", conflicts_with = "detach", value_parser = duration)]
     pub(crate) supervise: Option<Duration>,
 }
@@ -425,14 +425,14 @@ fn servers(text: &str) -> Result<String, String> {
             .rsplit_once(':')
             .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0))
     };
-    // To the console, an empty variable means none.
+    // The console treats an empty variable as unset.
     match text.split(',').map(str::trim).find(|server| !text.is_empty() && !is_address(server)) {
         Some(other) => Err(format!("`{other}` is not a broker address; expected HOST:PORT, such as kafka:9092")),
         None => Ok(text.to_owned()),
     }
 }
 
-/// A number of bytes.
+/// Parses a size, such as `4MiB`, into bytes.
 pub(crate) fn size(text: &str) -> Result<usize, String> {
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let factor = match text[digits.len()..].to_ascii_lowercase().as_str() {
@@ -453,7 +453,7 @@ pub(crate) fn size(text: &str) -> Result<usize, String> {
         .ok_or_else(|| "the size must be at least 1 byte and fit in memory".to_owned())
 }
 
-/// A duration whose milliseconds fit a Kafka `long`.
+/// Parses a duration whose milliseconds fit in a Kafka `long`.
 fn duration(text: &str) -> Result<Duration, String> {
     let parsed = codec::duration::parse(text).and_then(codec::duration::fit_long);
     parsed.map_err(|error| format!("the value {error}; use ms, s, m, h, d or w, such as `30s` or `1h30m`"))

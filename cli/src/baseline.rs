@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::git::{self, Revision};
 use crate::project::Project;
 
-/// Adds the findings of a comparison between a revision and the working tree.
+/// Compares the working tree with a revision, and adds the findings to the project's diagnostics.
 pub(crate) fn add_findings(project: &mut Project, revision: &str, promise: Promise) -> Result<(), Failure> {
     let mut sources = std::mem::take(&mut project.sources);
     let found = compare(project, revision, promise, &mut sources);
@@ -57,7 +57,7 @@ pub(crate) fn compare(
     Ok(Comparison { findings: found, allowed })
 }
 
-/// The project as it was at a revision that must have it.
+/// Loads the project at a revision. Fails if the revision has no manifest.
 pub(crate) fn load(project: &Project, revision: &str) -> Result<Loaded, Failure> {
     let (old, _) = find(project, revision)?.ok_or_else(|| {
         Failure::usage(format!("`{}` does not exist at revision `{revision}`", project.manifest.display()))
@@ -66,7 +66,8 @@ pub(crate) fn load(project: &Project, revision: &str) -> Result<Loaded, Failure>
     Ok(old)
 }
 
-/// The project at a revision, wherever it was, with its files; `None` if it is new.
+/// Loads the project at a revision, even if it has moved since, and returns the revision's files too. `None` if the
+/// project is new.
 fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>, Failure> {
     if git::is_unborn(&project.root, revision) {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! Builds the services with cargo, and brings rustc's errors back to the manifest.
+//! Builds the services with Cargo, and maps rustc's errors to their locations in the manifest.
 
 mod librdkafka;
 mod progress;
@@ -30,22 +30,22 @@ use crate::terminal::Terminal;
 const CARGO_FILES: [&str; 6] =
     ["Cargo.toml", "Cargo.lock", ".cargo/config.toml", ".cargo/config", "rust-toolchain.toml", "rust-toolchain"];
 
-/// How to optimise.
+/// The Cargo profile of a build.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Profile {
-    /// Quick to build: what `up` uses unless told otherwise.
+    /// Compiles quickly. The default of `up`.
     Dev,
-    /// Quick to run.
+    /// Optimised.
     Release,
 }
 
 impl Profile {
-    /// The profile that a `--release` flag asks for.
+    /// The profile that `--release` selects.
     pub(crate) fn from_release(release: bool) -> Self {
         if release { Self::Release } else { Self::Dev }
     }
 
-    /// The folder of the target directory where cargo puts its executables.
+    /// The subdirectory of the target directory that has the profile's executables.
     fn folder(self) -> &'static str {
         match self {
             Self::Dev => "debug",
@@ -54,14 +54,14 @@ impl Profile {
     }
 }
 
-/// What a build yielded.
+/// The result of a build.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Built {
-    /// The executables of the workspace, by name: those of the services, and whatever else a person added.
+    /// The executables of the workspace, by name: those of the services, and any that the user has added.
     pub(crate) executables: BTreeMap<String, PathBuf>,
 }
 
-/// Builds every service of the project. Dropping the future ends cargo with all its children.
+/// Builds every service of the project. Dropping the future kills Cargo and its child processes.
 pub(crate) async fn build(
     project: &Project,
     topology: &Topology,
@@ -80,7 +80,7 @@ pub(crate) async fn build(
         terminal.step("Skipped", "the build, because the manifest has no services");
         return Ok(Built::default());
     }
-    // Cargo follows any link.
+    // Cargo follows any symbolic link, so the links are checked first.
     disk::check_paths(Files::of(&project.root), CARGO_FILES)?;
     running::check_links(project)?;
     terminal.step("Building", "the services");
@@ -120,7 +120,7 @@ pub(crate) async fn build(
     Err(collected.explain(project, topology, terminal, &outcome.in_words()))
 }
 
-/// Whether a person has packages beside those that are generated. Without any, the workspace is an error to cargo.
+/// Whether `services/` has any packages. Cargo rejects the workspace if it has none.
 fn has_packages(root: &Path) -> bool {
     Files::of(root).list("services").is_ok_and(|packages| !packages.is_empty())
 }
@@ -143,14 +143,14 @@ fn non_packages(root: &Path) -> Option<Failure> {
     Some(Failure::findings(message).help(format!("set `exclude = {folders:?}` under [workspace] in Cargo.toml")))
 }
 
-/// The file that has what cargo says; a build does not fail for want of it.
+/// Opens the log file for Cargo's output. The build continues without one.
 fn log(project: &Project) -> Option<File> {
     let folder = running::folder(project);
     folder.create().ok()?;
     folder.files().open_with(folder.build_log(), File::options().write(true).create(true).truncate(true)).ok()
 }
 
-/// Cargo, wherever it is, in the folder of a project.
+/// The `cargo` command, or that of `$CARGO`, in the project directory.
 fn cargo(root: &Path, run: &RunId) -> Helper {
     let program = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     Helper::new(program, run).current_dir(root)
@@ -161,22 +161,22 @@ fn command(root: &Path, profile: Profile, run: &RunId, terminal: Terminal) -> He
     let arguments = ["build", "--workspace", "--bins", "--message-format", messages];
     let release = (profile == Profile::Release).then_some("--release");
     let helper = cargo(root, run).args(arguments).args(release);
-    // Cargo draws its progress for terminals only, unless it is told to.
+    // By default, Cargo prints its progress only to a terminal.
     helper.env("CARGO_TERM_PROGRESS_WHEN", "always").env("CARGO_TERM_PROGRESS_WIDTH", "160")
 }
 
-/// What cargo's JSON messages said.
+/// The collected output of Cargo.
 #[derive(Debug, Default)]
 struct Messages {
     executables: BTreeMap<String, PathBuf>,
-    /// Compiler messages as cargo wrote them.
+    /// The compiler's messages, as JSON.
     compiler: Vec<Value>,
-    /// What cargo itself said on stderr.
+    /// Cargo's own lines on stderr.
     said: Vec<String>,
 }
 
 impl Messages {
-    /// Takes one line of cargo's stdout.
+    /// Parses one line of Cargo's stdout.
     fn take(&mut self, line: &str) {
         let Ok(message) = serde_json::from_str::<Value>(line) else { return };
         match message["reason"].as_str() {
@@ -190,7 +190,8 @@ impl Messages {
         }
     }
 
-    /// Shows why the build failed: errors in expressions at their place in the manifest, others as rustc wrote them.
+    /// Prints why the build failed. Errors in expressions are shown at their location in the manifest, and other errors
+    /// as rustc rendered them.
     fn explain(&self, project: &Project, topology: &Topology, terminal: Terminal, ended: &str) -> Failure {
         let read = |path: &str| Files::of(&project.root).read_text(path).ok();
         let located = codegen::locate::compiler_diagnostics(topology, &self.compiler, &read);

@@ -59,7 +59,7 @@ pub(crate) fn connection(
 ) -> Result<Connection, Failure> {
     let mut connection = match (&environment.cluster, &overrides.bootstrap_servers) {
         (Cluster::External(cluster), _) => {
-            // An address that is overridden needs none of its variables.
+            // An overridden address does not need the variables that the manifest uses for it.
             let registry = if overrides.registry_url.is_some() { &Registry::Absent } else { &environment.registry };
             match &overrides.bootstrap_servers {
                 Some(servers) => Connection::external_at(split(servers), cluster, registry, lookup)?,
@@ -115,7 +115,7 @@ pub(crate) fn local(endpoints: &Endpoints) -> Connection {
 
 /// Like [`local`], with the login of an external registry, which the state of `up` does not record.
 pub(crate) fn local_with_login(environment: &Environment, endpoints: &Endpoints) -> Connection {
-    // The shell of a later command may lack the variables, which a registry without a login does not need.
+    // The shell of a later command may lack the variables, and a registry without a login does not need them.
     match RegistryEndpoint::fill(&environment.registry, &lookup) {
         Ok(Some(registry))
             if endpoints.registry_url.as_ref().is_some_and(|url| url.trim_end_matches('/') == registry.url) =>

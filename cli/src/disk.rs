@@ -1,4 +1,4 @@
-//! Generated files on disk: writes what changed, removes what is left over, never touches what a person owns.
+//! Writes generated files that have changed and removes obsolete ones, without touching the user's files.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -9,12 +9,12 @@ use worktree::{Entry, Files, Refusal};
 
 use crate::failure::Failure;
 
-/// The folder that the generator owns.
+/// The directory that the generator owns.
 const GENERATED: &str = "generated";
-/// The file that marks that folder as the generator's.
+/// The file that marks the directory as generated.
 const LOCK: &str = "topology.lock";
 
-/// What writing did.
+/// The changes that were made on disk.
 #[derive(Debug, Default)]
 pub(crate) struct Written {
     pub(crate) created: Vec<String>,
@@ -22,12 +22,13 @@ pub(crate) struct Written {
     pub(crate) removed: Vec<String>,
     /// Files and links in `generated/` that the generator did not write, and so did not remove.
     pub(crate) foreign: Vec<String>,
-    /// Folders of services that have another name now, with the old path first.
+    /// The old and the new directory of each renamed service.
     pub(crate) moved: Vec<(String, String)>,
     pub(crate) unchanged: usize,
 }
 
-/// Fails if a symbolic link is in the way of writing `files`, or leads one of them onto a file of the user.
+/// Fails if one of the `files` would be written through a symbolic link that is refused, or that leads to a file of the
+/// user.
 pub(crate) fn check(root: &Path, files: &[File]) -> Result<(), Failure> {
     Files::of(root).check_owned(GENERATED, LOCK).map_err(|error| refused(&error))?;
     check_paths(Files::of(root), files.iter().map(|file| &file.path))?;
@@ -47,7 +48,7 @@ pub(crate) fn check(root: &Path, files: &[File]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Fails if a symbolic link is in the way of one of these paths. Call it before the first of them is written.
+/// Fails if one of these paths has a symbolic link that is refused. Call it before the first of them is written.
 pub(crate) fn check_paths(files: Files<'_>, paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Result<(), Failure> {
     paths.into_iter().try_for_each(|path| files.resolve(path).map(drop)).map_err(|error| refused(&error))
 }
@@ -61,13 +62,15 @@ fn refused(error: &io::Error) -> Failure {
     failure.because(error)
 }
 
-/// Makes the project's folder hold `files`, and adds to what was `written`. A file is replaced whole or not at all.
+/// Writes `files` into the project, removes obsolete generated files, and adds the changes to `written`. Each file is
+/// replaced atomically.
 ///
 /// Call [`check()`] first.
 pub(crate) fn write(root: &Path, files: &[File], mut written: Written) -> Result<Written, Failure> {
     let old_lock = Files::of(root).read_text(lock::PATH).unwrap_or_default();
     let kept: BTreeSet<&str> = files.iter().map(|file| file.path.as_str()).collect();
-    // Removal precedes the new lock, so that the run after an interrupted one still recognises these files.
+    // Obsolete files are removed before the new lock file is written, so that the next run still recognises them after
+    // an interrupt.
     for path in generated_files(root, files)?.into_iter().filter(|path| !kept.contains(path.as_str())) {
         if is_own(root, &path, &old_lock) {
             remove(root, &path, GENERATED)?;
@@ -79,7 +82,8 @@ pub(crate) fn write(root: &Path, files: &[File], mut written: Written) -> Result
     add(root, files, written)
 }
 
-/// Whether the content of a file shows that the generator wrote it. Its place does not: a branch can link `generated/` to any directory.
+/// Whether the content of a file shows that the generator wrote it. The path is no proof, because a branch can link
+/// `generated/` to any directory.
 fn is_own(root: &Path, path: &str, old_lock: &str) -> bool {
     !root.join(path).is_symlink()
         && Files::of(root).read_text(path).is_ok_and(|text| lock::is_generated(old_lock, path, &text))
@@ -106,17 +110,17 @@ pub(crate) fn add(root: &Path, files: &[File], mut written: Written) -> Result<W
     Ok(written)
 }
 
-/// The text of a file; `None` if there is none.
+/// The text of a file; `None` if it does not exist.
 pub(crate) fn read(path: &Path) -> Result<Option<String>, Failure> {
     match Files::NAMED.read(path) {
-        // What is not UTF-8 was not written by the generator, so it differs from everything that is.
+        // The generator writes only UTF-8, so a lossy conversion still differs from every generated file.
         Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Failure::world(format!("`{}` could not be read", path.display())).because(&error)),
     }
 }
 
-/// Whether a source file would come to others of the same package.
+/// Whether `path` is a Rust file whose directory tree already has Rust files.
 fn has_code(path: &Path) -> bool {
     let is_source = |path: &Path| path.extension().is_some_and(|extension| extension == "rs");
     let mut folders: Vec<PathBuf> = path.parent().filter(|_| is_source(path)).map(Path::to_owned).into_iter().collect();
@@ -142,7 +146,7 @@ pub(crate) fn generated_files(root: &Path, expected: &[File]) -> Result<Vec<Stri
     Ok(found)
 }
 
-/// Every file and link under a folder, as paths from `root`, sorted. Cargo's `target/` and Git's `.git` are none of ours.
+/// Every file and link under a directory, as paths from `root`, sorted. Skips Cargo's `target/` and Git's `.git`.
 pub(crate) fn files(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
     let mut found = Vec::new();
     let mut folders = vec![PathBuf::from(folder)];
@@ -165,7 +169,7 @@ pub(crate) fn files(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
     Ok(found)
 }
 
-/// Gives a file of the user another text, at once or not at all. It keeps its permissions, and a link stays a link.
+/// Atomically replaces the content of a user's file. The file keeps its permissions, and a symbolic link stays a link.
 pub(crate) fn rewrite(path: &Path, text: &str) -> io::Result<()> {
     Files::NAMED.rewrite(path, text)
 }
@@ -178,7 +182,7 @@ pub(crate) fn replace(path: &Path, text: &str) -> io::Result<()> {
     Files::NAMED.replace(path, text)
 }
 
-/// Removes a file, and the folders that are empty without it, up to the one that stays.
+/// Removes a file, and its parent directories below `stays` that become empty.
 pub(crate) fn remove(root: &Path, path: &str, stays: &str) -> Result<(), Failure> {
     let files = Files::of(root);
     files.remove_file(path).map_err(|error| cannot_write(&root.join(path), &error))?;

@@ -1,17 +1,17 @@
-//! The exit status as a type. It is a contract: scripts and CI read it.
+//! The exit codes, which scripts and CI depend on.
 
 use std::process::ExitCode;
 
-/// What the process tells its caller.
+/// The result of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ExitStatus {
-    /// 0: done; nothing to report.
+    /// 0: success.
     Clean,
-    /// 1: findings of severity error, stale generated files, or code that rustc rejects: the project must change.
+    /// 1: the project has errors: lint errors, stale generated files, or code that does not compile.
     Findings,
-    /// 2: the command line makes no sense. clap uses the same number.
+    /// 2: a usage error. clap uses the same code.
     Usage,
-    /// 2 with `plan --detailed-exitcode`: there is something to do (Terraform's number for it).
+    /// 2 with `plan --detailed-exitcode`: there are changes, as in Terraform.
     Changes,
     /// 3: an environment error: network, disk, a missing program, a process that died.
     World,

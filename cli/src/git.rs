@@ -1,4 +1,4 @@
-//! Files of another revision, from the `git` program.
+//! Reads the files of another revision through the `git` program.
 
 mod revision;
 
@@ -15,19 +15,19 @@ pub(crate) fn file(folder: &Path, revision: &str, path: &Path) -> Result<Vec<u8>
         return Ok(output.stdout);
     }
     let said = String::from_utf8_lossy(&output.stderr);
-    // Where the revision itself is the matter, that is what to say.
+    // An unknown revision is the more useful error.
     check_revision(folder, revision)?;
     Err(Failure::usage(format!("git has no file `{}` at revision `{revision}`", path.display()))
         .help(format!("git reported: {}", said.trim().trim_start_matches("fatal: "))))
 }
 
-/// Whether a file is there at a revision.
+/// Whether a file exists at a revision.
 pub(crate) fn has_file(folder: &Path, revision: &str, path: &Path) -> bool {
     let found = run(folder, &["cat-file", "-e", &object(revision, path)]);
     found.is_ok_and(|output| output.status.success())
 }
 
-/// Makes sure that a revision exists, so that a file that is not there means that it was not there.
+/// Fails for an unknown revision, so that it is not mistaken for a revision without the file.
 pub(crate) fn check_revision(folder: &Path, revision: &str) -> Result<(), Failure> {
     let output =
         run(folder, &["rev-parse", "--verify", "--quiet", "--end-of-options", &format!("{revision}^{{commit}}")])?;
@@ -43,7 +43,7 @@ pub(crate) fn check_revision(folder: &Path, revision: &str) -> Result<(), Failur
         .help("name a branch, a tag or a commit; a shallow clone in CI may have to fetch it first"))
 }
 
-/// `./` makes git take the path as relative to the folder.
+/// The name of a file's object. `./` makes Git resolve the path against the current directory.
 fn object(revision: &str, path: &Path) -> String {
     let path = path.to_string_lossy().replace('\\', "/");
     if path.starts_with('/') || path.starts_with("../") {
@@ -77,13 +77,13 @@ pub(crate) fn working_tree(folder: &Path) -> Option<PathBuf> {
     std::path::absolute(folder).ok()?.ancestors().find(|parent| parent.join(".git").exists()).map(Path::to_owned)
 }
 
-/// `git` for the repository that contains a directory.
+/// The `git` command for the repository that contains a directory.
 ///
-/// Hooks inherit variables that locate their repository, and that are wrong in a subdirectory or a submodule. They are used only for
-/// a directory outside any working tree.
+/// Git hooks inherit variables that locate their repository, and that are wrong in a subdirectory or a submodule. These
+/// variables are passed on only for a directory outside any working tree.
 pub(crate) fn command(folder: &Path) -> Command {
     let mut command = worktree::git_program();
-    // Messages are matched nowhere, but they are shown: in one language.
+    // Git's messages are never parsed, but they are shown, and should be in the language of our own.
     command.current_dir(folder).env("LC_ALL", "C").stdin(Stdio::null());
     for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR", "GIT_INDEX_FILE"] {
         let Some(path) = std::env::var_os(name) else { continue };
@@ -98,9 +98,11 @@ pub(crate) fn command(folder: &Path) -> Command {
     command
 }
 
-/// The working tree that contains a directory, if git could take a directory on the way up for a bare repository.
+/// The working tree that contains a directory, if Git could mistake that directory or one of its parents for a bare
+/// repository.
 ///
-/// A branch can commit `HEAD`, `objects`, `refs` and a `config` there, and git would run the programs that this `config` names.
+/// A branch can commit `HEAD`, `objects`, `refs` and a `config` there, and Git would run the programs that this
+/// `config` names.
 fn shadowed_working_tree(folder: &Path) -> Option<PathBuf> {
     let folder = folder.canonicalize().ok()?;
     let top = working_tree(&folder)?;

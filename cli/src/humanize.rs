@@ -10,7 +10,7 @@ pub(crate) fn duration(milliseconds: u64) -> String {
     }
 }
 
-/// Dollars with commas between thousands.
+/// Formats whole dollars with thousands separators.
 pub(crate) fn grouped(dollars: f64) -> String {
     let digits = format!("{dollars:.0}");
     let mut text = String::new();

@@ -28,27 +28,27 @@ use std::collections::BTreeMap;
 
 pub(crate) use operate::local::failed;
 
-/// Where services and commands reach the environment.
+/// The addresses of the cluster and the registry of an environment.
 #[derive(Clone, Debug)]
 pub(crate) struct Endpoints {
     pub(crate) bootstrap_servers: Vec<String>,
     pub(crate) registry_url: Option<String>,
 }
 
-/// The registry's process, and the label of its port.
+/// The name of the registry's process, and the label of its port.
 pub(crate) const REGISTRY: &str = "registry";
 
 const BOOTSTRAP_SERVERS: &str = "bootstrap_servers";
 const SCHEMA_REGISTRY: &str = "schema_registry";
 
 impl Endpoints {
-    /// As the running state records them.
+    /// The form that the supervisor's state file stores.
     pub(crate) fn to_record(&self) -> BTreeMap<String, String> {
         let registry = self.registry_url.iter().map(|url| (SCHEMA_REGISTRY.to_owned(), url.clone()));
         registry.chain([(BOOTSTRAP_SERVERS.to_owned(), self.bootstrap_servers.join(","))]).collect()
     }
 
-    /// From the record of a running state; none before the ports are decided.
+    /// Parses the stored form; `None` until the ports are assigned.
     pub(crate) fn from_record(record: &BTreeMap<String, String>) -> Option<Self> {
         let servers = record.get(BOOTSTRAP_SERVERS)?.split(',').map(str::to_owned).collect();
         Some(Self { bootstrap_servers: servers, registry_url: record.get(SCHEMA_REGISTRY).cloned() })

@@ -58,7 +58,7 @@ impl ProgressLine {
     }
 }
 
-/// Describes the progress, given that the last `recent` records needed `took`.
+/// Describes the progress. `took` is the time for the last `recent` records.
 fn describe(read: u64, of: u64, recent: u64, took: Duration) -> String {
     let took = u64::try_from(took.as_millis()).unwrap_or(u64::MAX).max(1);
     let (percent, rate) = (read.saturating_mul(100) / of.max(1), recent.saturating_mul(1000) / took);

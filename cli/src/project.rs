@@ -1,4 +1,4 @@
-//! The project that a command works on: its folder, its manifest, and what `topology` says of it.
+//! Finds, loads and checks the project that a command works on.
 
 mod files;
 
@@ -19,22 +19,22 @@ use crate::terminal::Terminal;
 
 const MANIFEST: &str = "topology.yaml";
 
-/// A manifest that was read, with every finding about it.
+/// A loaded manifest with its findings.
 #[derive(Debug)]
 pub(crate) struct Project {
-    /// The folder of the manifest.
+    /// The directory of the manifest.
     pub(crate) root: PathBuf,
     /// The manifest's file name.
     pub(crate) manifest: PathBuf,
     pub(crate) sources: Sources,
-    /// Sorted by place.
+    /// Sorted by location.
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// What could be understood of the manifest, with the values of the selected environment.
+    /// The valid parts of the manifest, with the values of the selected environment.
     pub(crate) topology: Option<Topology>,
 }
 
 impl Project {
-    /// Finds and reads the manifest, and runs every check.
+    /// Reads the given manifest, or else the nearest one, runs every check, and selects an environment.
     pub(crate) fn load(global: &Global) -> Result<Self, Failure> {
         let manifest = manifest(global)?;
         let text = read_file(&manifest).map_err(|error| {
@@ -51,12 +51,12 @@ impl Project {
         Ok(Self { root, manifest, sources: loaded.sources, diagnostics, topology: loaded.topology })
     }
 
-    /// Whether nothing may run because of an error.
+    /// Whether the manifest has any error, including policy violations.
     pub(crate) fn has_errors(&self) -> bool {
         self.topology.is_none() || self.diagnostics.iter().any(|found| found.severity == Severity::Error)
     }
 
-    /// The topology if it can run; otherwise shows every finding. Commands that change something start here.
+    /// The topology if it can run; otherwise reports every finding. Commands that change something start here.
     ///
     /// Policy violations are tolerated, so that an exemption that expires overnight does not block operations.
     pub(crate) fn checked(&self, terminal: Terminal) -> Result<&Topology, Failure> {
@@ -80,7 +80,7 @@ impl Project {
         )))
     }
 
-    /// Shows the warnings that stop a deployment. Returns whether there are any.
+    /// Reports the warnings that block a deployment, and returns whether there are any.
     pub(crate) fn show_wrong_results(&self, terminal: Terminal) -> bool {
         let wrong: Vec<_> = self.diagnostics.iter().filter(|found| found.code == UPDATES_AS_RECORDS).cloned().collect();
         if !wrong.is_empty() {
@@ -100,7 +100,7 @@ pub(crate) fn today() -> Option<Date> {
     Date::of_unix_time(UNIX_EPOCH.elapsed().ok()?.as_secs().try_into().ok()?)
 }
 
-/// The folder of the project, whose manifest is not read; none without a manifest.
+/// The project directory, without reading the manifest; `None` if there is no manifest.
 pub(crate) fn root(global: &Global) -> Option<PathBuf> {
     folder_of(&manifest(global).ok()?).ok()
 }
@@ -131,7 +131,7 @@ pub(crate) fn environment<'a>(topology: &'a Topology, global: &Global) -> Result
     })
 }
 
-/// Reads a file of any length, or stdin without one. With what to call it in a sentence.
+/// Reads a file of any length, or else stdin. Returns a name for it in messages, and its content.
 pub(crate) fn read_input(file: Option<&Path>) -> Result<(String, Vec<u8>), Failure> {
     let name = file.map_or_else(|| "stdin".to_owned(), |file| format!("`{}`", file.display()));
     let mut bytes = Vec::new();
@@ -143,7 +143,7 @@ pub(crate) fn read_input(file: Option<&Path>) -> Result<(String, Vec<u8>), Failu
     Ok((name, without_byte_order_mark(bytes)))
 }
 
-/// Removes the mark with which Windows programs begin a UTF-8 file.
+/// Removes the byte order mark with which Windows programs begin a UTF-8 file.
 pub(crate) fn without_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
     bytes.strip_prefix("\u{feff}".as_bytes()).map(<[u8]>::to_vec).unwrap_or(bytes)
 }
@@ -159,7 +159,7 @@ fn find_upwards() -> Result<PathBuf, Failure> {
                  NAME`",
         ));
     };
-    // A path as short as the user would write it: findings show it.
+    // Findings show this path, so it is relative if possible.
     Ok(if found.parent() == Some(&start) { PathBuf::from(MANIFEST) } else { found })
 }
 

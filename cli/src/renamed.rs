@@ -1,7 +1,8 @@
-//! The code of services that have left the manifest, or have another name there.
+//! Handles the code of services that were renamed or removed from the manifest.
 //!
 //! The code belongs to the user: it moves with its service, or generation stops before anything is written. Only
-//! unmodified stubs are removed. A stub beside the old code would commit records that it has not handled.
+//! unmodified stubs are removed. A new stub beside the old code would commit the offsets of records that it has not
+//! handled.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,26 +17,26 @@ use worktree::Files;
 use crate::disk::{self, Written};
 use crate::failure::Failure;
 
-/// The folder that holds a folder for each service.
+/// The directory with one package for each service.
 const SERVICES: &str = "services";
 
-/// A package whose generated library the manifest no longer leads to.
+/// A package that depends on a generated library that the manifest no longer produces.
 struct Left {
     folder: String,
     names: PackageNames,
 }
 
-/// A package that gets the names of a service. Its folder may be the right one already.
+/// A package that is renamed for a service. It may already be in the right directory.
 struct Move<'a> {
     from: Left,
     to: &'a ServiceCrates,
 }
 
-/// Moves the code of renamed services, and removes stubs of services that are gone.
+/// Moves the code of renamed services, and removes the stubs of removed services.
 ///
 /// # Errors
 ///
-/// If code is left that only a person can say something about. Nothing was written then.
+/// If code remains that only the user can decide about. Nothing is written in that case.
 pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failure> {
     let crates = service_crates(topology);
     let mut left = left(root, &crates)?;
@@ -77,7 +78,7 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
     Ok(written)
 }
 
-/// The packages under `services/` that need a generated library of a service that is not in the manifest, by folder.
+/// The orphaned packages under `services/`, by directory.
 fn left(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Left>, Failure> {
     let excluded = rename::excluded(&disk::read(&root.join("Cargo.toml"))?.unwrap_or_default());
     let is_gone = |library: &str| {
@@ -99,7 +100,7 @@ fn left(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Left>,
     Ok(found)
 }
 
-/// Asks whether a service goes on as the one whose code it has, unless the manifest says it.
+/// Fails unless the manifest says whether a service resumes from the offsets of the service whose code it has.
 fn is_told(service: &Service, here: &Left) -> Result<(), Failure> {
     let earlier = here.names.service();
     let has_new_group = service.reading().is_some_and(|reading| reading.group_named.is_none()) && service.was.is_none();
@@ -134,7 +135,7 @@ fn stub(root: &Path, folder: &str, scaffolds: &BTreeMap<String, String>) -> Resu
     Ok(Some(files))
 }
 
-/// The Rust package of a service that now has `command` or is external.
+/// The failure for the Rust package of a service that now has `command` or is external.
 fn no_longer_generated(topology: &Topology, folder: &str) -> Option<Failure> {
     let name = folder.trim_start_matches("services/");
     topology.services.iter().find(|service| service.name.as_str() == name)?;
@@ -147,7 +148,7 @@ fn no_longer_generated(topology: &Topology, folder: &str) -> Option<Failure> {
     )))
 }
 
-/// Code that no service of the manifest claims.
+/// The failure for code that belongs to no service of the manifest.
 fn unclaimed(root: &Path, crates: &[ServiceCrates], folder: &str) -> Failure {
     let name = folder.trim_start_matches("services/");
     let is_new = |crates: &&ServiceCrates| !root.join(&crates.binary_folder).exists();
@@ -165,7 +166,8 @@ fn unclaimed(root: &Path, crates: &[ServiceCrates], folder: &str) -> Failure {
 }
 
 impl Move<'_> {
-    /// Moves the folder and gives its files their new names. What fails halfway is finished by the next run.
+    /// Moves the directory and updates the package names in its files. If this fails halfway, the next run completes
+    /// it.
     fn carry_out(self, root: &Path, written: &mut Written) -> Result<(), Failure> {
         let (from, to) = (&self.from.folder, &self.to.binary_folder);
         let names = PackageNames::of(self.to);
@@ -179,7 +181,7 @@ impl Move<'_> {
         for path in &sources(root, to)? {
             change(root, path, |text| rename::source(text, &self.from.names, &names))?;
         }
-        // The last, because it tells the next run that something is left to do.
+        // `Cargo.toml` is updated last, because its old content tells the next run that the move is incomplete.
         let package = format!("{to}/Cargo.toml");
         change(root, &package, |text| rename::cargo_toml(text, &self.from.names, &names))?;
         if from == to {
@@ -196,7 +198,7 @@ fn sources(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
     Ok(files)
 }
 
-/// Gives a file another text, if that differs. A file that is no text stays as it is.
+/// Edits a file, and writes it only if it changes. Files that are not text are skipped.
 fn change(root: &Path, path: &str, edit: impl Fn(&str) -> String) -> Result<(), Failure> {
     let Ok(text) = Files::of(root).read_text(path) else { return Ok(()) };
     let new = edit(&text);

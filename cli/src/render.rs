@@ -1,6 +1,6 @@
-//! Findings and records as people, scripts and CI services want them.
+//! Renders findings and records for users, scripts and CI services.
 //!
-//! * [`human`]: source excerpts, for terminals; `clip` cuts long lines.
+//! * [`human`]: source excerpts, for terminals; `clip` shortens long lines.
 //! * [`json`], [`sarif`], [`github`]: for programs.
 //! * [`record`]: a record of a topic, for terminals.
 
@@ -16,7 +16,7 @@ use topology::{Diagnostic, Severity};
 
 use crate::plural::counted;
 
-/// The word for a severity in every format.
+/// The name of a severity.
 pub(crate) fn severity_word(severity: Severity) -> &'static str {
     match severity {
         Severity::Error => "error",

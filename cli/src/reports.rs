@@ -10,7 +10,7 @@ use crate::plural::counted;
 use crate::table::Table;
 use crate::terminal::Terminal;
 
-/// The options that the flags ask for, with progress on the terminal.
+/// Converts the flags to options that report progress on the terminal.
 pub(crate) fn options(args: MoveArgs, terminal: &Terminal) -> ChangeOptions<'_> {
     ChangeOptions { dry_run: args.dry_run, restart: args.restart, observer: terminal }
 }

@@ -1,6 +1,7 @@
-//! The source of the crates that generated services link, as this binary carries it.
+//! Embeds the source of the crates that generated services link.
 //!
-//! A project made anywhere builds with public crates and these three, which `generate` writes into it.
+//! `generate` writes these three crates into a project, so that it builds anywhere with only public crates besides
+//! them.
 
 use codegen::File;
 use include_dir::{Dir, include_dir};
@@ -40,7 +41,8 @@ fn with_digest(manifest: &str, source: &[File]) -> String {
 
 fn add(folder: &Dir<'_>, prefix: &str, files: &mut Vec<File>) {
     for file in folder.files() {
-        // Tests stay here, and so must what declares them: `cargo test` in a user's project builds this source too.
+        // Tests are omitted together with their `mod` declarations, because `cargo test` in a user's project compiles
+        // this source too.
         let is_test = file.path().file_name().is_some_and(|name| name == "tests.rs");
         if let (Some(text), false) = (file.contents_utf8(), is_test) {
             let text = text.replace("#[cfg(test)]\nmod tests;\n", "");
@@ -50,7 +52,7 @@ fn add(folder: &Dir<'_>, prefix: &str, files: &mut Vec<File>) {
             ));
         }
     }
-    // So do the parts of `tests.rs`.
+    // The submodules of `tests.rs` are omitted as well.
     for inner in folder.dirs().filter(|inner| !inner.path().ends_with("tests")) {
         add(inner, prefix, files);
     }

@@ -34,7 +34,8 @@ impl Session {
         Self::open_checked(scope, endpoints, |_| Ok(()))
     }
 
-    /// Connects once the manifest is known to have an aggregate, so that a typo is reported without a cluster.
+    /// Like [`Self::open`], but first checks that the manifest has the aggregate, so that a typo is reported without a
+    /// cluster.
     pub(crate) fn open_for_aggregate(scope: &Scope, endpoints: &Endpoints, name: &str) -> Result<Self, Failure> {
         Self::open_checked(scope, endpoints, |project| aggregate(project.checked(scope.terminal)?, name).map(drop))
     }
@@ -59,7 +60,8 @@ impl Session {
         Ok(Self::new(project, target, ClusterContext::connect(connection)?))
     }
 
-    /// Connects as without a manifest, with the credentials in the variables that services read, and attaches the project.
+    /// Connects with the addresses and credentials in the variables that services read, instead of the environment's,
+    /// and attaches the project.
     pub(crate) fn open_as_service(scope: &Scope, endpoints: &Endpoints) -> Result<Self, Failure> {
         let servers = endpoints.bootstrap_servers.as_ref().ok_or_else(|| {
             Failure::usage("`--login-from-env` needs the address of the brokers").help("set TOPOLOGY_BOOTSTRAP_SERVERS")

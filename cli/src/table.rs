@@ -1,11 +1,11 @@
-//! A table of text for terminals: columns as wide as their widest cell, the last one without padding.
+//! Formats a table for terminals. Each column is as wide as its widest cell, and the last has no padding.
 
 use std::fmt;
 
-/// A wider cell makes its own row longer, and no other.
+/// The maximum width of a column. A wider cell makes only its own row longer.
 const WIDEST: usize = 200;
 
-/// A header and rows of as many cells.
+/// A header, and rows with the same number of cells.
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
     rows: Vec<Vec<String>>,

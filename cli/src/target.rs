@@ -16,7 +16,7 @@ use crate::terminal::Terminal;
 const SERVERS: Override = Override { variable: "TOPOLOGY_BOOTSTRAP_SERVERS", flag: "--bootstrap-servers" };
 const REGISTRY: Override = Override { variable: "TOPOLOGY_SCHEMA_REGISTRY_URL", flag: "--registry-url" };
 
-/// The cluster of a command, and whether the way it was selected is in doubt.
+/// The cluster of a command, and any variables that contradict the selected environment.
 #[derive(Clone, Debug)]
 pub(crate) struct Target {
     named: provision::Target,
@@ -24,7 +24,7 @@ pub(crate) struct Target {
     registry: Option<Conflict>,
 }
 
-/// The addresses of an environment that was selected explicitly; empty where it is local and does not run.
+/// The addresses of the selected environment; empty if it is local and not running.
 #[derive(Debug, Default)]
 pub(crate) struct Declared {
     pub(crate) bootstrap_servers: Vec<String>,
@@ -48,7 +48,7 @@ struct Conflict {
 }
 
 impl Target {
-    /// A target that nothing contradicts.
+    /// A target without conflicts.
     pub(crate) fn new(environment: Option<&str>, connection: &Connection) -> Self {
         Self { named: provision::Target::new(environment, connection), cluster: None, registry: None }
     }
@@ -72,7 +72,8 @@ impl Target {
         let declared_servers = Some(declared.bootstrap_servers.join(",")).filter(|servers| !servers.is_empty());
         self.cluster = servers.filter(|_| !is_declared).map(|value| conflict(SERVERS, value, declared_servers));
         self.named.ambiguous = self.cluster.is_some();
-        // A flag that repeats the variable confirms the shell's other cluster, and with it the shell's registry.
+        // A flag that repeats the variable's value confirms that cluster, and with it the registry in the other
+        // variable.
         let is_shell_confirmed =
             servers.is_none() && !is_declared && endpoints.bootstrap_servers == std::env::var(SERVERS.variable).ok();
         let urls =
@@ -88,7 +89,7 @@ impl Target {
         self
     }
 
-    /// Notes that the variable replaces the addresses of the environment, however that was selected.
+    /// Records that the variable overrides the addresses of the environment, with or without `--env`.
     pub(crate) fn noting_override(mut self, declared: &Declared, endpoints: &Endpoints) -> Self {
         if SERVERS.inherited(endpoints.bootstrap_servers.as_deref()).is_some() && !self.is_at(declared) {
             self.named.overridden_by = Some(SERVERS.variable.to_owned());
@@ -100,22 +101,22 @@ impl Target {
         normalized(&self.named.bootstrap_servers).is_subset(&normalized(&declared.bootstrap_servers))
     }
 
-    /// The same plan, naming this target.
+    /// Sets the target of a plan.
     pub(crate) fn label(&self, plan: Plan) -> Plan {
         Plan { target: Some(self.named.clone()), ..plan }
     }
 
-    /// The environment, the bootstrap servers and the cluster id, as a phrase.
+    /// Describes the environment, the bootstrap servers and the cluster id.
     pub(crate) fn describe(&self, cluster_id: &str) -> String {
         self.named.describe(cluster_id)
     }
 
-    /// Fails if the cluster is in doubt.
+    /// Fails if a variable contradicts the cluster of `--env`.
     pub(crate) fn permit_deletion(&self) -> Result<(), Failure> {
         self.cluster.as_ref().map_or(Ok(()), |conflict| Err(conflict.refusal("this command deletes data")))
     }
 
-    /// Fails if a step deletes data on a cluster or registry that is in doubt.
+    /// Fails if a step deletes data on a cluster or registry for which a variable contradicts `--env`.
     pub(crate) fn permit(&self, plan: &Plan) -> Result<(), Failure> {
         for step in plan.destructive_steps() {
             let is_of_registry = matches!(step.change, Change::DeleteSubject(_) | Change::DeleteVersion(_));
@@ -128,7 +129,8 @@ impl Target {
 }
 
 impl Override {
-    /// The value, if it comes from the variable. The parsed arguments do not tell, and the flag may repeat the variable.
+    /// The value, if it comes from the variable. The parsed arguments do not show its source, and the flag may have the
+    /// same value as the variable.
     fn inherited(self, value: Option<&str>) -> Option<&str> {
         let mut options = std::env::args_os().take_while(|word| word != "--");
         let is_typed = options.any(|word| word.to_string_lossy().split('=').next() == Some(self.flag));
@@ -152,7 +154,7 @@ impl Conflict {
     }
 }
 
-/// Addresses without differences of spelling.
+/// Normalises addresses, so that different spellings compare equal.
 fn normalized(addresses: &[impl AsRef<str>]) -> BTreeSet<String> {
     let normalize = |address: &str| address.trim_end_matches('/').to_lowercase().replace("localhost:", "127.0.0.1:");
     addresses.iter().map(|address| normalize(address.as_ref())).collect()

@@ -1,4 +1,4 @@
-//! What reaches the user: results on stdout, everything else on stderr.
+//! Writes results to stdout and everything else to stderr, and prompts for confirmation.
 
 use std::io::{self, BufRead as _, IsTerminal, Write};
 use std::sync::LazyLock;
@@ -13,7 +13,7 @@ use crate::args::{Color, Global};
 use crate::failure::Failure;
 use crate::render::human;
 
-/// The line that redraws itself, below all others. Whatever is written to stderr steps around it.
+/// The progress bars. They are suspended while a line is written to stderr.
 static PROGRESS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
 
 /// Whether a result could not be written.
@@ -27,22 +27,22 @@ pub(crate) fn is_unread() -> bool {
     UNREAD.load(Ordering::Relaxed)
 }
 
-/// Whether some result did not reach stdout, so that the command has failed whatever it did.
+/// Whether a result could not be written to stdout, which makes any command fail.
 pub(crate) fn lost() -> bool {
     LOST.load(Ordering::Relaxed)
 }
 
-/// How much to say.
+/// How much is printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Verbosity {
     /// Only findings, failures and results.
     Quiet,
     Normal,
-    /// The lines of brokers too.
+    /// Also the logs of brokers.
     Verbose,
 }
 
-/// How to talk to the user.
+/// The output settings.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Terminal {
     pub(crate) verbosity: Verbosity,
@@ -50,7 +50,7 @@ pub(crate) struct Terminal {
     pub(crate) color: bool,
     /// Whether stdout is coloured.
     pub(crate) color_stdout: bool,
-    /// Whether stderr is a terminal, where progress may redraw.
+    /// Whether stderr is a terminal, and so can show progress bars.
     pub(crate) live: bool,
 }
 
@@ -74,7 +74,8 @@ impl Terminal {
         }
     }
 
-    /// Writes a result to stdout. A reader that went away (`| head`) is not a failure; a full disk is, see [`lost`].
+    /// Writes a result to stdout. A closed pipe (`| head`) is not a failure, but a full disk is; see
+    /// [`has_write_failed`].
     pub(crate) fn result(self, text: &str) {
         let mut stdout = io::stdout().lock();
         match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
@@ -87,7 +88,7 @@ impl Terminal {
         }
     }
 
-    /// Says how it goes, on stderr, unless quiet.
+    /// Writes an informational line to stderr, unless `--quiet` is set.
     pub(crate) fn say(self, text: &str) {
         if self.verbosity > Verbosity::Quiet {
             self.report(text);
@@ -107,8 +108,7 @@ impl Terminal {
         }
     }
 
-    /// A line that redraws itself while something long runs: how many, since when, and what now. Hidden where stderr is
-    /// no terminal.
+    /// Creates a progress bar. It is hidden with `--quiet`, or if stderr is not a terminal.
     pub(crate) fn progress(self, template: &str) -> ProgressBar {
         if !self.live || self.verbosity == Verbosity::Quiet {
             return ProgressBar::hidden();
@@ -119,7 +119,8 @@ impl Terminal {
         bar
     }
 
-    /// Prompts for confirmation, which only `yes` gives. `otherwise` is the hint if stdin is not a terminal.
+    /// Prompts for confirmation, and returns whether the user typed `yes`. `otherwise` is the hint if stdin is not a
+    /// terminal.
     #[expect(clippy::unused_self, reason = "whatever the user reads goes through this value")]
     pub(crate) fn confirm(self, question: &str, otherwise: &str) -> Result<bool, Failure> {
         if !io::stdin().is_terminal() {
@@ -134,7 +135,7 @@ impl Terminal {
         Ok(answer.trim() == "yes")
     }
 
-    /// A step of a longer command, as `Verb` and its object, in columns.
+    /// Prints a step of a longer command, with its verb right-aligned as Cargo does.
     pub(crate) fn step(self, verb: &str, object: &str) {
         let (green, plain) = if self.color { ("\x1b[1;32m", "\x1b[0m") } else { ("", "") };
         self.say(&format!("{green}{verb:>12}{plain} {object}"));

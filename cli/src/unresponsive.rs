@@ -1,4 +1,4 @@
-//! Names the unresponsive brokers while a command is slow.
+//! Reports unresponsive brokers while a command is slow.
 //!
 //! A frozen broker keeps its connections open but never responds. Each request to it has to time out, and some requests
 //! cannot go to another broker.
@@ -20,7 +20,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(8);
 /// An operation that fails after this long may have hit a request timeout.
 const SLOW_FAILURE: Duration = Duration::from_secs(4);
 
-/// As [`interrupt::block_on`], for work on a cluster.
+/// Like [`interrupt::block_on`], but reports unresponsive brokers.
 pub(crate) fn block_on<T>(
     connection: &Connection,
     terminal: Terminal,
@@ -29,7 +29,7 @@ pub(crate) fn block_on<T>(
     interrupt::block_on(work(connection, terminal, future))
 }
 
-/// Runs work on a cluster to its end, and names the brokers that do not answer meanwhile, each once.
+/// Runs an operation to completion, and meanwhile reports each unresponsive broker once.
 pub(crate) async fn work<T, E>(
     connection: &Connection,
     terminal: Terminal,

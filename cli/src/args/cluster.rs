@@ -225,7 +225,7 @@ pub(crate) struct ClusterServeArgs {
     pub(crate) shape: ClusterShape,
 }
 
-/// Milliseconds, forward or back.
+/// Parses a duration with an optional sign into milliseconds.
 fn signed_duration(text: &str) -> Result<i64, String> {
     let (sign, rest) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let millis = duration(rest.trim_start_matches('+'))?.as_millis();

@@ -21,7 +21,8 @@ pub(crate) enum ExportCommand {
         /// Namespace of the resources. Autoscaling needs it if the brokers have a short Service name.
         #[arg(short, long, value_name = "NAME")]
         namespace: Option<Namespace>,
-        /// Write network policies that admit only the services themselves and this namespace, such as Prometheus's. Repeatable.
+        /// Write network policies that admit traffic only from the services and from this namespace, such as that of
+        /// Prometheus. Can be repeated.
         #[arg(long, value_name = "NAMESPACE")]
         allow_from: Vec<Namespace>,
         /// Include the read-only console. It requires a token, and is not exposed outside the cluster.
@@ -107,14 +108,15 @@ pub(crate) struct ExportOutput {
 
 #[derive(Debug, Args)]
 pub(crate) struct ExportPrevious {
-    /// Directory or file with the export that is deployed, for the upgrade steps. Default: the files that `--output` overwrites.
+    /// Directory or file with the currently deployed export, from which the upgrade steps are derived. Default: the
+    /// files that `--output` overwrites.
     #[arg(long = "previous", value_name = "PATH")]
     pub(crate) path: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ExportCredentials {
-    /// Give all services one Kafka login, even if `access` grants ACLs to a principal for each.
+    /// Give all services the same Kafka login, even if `access` grants ACLs to a separate principal for each service.
     #[arg(long)]
     shared_login: bool,
     /// Do not require a token for `/state` and `/commands`.

@@ -80,7 +80,7 @@ pub(crate) struct ProcessorsRepartitionArgs {
     /// Name of the processor.
     #[arg(value_name = "PROCESSOR")]
     pub(crate) processor: String,
-    /// Accept the new partition count and leave all state where it is. Keys that producers now send to another partition
+    /// Accept the new partition count without moving any state. Keys that producers now send to another partition
     /// restart with empty state.
     #[arg(long)]
     pub(crate) no_move: bool,

@@ -111,7 +111,8 @@ pub(crate) struct AdoptArgs {
     /// Topics and subjects to adopt. Default: all declared resources that exist, including ACLs.
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
-    /// Also take over resources owned by this manifest, such as an earlier name or another version of the current one.
+    /// Also take over the resources that the named manifest owns, such as an earlier name or another version of the
+    /// current manifest.
     #[arg(long, value_name = "MANIFEST")]
     pub(crate) from: Option<String>,
     #[command(flatten)]
@@ -126,7 +127,8 @@ pub(crate) struct ReleaseArgs {
     /// Release all resources that the manifest owns, including ACLs.
     #[arg(long, conflicts_with = "names")]
     pub(crate) all: bool,
-    /// Instead of ownership, remove the record that this manifest declares the topics as external, so that they can be deleted.
+    /// Do not release ownership. Instead, remove the record that the named manifest uses the topics as external topics,
+    /// so that they can be deleted.
     #[arg(long, value_name = "MANIFEST")]
     pub(crate) declared_by: Option<String>,
     #[command(flatten)]

@@ -54,7 +54,7 @@ pub(crate) struct ServeArgs {
     /// CA certificates (PEM) to trust for connections to other instances, in addition to the system's.
     #[arg(long, value_name = "FILE")]
     pub(crate) tls_ca: Option<PathBuf>,
-    /// Never become the leader; forward all writes to it.
+    /// Never become the leader; forward all writes to the leader.
     #[arg(long)]
     pub(crate) follow: bool,
     #[command(flatten)]

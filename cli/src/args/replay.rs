@@ -24,7 +24,7 @@ pub(crate) struct ReplayArgs {
     /// long ago), a timestamp such as `2026-03-01T09:30:00Z`, or an offset (for a single partition).
     #[arg(long, value_name = "POINT", allow_hyphen_values = true)]
     pub(crate) from: Option<Point>,
-    /// Stop before this point, written like --from. Default: no end.
+    /// Stop before this point, which has the same forms as --from. Default: no end.
     #[arg(long, value_name = "POINT", allow_hyphen_values = true, requires = "from")]
     pub(crate) to: Option<Point>,
     /// Only this topic.

@@ -90,7 +90,7 @@ pub(crate) struct SchemaCheckArgs {
     pub(crate) text: SchemaTextArgs,
 }
 
-/// What a schema is compared with.
+/// The baseline of `schema check --against`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum CheckAgainst {
     /// A git revision.

@@ -12,8 +12,8 @@ use crate::failure::Failure;
 use crate::git::{self, Revision};
 use crate::project::Project;
 
-/// The deleted manifest that resembles the project most: by its name, then by its topics, then by the end of its path. Makes the
-/// paths of `files` relative to it.
+/// Finds the deleted manifest that is most similar to the project: by name, then by topics, then by path suffix. Makes
+/// the paths of `files` relative to that manifest.
 pub(super) fn find(project: &Project, revision: &str, files: &mut Revision) -> Result<Option<Loaded>, Failure> {
     let Some(now) = &project.topology else { return Ok(None) };
     // The revision has no environment selected, so its topics have no prefix.
@@ -40,7 +40,7 @@ pub(super) fn find(project: &Project, revision: &str, files: &mut Revision) -> R
     Ok(Some(old))
 }
 
-/// Whether a manifest has the same name, and how many of the same topics it manages; `None` if it has nothing in common.
+/// Whether a manifest has the same name, and how many managed topics it shares; `None` if it has nothing in common.
 fn resemblance(now: &Topology, old: &Loaded) -> Option<(bool, usize)> {
     // An included file declares no name.
     let is_root = |it: &&Topology| old.sources.slice(it.name.location).contains(it.name.value.as_str());

@@ -1,6 +1,7 @@
-//! The environment in which cargo builds librdkafka, on which most of a project's first build would be spent.
+//! Sets up the environment in which Cargo builds librdkafka, which would otherwise take most of a project's first
+//! build.
 //!
-//! `librdkafka.mk` shortens that build, and explains how. This module hands the file to `make`.
+//! `librdkafka.mk` shortens that build, and explains how. This module passes the file to `make`.
 
 use std::env;
 use std::ffi::OsString;
@@ -28,9 +29,10 @@ fn has_cpp_compiler() -> bool {
     env::var_os("CXX").is_some() || env::split_paths(&path).any(|directory| has_one(&directory))
 }
 
-/// Writes the makefile into cargo's target directory, and returns the value of [`MAKEFILES`].
+/// Writes the makefile into Cargo's target directory, and returns the value of [`MAKEFILES`].
 ///
-/// Returns nothing if the file cannot be written: cargo reports an unwritable directory, and builds without the file too.
+/// Returns `None` if the file cannot be written: Cargo reports an unwritable directory itself, and the build also works
+/// without the file.
 fn install(target: &Path) -> Option<OsString> {
     let path = target.join("topology-librdkafka.mk");
     if !Files::NAMED.read_text(&path).is_ok_and(|text| text == MAKEFILE) {

@@ -1,7 +1,7 @@
-//! Shows and logs the progress of a build, parsed from cargo's progress line.
+//! Shows and logs the progress of a build, parsed from Cargo's progress line.
 //!
-//! At a terminal it is a line that redraws itself. Elsewhere, as in CI, a line comes every now and then. Whatever cargo
-//! said is also in `.topology/build.log`, with the seconds since the build began.
+//! A terminal gets a progress bar. Elsewhere, such as in CI, a line is printed periodically. Cargo's output also goes
+//! to `.topology/build.log`, with the seconds since the start of the build.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -11,23 +11,23 @@ use indicatif::ProgressBar;
 
 use crate::terminal::Terminal;
 
-/// How often a line comes where none can redraw itself.
+/// The interval between progress lines if there is no progress bar.
 const INTERVAL: Duration = Duration::from_secs(15);
 
-/// A build that is under way.
+/// The progress of a running build.
 #[derive(Debug)]
 pub(super) struct Progress {
     terminal: Terminal,
     began: Instant,
     told: Instant,
     state: State,
-    /// What cargo has said since its last progress line, such as that it waits for a lock.
+    /// Cargo's last message since its last progress line, such as that it is waiting for a lock.
     latest: Option<String>,
     bar: ProgressBar,
     log: Option<File>,
 }
 
-/// What cargo's progress line says.
+/// The content of Cargo's progress line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct State {
     done: u64,
@@ -37,14 +37,14 @@ struct State {
 }
 
 impl Progress {
-    /// A build that begins now. Without a log it goes on all the same.
+    /// Starts the clock. The log file is optional.
     pub(super) fn new(terminal: Terminal, log: Option<File>) -> Self {
         let bar = terminal.progress("{spinner} {pos} of {len} crates built in {elapsed}, now {msg}");
         let now = Instant::now();
         Self { terminal, began: now, told: now, state: State::default(), latest: None, bar, log }
     }
 
-    /// Takes a line of cargo's stderr; gives it back if it is a message and not progress.
+    /// Handles a line of Cargo's stderr. Returns the line if it is a message rather than progress.
     pub(super) fn take<'a>(&mut self, line: &'a str) -> Option<&'a str> {
         if let Some(state) = State::read(line) {
             self.bar.set_length(state.total);
@@ -53,7 +53,7 @@ impl Progress {
             (self.state, self.latest) = (state, None);
             return None;
         }
-        // What clears the progress line before a message.
+        // Cargo clears its progress line with this escape sequence before a message.
         let line = line.trim_start_matches("\x1b[K");
         self.log(line);
         if !line.trim().is_empty() {
@@ -85,21 +85,21 @@ impl Progress {
         }
     }
 
-    /// Takes the line that redraws itself away.
+    /// Removes the progress bar.
     pub(super) fn finish(&self) {
         self.bar.finish_and_clear();
     }
 
     fn log(&mut self, text: &str) {
         if let Some(log) = &mut self.log {
-            // A disk that is full must not end a build that may still succeed.
+            // A full disk must not abort a build that may still succeed.
             drop(writeln!(log, "{:7.1} s  {text}", self.began.elapsed().as_secs_f64()));
         }
     }
 }
 
 impl State {
-    /// Reads `Building [=====>     ] 12/118: tokio, rdkafka-sys(build)`.
+    /// Parses `Building [=====>     ] 12/118: tokio, rdkafka-sys(build)`.
     fn read(line: &str) -> Option<Self> {
         let (_, rest) = line.split_once("Building [")?.1.split_once("] ")?;
         let (count, current) = rest.split_once(':').unwrap_or((rest, ""));

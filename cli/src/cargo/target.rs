@@ -1,11 +1,11 @@
-//! Sees to it that cargo's target directory can take a build of the services.
+//! Prepares Cargo's target directory for a build of the services.
 //!
-//! librdkafka, which all services link, cannot be compiled below a folder with a space in its name.
+//! librdkafka, which all services link, does not compile in a path that contains a space.
 //!
-//! Two checkouts of one project can share a target directory, by `CARGO_TARGET_DIR` or cargo's configuration. Cargo
-//! knows their packages by the same names and goes by the time of the last change, so it takes what it built from one
-//! for the other's: services would run with the schemas and the code of another checkout. The same
-//! holds for a shared `build.build-dir`.
+//! Two checkouts of a project can share a target directory, through `CARGO_TARGET_DIR` or Cargo's configuration. Their
+//! packages have the same names, and Cargo compares only modification times, so it would reuse the artifacts of one
+//! checkout for the other: services would run with the wrong schemas and code. The same applies to a shared
+//! `build.build-dir`.
 
 use std::path::{Path, PathBuf};
 
@@ -29,14 +29,14 @@ pub(super) struct Target {
     pub(super) was_cleaned: bool,
 }
 
-/// Removes what was built of the project's packages if the last build was another checkout's.
+/// Runs `cargo clean` for the project's packages if another checkout built them last.
 ///
-/// `cargo` gives cargo in the project's folder.
-/// What keeps cargo from telling of the project keeps the build from succeeding too, and it says why.
+/// `cargo` returns the command to run in the project directory. Returns `None` if `cargo metadata` fails: the build
+/// then fails too, and reports the reason.
 ///
 /// # Errors
 ///
-/// When nothing can be built there.
+/// If the target directory is unusable.
 pub(super) async fn prepare(
     services: &[ServiceCrates],
     profile: Profile,
@@ -73,14 +73,14 @@ fn no_place(target: &Path) -> Failure {
     .help("move the project, or set CARGO_TARGET_DIR to a path without spaces")
 }
 
-/// What cargo says of a project.
+/// The result of `cargo metadata`.
 #[derive(Debug)]
 struct Workspace {
     root: PathBuf,
     target: PathBuf,
     /// The directory of intermediate artifacts, if it is not the target directory.
     build: Option<PathBuf>,
-    /// Those that differ between checkouts.
+    /// The packages that can differ between checkouts.
     packages: Vec<String>,
 }
 
@@ -102,8 +102,8 @@ impl Workspace {
         Some(Self { root: folder("workspace_root")?, target, build, packages })
     }
 
-    /// The file that names the checkout that last built a package in a separate build directory. The dependency files do
-    /// not tell: they are in the target directory, which each checkout may have for itself.
+    /// The file that names the checkout that last built a package in a separate build directory. The dependency files
+    /// cannot show this, because they are in the target directory, which need not be shared.
     fn owner_file(&self, package: &str, profile: Profile) -> Option<PathBuf> {
         Some(self.build.as_ref()?.join("topology-owners").join(profile.folder()).join(package))
     }
@@ -123,10 +123,10 @@ impl Workspace {
     fn is_foreign(&self, service: &ServiceCrates, executables: &Path) -> bool {
         let list = executables.join(format!("{}.d", service.binary));
         let Ok(list) = Files::NAMED.read_text(list) else { return false };
-        // Make's way of writing a space.
+        // Make escapes a space with a backslash.
         let own = self.root.join(&service.binary_folder).to_string_lossy().replace(' ', "\\ ");
         let sources = list.split_once(": ").map_or("", |(_, sources)| sources);
-        // Relative paths, which cargo can be set to write, do not say whose they are.
+        // Cargo can be configured to write relative paths, which do not identify a checkout.
         sources.starts_with('/') && !sources.contains(&format!("{own}/"))
     }
 }

@@ -34,7 +34,7 @@ pub(crate) fn run(command: &AccessCommand, scope: &Scope) -> Result<ExitStatus, 
     Ok(ExitStatus::Clean)
 }
 
-/// The query, and a row for each principal or ACL.
+/// The query and its result, with a row for each principal or ACL.
 struct Answer {
     question: Value,
     /// The column title in the table, and the field name in JSON.
@@ -45,7 +45,7 @@ struct Answer {
 struct Row {
     what: String,
     document: Value,
-    /// Further fields of the row in the document.
+    /// Additional fields of the row in the JSON document.
     details: Map<String, Value>,
     /// Why the manifest needs the ACL, each reason with its line.
     reasons: Vec<Reason>,
@@ -149,7 +149,7 @@ fn rights(endpoints: &Endpoints, project: &Project, topology: &Topology, scope: 
     None
 }
 
-/// The field that marks a row which the manifest denies.
+/// The JSON field that marks a row as denied by the manifest.
 fn denied(is_denied: bool) -> impl Iterator<Item = (String, Value)> {
     is_denied.then(|| ("denied".to_owned(), true.into())).into_iter()
 }

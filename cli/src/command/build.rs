@@ -1,4 +1,4 @@
-//! `build`: the services, with rustc's errors in expressions shown in the manifest.
+//! `build`: builds the services, and shows compiler errors in expressions at their location in the manifest.
 
 use launch::proc::identity::RunId;
 

@@ -1,9 +1,9 @@
-//! `cluster`: the embedded cluster by itself, without a manifest.
+//! `cluster`: runs the embedded cluster on its own, without a manifest.
 //!
-//! * [`place`]: which folder a command means, and whose cluster is in it.
-//! * [`serve`]: a cluster in this process, until a signal ends it.
-//! * [`up`]: starting one, in the foreground or behind the terminal.
-//! * [`status`], [`down`]: seeing and stopping it; [`fault`]: making it misbehave.
+//! * [`data_dir`]: finds the data directory, and the process that serves it.
+//! * [`serve`]: runs a cluster in this process until a signal arrives.
+//! * [`up`]: starts a cluster in the foreground or in the background.
+//! * [`status`], [`down`]: inspect and stop it; [`fault`]: injects faults.
 
 mod place;
 mod serve;

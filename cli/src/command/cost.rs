@@ -1,4 +1,4 @@
-//! `cost`: what the system of the manifest costs a month, by provider.
+//! `cost`: estimates the monthly cost of the system for each provider.
 
 mod document;
 mod measured;
@@ -91,7 +91,7 @@ struct Question {
 }
 
 impl Question {
-    /// The estimates of some providers, or of all.
+    /// Estimates the cost for these providers, or for all if there are none.
     fn ask(&self, providers: &[Provider]) -> Result<Answer, Failure> {
         let providers = if providers.is_empty() { &Provider::ALL[..] } else { providers };
         if let Some(region) = &self.region
@@ -117,7 +117,7 @@ impl Question {
     }
 }
 
-/// The published prices, with those of a file in their place.
+/// The published prices, overridden by those in a file.
 fn prices(file: Option<&Path>, terminal: Terminal) -> Result<Prices, Failure> {
     let published = Prices::published();
     let Some(file) = file else { return Ok(published) };

@@ -24,7 +24,7 @@ pub(crate) fn run(args: &DoctorArgs, scope: &Scope) -> Result<ExitStatus, Failur
                 Box::pin(diagnose(connection, &planning::desired(&project, topology, environment))).await
             }
             Err(failure) => {
-                // A local environment that is not running has no fault.
+                // It is normal for a local environment not to be running.
                 let check =
                     if matches!(environment.cluster, Cluster::External(_)) { Check::error } else { Check::warning };
                 vec![check("connection", failure.problem(), failure.remedy().unwrap_or_default())]

@@ -1,4 +1,4 @@
-//! `drift`: what has changed on a cluster since the manifest was applied there.
+//! `drift`: shows what has changed on a cluster since the manifest was applied.
 
 use crate::args::{DriftArgs, Format};
 use crate::command::Scope;

@@ -122,7 +122,8 @@ fn authentication(
     Ok(values)
 }
 
-/// Other commands follow the variables that override an environment. This one prints their values, so it must not read them.
+/// Warns if a variable overrides an address. Other commands use these variables, but `env` prints their values, so it
+/// must not read them.
 fn warn_of_override(variable: &str, printed: Option<&str>, terminal: Terminal) {
     if lookup(variable).is_some_and(|value| !value.is_empty() && Some(value.as_str()) != printed) {
         terminal

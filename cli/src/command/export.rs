@@ -170,7 +170,7 @@ fn console_dockerfile(
     Ok((dockerfile::console(topology, &project.root, &sources, image), context))
 }
 
-/// Outputs the files of a deployment, and reports what they leave to the user.
+/// Outputs the files of a deployment, and reports its warnings and skipped items.
 fn deliver(exported: &Exported, output: &ExportOutput, scope: &Scope) -> Result<(), Failure> {
     put(&exported.files, output, scope)?;
     for what in &exported.skipped {
@@ -182,7 +182,7 @@ fn deliver(exported: &Exported, output: &ExportOutput, scope: &Scope) -> Result<
     Ok(())
 }
 
-/// Names the subject modes that no export sets.
+/// Warns about subject modes, which no export sets.
 fn warn_of_modes(topology: &Topology, scope: &Scope) {
     for schema in topology.schemas.iter().filter(|schema| schema.settings.mode.is_some()) {
         scope
@@ -191,7 +191,7 @@ fn warn_of_modes(topology: &Topology, scope: &Scope) {
     }
 }
 
-/// Names the external topics that a newly created cluster lacks.
+/// Warns about the external topics that a newly created cluster lacks.
 fn warn_of_external_topics(topology: &Topology, environment: &Environment, scope: &Scope) {
     let is_new_cluster = !matches!(environment.cluster, Cluster::External(_));
     for topic in topology.existing_topics().filter(|topic| is_new_cluster && topic.external.is_some()) {
@@ -202,7 +202,8 @@ fn warn_of_external_topics(topology: &Topology, environment: &Environment, scope
     }
 }
 
-/// Names the files of an earlier export that this one has not replaced, which `kubectl apply -f` would still apply.
+/// Warns about the files of an earlier export that were not replaced, because `kubectl apply -f` would still apply
+/// them.
 fn warn_of_stale_files(written: &[File], output: &ExportOutput, scope: &Scope) {
     let others = kubernetes::file_names().filter(|name| written.iter().all(|file| file.name != *name));
     let paths = others.filter_map(|name| Some(output.folder.as_ref()?.join(name)));

@@ -84,7 +84,8 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     compare(folder, environment, &connection, scope)
 }
 
-/// The cluster of `--bootstrap-servers`, or that of a manifest along with the text of its environments.
+/// Connects to the cluster of `--bootstrap-servers`, or to that of a manifest. For a manifest, also returns the text of
+/// its `environments`.
 fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Option<String>), Failure> {
     if let Some(servers) = endpoints.bootstrap_servers.as_ref().filter(|_| scope.global.manifest.is_none()) {
         return Ok((connect::named(servers, endpoints)?, None));
@@ -106,7 +107,7 @@ fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Optio
     Ok((connection, environments(&String::from_utf8_lossy(&text))))
 }
 
-/// The lines of `environments`, up to the next key of the manifest.
+/// The lines of `environments`, up to the next top-level key.
 fn environments(manifest: &str) -> Option<String> {
     let begins = |line: &&str| line.starts_with("environments:");
     let mut lines = manifest.lines().skip_while(|line| !begins(line));

@@ -31,7 +31,8 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let (sources, diagnostics) = (&project.sources, project.diagnostics.as_slice());
     let terminal = scope.terminal;
     if let Some(topology) = project.topology.as_ref().filter(|_| !project.has_errors()) {
-        // All environments are checked, but an unknown `--env` is still a usage error. After an error, it may be one that is unread.
+        // All environments are checked, but an unknown `--env` is still a usage error. With errors in the manifest, the
+        // environment may exist but have failed to load.
         project::environment(topology, &scope.global)?;
     }
     if args.emit == Some(Emit::Resolved) {
@@ -70,8 +71,8 @@ fn fix(project: &Project, terminal: Terminal) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Prints the effective values to stdout, and the findings to stderr. They are printed despite policy violations, which they help
-/// to understand.
+/// Prints the effective values to stdout, and the findings to stderr. The values are printed despite policy violations,
+/// because they help to explain those violations.
 fn emit_resolved(project: &Project, format: LintFormat, scope: &Scope) -> Result<ExitStatus, Failure> {
     let topology = project.checked(scope.terminal)?;
     let effective = Effective::of(topology, project::environment(topology, &scope.global)?, &project.sources);

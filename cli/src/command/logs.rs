@@ -1,4 +1,4 @@
-//! `logs`: what processes wrote, and go on writing.
+//! `logs`: prints and follows the logs of processes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::local::{failed, running, services};
 use crate::project::{self, Project};
 use crate::terminal::Terminal;
 
-/// How often it is looked whether another process has begun to write.
+/// The interval between checks for the log of a new process.
 const LOOK: Duration = Duration::from_millis(500);
 
 pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -35,7 +35,7 @@ pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         return Ok(ExitStatus::Clean);
     }
     match interrupt::block_on(follow(&logs, &args.names, &shown, terminal)) {
-        // Ctrl-C is how following ends.
+        // Ctrl-C is the normal way to stop.
         Err(failure) if failure.is_interrupt() => Ok(ExitStatus::Clean),
         other => other,
     }
@@ -44,13 +44,13 @@ pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure>
 /// The logs of an environment.
 struct Logs {
     folder: EnvironmentFolder,
-    /// What runs; where nothing does, what the manifest would run.
+    /// The running processes, or else those that the manifest declares.
     processes: Vec<Process>,
     is_running: bool,
 }
 
 impl Logs {
-    /// The running environment's, unless `--env` names another: logs outlive their run.
+    /// Selects the running environment, unless `--env` names another. Logs remain after their environment has stopped.
     fn find(project: &Project, scope: &Scope) -> Result<Self, Failure> {
         let state = running::folder(project);
         let running = running::state(project)?;
@@ -64,7 +64,8 @@ impl Logs {
         Ok(Self { folder, processes: names::declared(&services::instances(topology)), is_running: false })
     }
 
-    /// The processes whose logs are asked for: of what runs now. The log of one that is gone is shown by its own name.
+    /// The processes that the names select. A service name selects only the running instances, if the environment is
+    /// running; the log of a removed instance needs the instance's own name.
     fn wanted(&self, asked: &[String]) -> Result<Vec<String>, Failure> {
         let files = self.files();
         if asked.is_empty() {
@@ -98,7 +99,7 @@ impl Logs {
             .help(format!("available: {known}"))
     }
 
-    /// Every log that may be or become one of those that are asked for: a service can get more instances.
+    /// Every log file that the names select, including those of instances that were added after this command started.
     fn candidates(&self, asked: &[String]) -> BTreeSet<String> {
         let mut files = self.files();
         files.retain(|file| asked.is_empty() || asked.iter().any(|name| self.may_be(file, name)));
@@ -122,7 +123,7 @@ impl Logs {
     }
 }
 
-/// Shows what comes, also from processes that begin later.
+/// Prints new lines, including those of processes that start later.
 async fn follow(logs: &Logs, asked: &[String], shown: &[String], terminal: Terminal) -> Result<ExitStatus, Failure> {
     let cannot = |error: launch::Error| failed("the logs could not be followed", &error);
     let mut followed = logs.candidates(asked);
@@ -147,7 +148,7 @@ async fn follow(logs: &Logs, asked: &[String], shown: &[String], terminal: Termi
     }
 }
 
-/// Shows a line, with its process's name unless it is the only one that was asked for.
+/// Prints a line, prefixed with the name of its process unless only that process was selected.
 fn show(terminal: Terminal, shown: &[String], name: &str, line: &str) {
     match shown {
         [only] if only == name => terminal.result(&format!("{line}\n")),

@@ -1,4 +1,4 @@
-//! `new`: a project that `up` runs as it is.
+//! `new`: creates a project that `up` can run without changes.
 
 use crate::args::NewArgs;
 use crate::exit::ExitStatus;

@@ -1,4 +1,4 @@
-//! `plan`: the difference between the manifest and a cluster with its registry.
+//! `plan`: shows the differences between the manifest and a cluster with its registry.
 
 mod affected;
 mod findings;

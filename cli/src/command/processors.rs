@@ -85,7 +85,7 @@ fn repartition(args: &ProcessorsRepartitionArgs, scope: &Scope) -> Result<(), Fa
     if !options.dry_run {
         session.permit_deletion(terminal)?;
     }
-    // Built first, so that the instances are not down while it compiles.
+    // The build comes first, so that the instances are not down while it runs.
     let (executables, mut progress) = (Executables::build(project, &[service], scope)?, ProgressLine::new(terminal));
     let report = repartition.run(&executables.program(service)?, args.no_move, |current| progress.update(current))?;
     reports::print(&report, repartition_text, args.moving.format, terminal);

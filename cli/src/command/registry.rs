@@ -1,5 +1,5 @@
-//! `registry serve`: the schema registry as a process of its own. `registry user`: a line for its file of users.
-//! [`transfer`] copies a registry to a folder, in the form of [`folder`], and back.
+//! `registry`: `serve` runs the schema registry, and `user` prints an entry for its user file. [`transfer`] exports and
+//! imports the contents of a registry.
 
 mod folder;
 mod transfer;
@@ -87,7 +87,7 @@ fn http(args: HttpArgs) -> HttpSettings {
 fn user(terminal: Terminal, args: &UserArgs) -> Result<ExitStatus, Failure> {
     let unread = |error: std::io::Error| Failure::world("the password could not be read").because(&error);
     let mut password = String::new();
-    // One byte more than a password may have, and its line break, are enough to refuse it.
+    // The limit exceeds the longest valid password and its line break, so a longer password is still rejected.
     std::io::stdin().take(128).read_to_string(&mut password).map_err(unread)?;
     let role = match args.role {
         UserRole::Read => Role::Read,

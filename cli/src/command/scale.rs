@@ -23,7 +23,7 @@ use crate::local::{failed, names, running};
 use crate::project::Project;
 use crate::terminal::Terminal;
 
-/// How long new instances may take until they are ready.
+/// How long new instances may take to become ready.
 const LIMIT: Duration = Duration::from_mins(1);
 
 pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {

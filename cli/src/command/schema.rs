@@ -1,10 +1,10 @@
-//! `schema`: schemas as files, in git and in a registry, without a cluster.
+//! `schema`: works with schemas in files, in Git and in a registry, without a cluster.
 //!
-//! * [`text`]: where a schema is, and its text with everything that it refers to.
-//! * [`check`] and [`diff`]: two schemas, or those of the project with those of another time or place.
-//! * [`print`]: canonical text and fingerprints.
-//! * [`format`]: files laid out.
-//! * [`explain`]: what a compatibility rule means.
+//! * [`source`]: reads a schema and its references.
+//! * [`check`] and [`diff`]: compare two schemas, or the project's schemas with a revision or a registry.
+//! * [`print`]: prints canonical forms and fingerprints.
+//! * [`format`]: formats files.
+//! * [`explain`]: explains a compatibility rule.
 
 mod text;
 mod check;

@@ -15,7 +15,7 @@ use crate::local::{failed, names, running};
 use crate::project::Project;
 use crate::terminal::Terminal;
 
-/// How long started processes may take until they are ready.
+/// How long started processes may take to become ready.
 const LIMIT: Duration = Duration::from_mins(1);
 
 pub(crate) fn run(action: Action, args: &ServicesArgs, scope: &Scope) -> Result<ExitStatus, Failure> {

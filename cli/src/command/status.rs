@@ -47,7 +47,8 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
 /// The lag of the consumer groups, or why it is unavailable.
 type Groups = Result<Vec<GroupStatus>, String>;
 
-/// The processes are shown even if the manifest has errors, although groups may then be missing.
+/// Observes the processes and the groups. The processes are shown even if the manifest has errors, although groups may
+/// then be missing.
 async fn observe(project: &Project, state: State) -> (Status, Groups) {
     let Some(topology) = &project.topology else {
         return (Status::observe(state).await, Err("the manifest cannot be read".to_owned()));

@@ -1,7 +1,9 @@
-//! `up`: check, generate, start the cluster and build, apply, and run every service.
+//! `up`: checks the manifest, generates and builds the services, starts the cluster, applies the plan and runs every
+//! service.
 //!
-//! The first `up` of a project owns the processes and shows their logs until it is stopped. A second `up` hands its
-//! build to the first, which restarts only the processes that changed. With `--detach`, the first runs in the background.
+//! The first `up` of a project supervises the processes and prints their logs until it is stopped. A second `up`
+//! builds, and has the first restart only the processes that changed. With `--detach`, the first runs in the
+//! background.
 
 mod host;
 mod join;
@@ -141,7 +143,7 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Decides the ports of everything. `ours` are those that the running environment holds.
+    /// Assigns the ports of all processes. `ours` are the ports that the running environment already uses.
     fn ports(&self, ours: &[u16]) -> Result<PortPlan, launch::Error> {
         let mut requests = ports::ports(self.environment, self.instances)?;
         requests.extend(self.has_console.then(console::port_request));
@@ -207,7 +209,7 @@ impl Job<'_> {
                     | Notice::UsersNotCompared { .. }
             )
         };
-        // `up` stops its own instances and checks again, but cannot stop those on another's cluster.
+        // `up` stops its own instances and checks again, but cannot stop instances on an external cluster.
         let is_in_use = |notice: &&Notice| is_external && matches!(notice, Notice::AbandonedTopicInUse { .. });
         for notice in plan.notices.iter().filter(|notice| is_urgent(notice) || is_in_use(notice)) {
             self.terminal.say(&format!("     attention: {notice}"));
@@ -240,7 +242,7 @@ impl Job<'_> {
         execution::outcome(&report, self.terminal).map(|_| ())
     }
 
-    /// The services' processes, once they are built.
+    /// The process specifications of the built services.
     fn services(
         &self,
         built: &Built,

@@ -1,4 +1,5 @@
-//! The files of a project at a git revision. Symbolic links and submodules are followed, as they are in a checkout.
+//! Reads the files of a project at a Git revision. Symbolic links and submodules are followed, as they are in a
+//! checkout.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,16 +13,16 @@ use topology::load::{DirectoryEntry, ProjectFiles};
 use super::{check_revision, command, run};
 use crate::failure::Failure;
 
-/// The most symbolic links in one path, as on Linux.
+/// The maximum number of symbolic links in one path, as on Linux.
 const MOST_LINKS: usize = 40;
 const LINK: &str = "120000";
 const SUBMODULE: &str = "160000";
 
-/// A revision whose files are read by one process: a project may have thousands.
+/// The files of a revision. One `git cat-file` process reads them all, because a project may have thousands.
 #[derive(Debug)]
 pub(crate) struct Revision {
     name: String,
-    /// The directory in which it was opened, and its path in the repository.
+    /// The directory in which the revision was opened, and that directory's path in the repository.
     folder: (PathBuf, String),
     /// The directory of the repository that paths are relative to: empty, or with a final `/`.
     pub(crate) base: String,
@@ -29,15 +30,15 @@ pub(crate) struct Revision {
     objects: BTreeMap<String, (String, String)>,
     submodules: RefCell<BTreeMap<String, Rc<Revision>>>,
     child: Child,
-    /// The requests to the process, and its answers.
+    /// The stdin and the stdout of the process.
     pipes: RefCell<(ChildStdin, BufReader<ChildStdout>)>,
 }
 
-/// Where a path leads.
+/// The target of a path after symbolic links are resolved.
 enum Target {
-    /// To this path in the repository.
+    /// A path in this repository.
     Here(String),
-    /// To this path in a submodule.
+    /// A path in a submodule.
     Submodule(Rc<Revision>, String),
 }
 
@@ -140,11 +141,11 @@ impl ProjectFiles for Revision {
         let names: BTreeSet<&str> = self.below(&here).filter_map(|path| path.split('/').next()).collect();
         let entries = names.into_iter().filter_map(|name| {
             let is_directory = match self.follow(&format!("{directory}/{name}")) {
-                // As on disk, a link to a directory that contains it is omitted.
+                // As on disk, a link to one of its own parent directories is omitted.
                 Ok(Target::Here(target)) if Path::new(&here).starts_with(&target) => return None,
                 Ok(Target::Here(target)) => self.below(&target).next().is_some(),
                 Ok(Target::Submodule(submodule, path)) => submodule.below(&path).next().is_some(),
-                // Listing it reports the error, so that its files are not silently left out.
+                // Treated as a directory, so that listing it reports the error and its files are not silently skipped.
                 Err(_) => Path::new(name).extension().is_none(),
             };
             Some(DirectoryEntry { name: name.to_owned(), is_directory })
@@ -172,7 +173,7 @@ fn objects(listed: &str) -> BTreeMap<String, (String, String)> {
 
 impl Drop for Revision {
     fn drop(&mut self) {
-        // The process has nothing to finish.
+        // The process only reads, so it is safe to kill.
         drop(self.child.kill());
         drop(self.child.wait());
     }

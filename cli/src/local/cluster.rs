@@ -1,4 +1,4 @@
-//! Brokers and registry as process specifications.
+//! Builds the process specifications of the brokers and the registry.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,11 +19,11 @@ use crate::failure::Failure;
 use crate::local::{Endpoints, REGISTRY, embedded, failed};
 use crate::terminal::Terminal;
 
-/// How long brokers that answer may take until they know each other, and how often they are asked.
+/// How long running brokers may take to discover each other, and the interval between checks.
 const AGREEMENT_LIMIT: Duration = Duration::from_secs(30);
 const AGREEMENT_PAUSE: Duration = Duration::from_millis(100);
 
-/// The Apache Kafka that `up` starts for an environment; none where there is another cluster.
+/// The Apache Kafka cluster that `up` starts for an environment; `None` for any other provider.
 pub(crate) fn spec(environment: &Environment) -> Result<Option<ClusterSpec>, launch::Error> {
     let Cluster::Kafka(cluster) = &environment.cluster else {
         return Ok(None);
@@ -47,14 +47,15 @@ fn authorizer(coordination: kafka::Coordination) -> BTreeMap<String, String> {
     settings.map(|(key, value)| (key.to_owned(), value.to_owned())).into()
 }
 
-/// The processes that services need, and where these reach them.
+/// The processes that services depend on, and their addresses.
 #[derive(Clone, Debug)]
 pub(crate) struct Infrastructure {
     pub(crate) processes: Vec<ProcessSpec>,
     pub(crate) endpoints: Endpoints,
 }
 
-/// Prepares the cluster and describes its processes and the registry's.
+/// Prepares the cluster, and specifies its processes and the registry's. `progress` receives the steps of preparing
+/// Apache Kafka.
 pub(crate) async fn prepare(
     (topology, environment): (&Topology, &Environment),
     folder: &EnvironmentFolder,
@@ -94,8 +95,8 @@ pub(crate) async fn prepare(
     Ok(Infrastructure { processes, endpoints })
 }
 
-/// The check behind the probe of brokers, by its label: their addresses with commas. They know a controller, and as many
-/// brokers as are named.
+/// The readiness probe of brokers, labelled with their comma-separated addresses. It succeeds once they report a
+/// controller and as many brokers as there are addresses.
 pub(crate) fn probe(addresses: &str) -> Probe {
     let servers: Vec<String> = addresses.split(',').map(str::to_owned).collect();
     let count = servers.len();
@@ -106,7 +107,7 @@ pub(crate) fn probe(addresses: &str) -> Probe {
     })
 }
 
-/// Waits until every broker knows all the others: each is ready by itself a moment earlier.
+/// Waits until every broker has discovered all the others, which happens shortly after each one is ready.
 pub(crate) async fn agrees(endpoints: &Endpoints) -> Result<(), Failure> {
     let connection = connect::local(endpoints);
     let deadline = tokio::time::Instant::now() + AGREEMENT_LIMIT;
@@ -122,7 +123,7 @@ pub(crate) async fn agrees(endpoints: &Endpoints) -> Result<(), Failure> {
     }
 }
 
-/// The probe of a broker for a specification that came over the control socket, where checks cannot travel.
+/// Recreates a broker's probe from its label, because a closure cannot be sent over the control socket.
 pub(crate) fn rebuild_probe(label: &str) -> Option<Check> {
     match probe(label) {
         Probe::Custom(custom) => Some(custom.check),
@@ -138,7 +139,7 @@ fn registry_url(environment: &Environment, ports: &PortPlan) -> Result<Option<St
     })
 }
 
-/// The path of this program, which serves the registry and the embedded cluster too.
+/// The path of this executable, which also runs the registry and the embedded cluster.
 pub(crate) fn this_program() -> Result<std::path::PathBuf, Failure> {
     std::env::current_exe()
         .map_err(|error| Failure::world("the path of this executable could not be determined").because(&error))

@@ -1,4 +1,4 @@
-//! The console as one of the processes that `up` runs. Nothing waits for it, and nothing fails with it.
+//! Builds the process specification of the console. No process waits for the console, and `up` continues if it fails.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::local::cluster::this_program;
 use crate::project::Project;
 
-/// The name of its process. A service that is called so has the name, and there is no console.
+/// The name of the process. If a service has this name, `up` starts no console.
 pub(crate) const PROCESS: &str = "console";
 
 /// The default port.
@@ -20,19 +20,19 @@ pub(crate) const PORT: u16 = 8090;
 /// The environment variable with the access token. An argument would be visible to every user of the machine.
 pub(crate) const TOKEN: &str = "TOPOLOGY_CONSOLE_TOKEN";
 
-/// The port that it would like to have.
+/// Requests the default port.
 pub(crate) fn port_request() -> PortRequest {
     PortRequest::optional(PROCESS, PORT)
 }
 
-/// How it is to be.
+/// The options of the console.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wanted {
     pub(crate) port: u16,
     pub(crate) allows_writes: bool,
 }
 
-/// Its process, which begins once the cluster is there.
+/// The console's process, which starts once the cluster is ready.
 pub(crate) fn process(
     project: &Project,
     environment: &Environment,
@@ -45,14 +45,14 @@ pub(crate) fn process(
         .map(str::to_owned)
         .to_vec();
     spec.args.extend(allows_writes.then(|| "--allow-writes".to_owned()));
-    // Like `up`, it passes over a cluster and a registry that the shell names for other commands.
+    // Like `up`, the console ignores the addresses that the shell has exported for other commands.
     let env = [("NO_COLOR", "1"), ("TOPOLOGY_BOOTSTRAP_SERVERS", ""), ("TOPOLOGY_SCHEMA_REGISTRY_URL", "")];
     spec.env = env.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-    // A file, which costs nothing: pages would look at the cluster.
+    // A static file is cheap to probe, whereas a page would query the cluster.
     spec.probe = Probe::Http { url: format!("http://127.0.0.1:{port}/console.css") };
     spec.ports = vec![Port { label: "http".to_owned(), number: port }];
     spec.depends_on = infrastructure.iter().map(|process| process.name.clone()).collect();
-    // Another manifest may have other addresses, which a console reads only once.
+    // A changed manifest restarts the console, because the console reads its addresses only once.
     let mut hasher = DefaultHasher::new();
     for (_, source) in project.sources.iter() {
         source.text.hash(&mut hasher);

@@ -1,4 +1,5 @@
-//! The embedded cluster of an environment: this very program once more, as one process that answers as all brokers.
+//! Builds the process specification of the embedded cluster: another process of this executable, which acts as all
+//! brokers.
 
 use std::collections::BTreeMap;
 
@@ -11,23 +12,22 @@ use topology::ir::EmbeddedCluster;
 use crate::failure::Failure;
 use crate::local::cluster::{probe, this_program};
 
-/// The name of its process; no service can have it.
+/// The name of the process, which no service can have.
 pub(crate) const PROCESS: &str = "cluster";
 
 /// The preferred port of the first broker; the others follow.
 pub(crate) const FIRST_PORT: u16 = 19092;
 
-/// The ports that it needs, one for each broker.
+/// Requests one port for each broker.
 pub(crate) fn port_requests(cluster: &EmbeddedCluster) -> Vec<PortRequest> {
     names(cluster).zip(FIRST_PORT..).map(|(name, port)| PortRequest::preferred(name, port)).collect()
 }
 
-/// Where clients reach its brokers.
+/// The bootstrap servers.
 pub(crate) fn addresses(cluster: &EmbeddedCluster, ports: &PortPlan) -> Vec<String> {
     planned(cluster, ports).iter().map(|port| format!("127.0.0.1:{}", port.number)).collect()
 }
 
-/// Its process.
 pub(crate) fn process(
     cluster: &EmbeddedCluster,
     folder: &EnvironmentFolder,

@@ -1,4 +1,5 @@
-//! What the processes write, on this terminal: one line each, with the process's name in its colour before it.
+//! Prints the logs and state changes of supervised processes. Each log line is prefixed with the name of its process,
+//! in colour.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -9,28 +10,28 @@ use launch::supervisor::{Event, Events};
 use super::repeats::RepeatFilter;
 use crate::terminal::{Terminal, Verbosity};
 
-/// Colours that are legible on light and on dark grounds.
+/// Colours that are legible on light and on dark backgrounds.
 const COLORS: [&str; 6] = ["\x1b[36m", "\x1b[35m", "\x1b[34m", "\x1b[32m", "\x1b[33m", "\x1b[96m"];
 
-/// Shows events and log lines.
+/// Prints the events of a supervisor.
 #[derive(Clone, Debug)]
 pub(crate) struct Lines {
     terminal: Terminal,
-    /// The processes whose lines are shown. Brokers and ZooKeeper write much that only matters when they fail;
-    /// `logs` and `--verbose` show it.
+    /// The processes whose logs are printed. Brokers and ZooKeeper log much that matters only when they fail; `logs`
+    /// and `--verbose` show it.
     shown: Vec<String>,
-    /// The width of the names' column.
+    /// The width of the name column.
     width: usize,
 }
 
 impl Lines {
-    /// Those that show the lines of these processes.
+    /// Creates a printer for the logs of these processes.
     pub(crate) fn new(terminal: Terminal, shown: Vec<String>) -> Self {
         let width = shown.iter().map(String::len).max().unwrap_or(8);
         Self { terminal, shown, width }
     }
 
-    /// Shows what happens until the supervisor is gone.
+    /// Prints events until the supervisor exits.
     pub(crate) async fn follow(self, mut events: Events) {
         let mut waiting: Vec<String> = Vec::new();
         let mut filters: BTreeMap<String, RepeatFilter> =
@@ -61,7 +62,7 @@ impl Lines {
                     }
                     self.state(&name, old, new, detail.as_deref());
                 }
-                // Told every second; worth a line only when it changes.
+                // This event repeats every second, so only changes are printed.
                 Event::WaitingFor { names } if names != waiting => {
                     self.terminal.step("Waiting for", &names.join(", "));
                     waiting = names;
@@ -72,7 +73,7 @@ impl Lines {
         }
     }
 
-    /// Shows one line of one process.
+    /// Prints one log line of a process.
     pub(crate) fn line(&self, name: &str, line: &str) {
         let width = self.width;
         if self.terminal.color {

@@ -1,4 +1,4 @@
-//! What a name on the command line means: one process, or every instance of a service.
+//! Resolves a name on the command line to one process, or to every instance of a service.
 
 use launch::state::State;
 
@@ -8,7 +8,7 @@ use crate::local::services::Instance;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Process {
     pub(crate) name: String,
-    /// The service that it is an instance of.
+    /// The service, if the process is an instance of one.
     pub(crate) service: Option<String>,
 }
 
@@ -18,7 +18,7 @@ pub(crate) fn running(state: &State) -> Vec<Process> {
     processes.map(|record| Process { name: record.name.clone(), service: record.service.clone() }).collect()
 }
 
-/// The processes that the manifest asks for.
+/// The processes that the manifest declares.
 pub(crate) fn declared(instances: &[Instance]) -> Vec<Process> {
     let process = |instance: &Instance| {
         let service = Some(instance.service.to_string());

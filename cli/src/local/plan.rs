@@ -1,4 +1,4 @@
-//! The ports of everything, decided before anything starts.
+//! Lists the ports that an environment needs, which are assigned before any process starts.
 
 use launch::ports::{FIRST_SERVICE_PORT, PortRequest, REGISTRY_PORT};
 use topology::ir::{Cluster, Environment, Registry};
@@ -6,7 +6,7 @@ use topology::ir::{Cluster, Environment, Registry};
 use crate::local::services::Instance;
 use crate::local::{REGISTRY, cluster, embedded};
 
-/// The ports that an environment needs.
+/// The ports of the brokers, the registry and the services.
 pub(crate) fn ports(environment: &Environment, instances: &[Instance]) -> Result<Vec<PortRequest>, launch::Error> {
     let mut requests = match &environment.cluster {
         Cluster::Embedded(cluster) => embedded::port_requests(cluster),

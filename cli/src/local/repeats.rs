@@ -1,7 +1,8 @@
-//! Withholds the output of a restarted process while it repeats that of its last crash, so that a crash loop is shown once.
+//! Withholds the output of a restarted process while it repeats the output of its last crash, so that a crash loop is
+//! shown once.
 //!
-//! Lines are compared without their digits, because times, ports and process ids differ. Nothing is omitted unless the process crashes again
-//! without having written anything new.
+//! Lines are compared without their digits, because times, ports and process ids differ. Nothing is omitted unless the
+//! process crashes again without having written anything new.
 
 use std::collections::BTreeSet;
 use std::mem::take;
@@ -9,13 +10,13 @@ use std::time::{Duration, Instant};
 
 /// How long after its first line the output of an attempt is compared and withheld.
 const MAX_DELAY: Duration = Duration::from_secs(10);
-/// The most lines of an attempt that are remembered or withheld.
+/// The maximum number of lines of an attempt that are remembered or withheld.
 const MAX_LINES: usize = 500;
 
 /// The output of one process across its restarts.
 #[derive(Debug, Default)]
 pub(super) struct RepeatFilter {
-    /// The lines of the last attempt, as long as this one repeats them.
+    /// The lines of the previous attempt. Cleared once the current attempt differs.
     previous: BTreeSet<String>,
     current: BTreeSet<String>,
     withheld: Vec<String>,
@@ -23,7 +24,7 @@ pub(super) struct RepeatFilter {
 }
 
 impl RepeatFilter {
-    /// Takes a line, and returns the lines to show.
+    /// Adds a line, and returns the lines to print.
     pub(super) fn push(&mut self, line: String, now: Instant) -> Vec<String> {
         self.first_line_at.get_or_insert(now);
         let pattern = line.replace(|letter: char| letter.is_ascii_digit(), "");
@@ -35,7 +36,7 @@ impl RepeatFilter {
         if is_repeated { self.overdue(now) } else { self.release() }
     }
 
-    /// The withheld lines, once the attempt has run for too long to wait for its crash.
+    /// Releases the withheld lines if the attempt has run for longer than [`MAX_DELAY`].
     pub(super) fn overdue(&mut self, now: Instant) -> Vec<String> {
         if self.first_line_at.is_none_or(|first| now.duration_since(first) < MAX_DELAY) {
             return Vec::new();
@@ -44,7 +45,7 @@ impl RepeatFilter {
         self.release()
     }
 
-    /// The withheld lines. The rest of this attempt is not withheld.
+    /// Releases the withheld lines, and stops withholding for the rest of this attempt.
     pub(super) fn release(&mut self) -> Vec<String> {
         self.previous.clear();
         take(&mut self.withheld)

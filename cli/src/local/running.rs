@@ -1,4 +1,4 @@
-//! What another `up` of this project runs now.
+//! Reads the state of the project's running `up`.
 
 use launch::folder::Project as StateFolder;
 use launch::proc::identity::Identity;
@@ -8,7 +8,7 @@ use crate::args::Global;
 use crate::failure::Failure;
 use crate::project::{self, Project};
 
-/// Where the project keeps its local state.
+/// The directory with the project's local state.
 pub(crate) fn folder(project: &Project) -> StateFolder {
     StateFolder::new(&project.root)
 }
@@ -33,17 +33,17 @@ pub(crate) fn orphans(project: &Project) -> Result<Vec<String>, Failure> {
     Ok(records.filter(alive).map(|record| record.name).collect())
 }
 
-/// The state of the running supervisor; none if no supervisor runs.
+/// The state of the supervisor, if one is running.
 pub(crate) fn state(project: &Project) -> Result<Option<State>, Failure> {
     operate::local::state(&folder(project))
 }
 
-/// Refuses an environment that is not there, and one that is not the one that runs.
+/// Fails if the environment of `--env` does not exist, or another one is running.
 pub(crate) fn check_environment(project: &Project, global: &Global) -> Result<(), Failure> {
     let (Some(wanted), Some(topology)) = (&global.env, &project.topology) else {
         return Ok(());
     };
-    // After an error, the environment may be one that is unread.
+    // With errors in the manifest, the environment may exist but have failed to load.
     if !project.has_errors() {
         project::environment(topology, global)?;
     }

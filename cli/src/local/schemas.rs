@@ -15,7 +15,7 @@ pub(super) struct SchemaDigests<'t> {
 impl<'t> SchemaDigests<'t> {
     pub(super) fn new(topology: &'t Topology) -> Self {
         let mut subjects = BTreeMap::new();
-        // A subject follows those that it references.
+        // Each subject comes after the subjects that it references.
         for subject in topology.subjects().into_iter().chain(topology.external_subjects()) {
             let mut hasher = DefaultHasher::new();
             subject.text.hash(&mut hasher);

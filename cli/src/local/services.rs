@@ -1,4 +1,4 @@
-//! The services that `up` launches, as process specifications.
+//! Builds the process specifications of the services that `up` runs.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -18,7 +18,7 @@ use crate::failure::Failure;
 use crate::local::commands;
 use crate::local::schemas::SchemaDigests;
 
-/// A process of a service: `billing`, or `billing-2` of several instances.
+/// One process of a service: `billing`, or `billing-2` if there are several instances.
 #[derive(Clone, Debug)]
 pub(crate) struct Instance {
     /// The process's name.
@@ -27,14 +27,16 @@ pub(crate) struct Instance {
     program: Program,
     number: u32,
     is_producer: bool,
-    /// A digest of the schemas of its topics. A generated executable contains them, but a `command` does not change with them.
+    /// A digest of the schemas of the service's topics. A generated executable changes with these schemas, but a
+    /// `command` does not.
     schemas: u64,
 }
 
-/// What an instance runs.
+/// The program that an instance runs.
 #[derive(Clone, Debug)]
 enum Program {
-    /// The executable that cargo builds, which is called differently where the service's name is taken.
+    /// The name of the executable that Cargo builds. It differs from the service's name if another package has that
+    /// name.
     Built(String),
     Command(Command),
 }
@@ -54,7 +56,8 @@ impl Instance {
     }
 }
 
-/// Every process of every service: those that read before those that only write.
+/// Every instance of every service: consumers first, then processors, then producers. `binaries` are the names of the
+/// executables of the generated services, in the order of the manifest.
 pub(crate) fn instances(topology: &Topology) -> Vec<Instance> {
     let mut binaries = service_crates(topology).into_iter().map(|crates| Program::Built(crates.binary));
     let program = |service: &Service| service.command().cloned().map(Program::Command);
@@ -83,12 +86,12 @@ fn of_service(service: &Service, program: Program, schemas: u64) -> impl Iterato
     })
 }
 
-/// What all services share.
+/// The inputs that the specifications of all services share.
 #[derive(Clone)]
 pub(crate) struct Surroundings<'a> {
     pub(crate) root: &'a Path,
     pub(crate) built: &'a Built,
-    /// Variables that say how to reach the environment.
+    /// The variables with the addresses and credentials of the environment.
     pub(crate) environment: BTreeMap<String, String>,
     /// The variables of each service's own settings.
     pub(crate) settings: &'a BTreeMap<String, BTreeMap<String, String>>,
@@ -96,7 +99,8 @@ pub(crate) struct Surroundings<'a> {
     pub(crate) infrastructure: Vec<String>,
 }
 
-/// The variables that tell services their settings in an environment, by service.
+/// The variables that carry the settings of each service in an environment, by service. `client_variables` adds those
+/// of a service with `command`.
 pub(crate) fn settings(
     topology: &Topology,
     environment: &Environment,
@@ -126,7 +130,7 @@ pub(crate) fn settings(
         .help("set them, and run this again"))
 }
 
-/// One specification for each instance. `port` gives the planned port of a process.
+/// One specification for each instance. `port` returns the assigned port of a process.
 pub(crate) fn specs(
     instances: &[Instance],
     surroundings: &Surroundings<'_>,
@@ -145,7 +149,7 @@ fn spec(
 ) -> Result<ProcessSpec, Failure> {
     let mut spec = invocation(instance, surroundings)?;
     spec.service = Some(instance.service.to_string());
-    // Only a producer can have written everything; whatever reads goes on for ever.
+    // Only a producer can finish; a service that consumes runs indefinitely.
     spec.restart = if instance.is_producer { Restart::OnFailure } else { Restart::UnlessStopped };
     spec.env = surroundings.environment.clone();
     spec.env.extend(surroundings.settings.get(instance.service.as_str()).cloned().unwrap_or_default());
@@ -182,7 +186,8 @@ fn invocation(instance: &Instance, surroundings: &Surroundings<'_>) -> Result<Pr
     }
 }
 
-/// What tells an instance from the others of its service: its number, from 1, and its port with the readiness path.
+/// Sets what distinguishes an instance from the others of its service: its number, starting at 1, and its port with the
+/// readiness path.
 fn make_own(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
     spec.env.insert("TOPOLOGY_INSTANCE".to_owned(), (number - 1).to_string());
     if let Some((port, path)) = http {
@@ -192,7 +197,7 @@ fn make_own(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
     }
 }
 
-/// Another instance of a service that runs, as `up` built it last.
+/// Copies the specification of a running instance for another instance of the same service.
 pub(crate) fn sibling(of: &ProcessSpec, name: String, number: u32, port: Option<u16>) -> Result<ProcessSpec, Failure> {
     let mut spec = ProcessSpec { name, ..of.clone() };
     make_own(&mut spec, number, port.zip(probed_path(of)));
@@ -207,8 +212,8 @@ fn probed_path(spec: &ProcessSpec) -> Option<&str> {
     address.find('/').map(|start| &address[start..])
 }
 
-/// Changes with the executable, the arguments, the files that they name, and the environment. A hash, because the
-/// environment may hold passwords and fingerprints are written to disk.
+/// A hash of the executable, the arguments, the files that they name, and the environment variables. They are hashed
+/// because the variables may hold passwords, and fingerprints are written to disk.
 fn fingerprint(spec: &ProcessSpec) -> Result<String, Failure> {
     let program = &spec.program;
     let lost = |error: std::io::Error| {

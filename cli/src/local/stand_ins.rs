@@ -1,4 +1,4 @@
-//! Creates stand-ins for external topics on a cluster that `up` runs itself, where no other team would create them.
+//! Plans stand-ins for external topics on a cluster that `up` runs itself, where no other team would create them.
 //!
 //! Only missing topics and subjects are created, and the manifest does not own them.
 
@@ -31,7 +31,7 @@ pub(crate) async fn create(topology: &Topology, connection: &Connection, termina
     for topic in desired.topics.values_mut() {
         topic.replication_factor = topic.replication_factor.min(observed.brokers);
         topic.config.retain(|key, _| Topic::CLIENT_CONFIG.contains(&key.as_str()));
-        // An aggregate requires this of the topic of its events.
+        // An aggregate requires unlimited retention for its event topic.
         topic.config.insert("retention.ms".to_owned(), "-1".to_owned());
     }
     let plan = provision::plan(&desired, &observed);

@@ -1,7 +1,8 @@
 //! Finds records that a changed flow would strand in an internal topic that it no longer reads.
 //!
-//! The source offsets of a record in a repartition, questions or answers topic are already committed, so nothing processes it
-//! again. Unread records are a problem that blocks the plan. An empty topic that running instances still use is a notice.
+//! The source offsets of a record in a repartition, subscription or response topic are already committed, so the record
+//! is never processed again. Unread records are a problem that blocks the plan. An empty topic that running instances
+//! still use is a notice.
 
 use provision::claims::TopicUse;
 use provision::plan::{Notice, Problem};
@@ -13,21 +14,21 @@ use topology::name::GroupId;
 
 use super::backlog;
 
-/// How the names of the internal topics end that carry records from one sub-topology to another.
+/// The suffixes of the internal topics that carry records from one sub-topology to another.
 const SUFFIXES: [&str; 3] = ["-repartition", "-questions", "-answers"];
 
-/// An internal topic that the cluster has and the flow of its processor does not.
+/// An internal topic that exists on the cluster, but that its processor's flow no longer has.
 struct Abandoned<'a> {
     topic: &'a str,
     partitions: u32,
     service: &'a Service,
     group: &'a GroupId,
-    /// The stage after which it is named.
+    /// The stage that the topic is named after.
     stage: &'a str,
     suffix: &'static str,
 }
 
-/// What an abandoned topic holds for its processor.
+/// The unread records of an abandoned topic.
 enum Backlog {
     /// At least one data record, within this many unread offsets.
     Unread(i64),
@@ -71,7 +72,8 @@ pub(super) async fn check(
 }
 
 impl<'a> Abandoned<'a> {
-    /// The topic as an internal one of the processor with the longest matching group, if it is named like one.
+    /// Attributes a topic to the processor whose group id is the longest prefix of its name; `None` if it is not named
+    /// like an internal topic.
     fn of(topic: &'a str, partitions: u32, topology: &'a Topology) -> Option<Self> {
         let (name, suffix) = SUFFIXES.into_iter().find_map(|suffix| Some((topic.strip_suffix(suffix)?, suffix)))?;
         let owners = topology.processors().filter_map(|(service, processor)| {
@@ -84,7 +86,8 @@ impl<'a> Abandoned<'a> {
 
     async fn backlog(&self, usage: &TopicUse, connection: &Connection) -> Result<Backlog, String> {
         let ours = usage.readers.iter().find(|reader| reader.group == self.group.as_str());
-        // The group `shop-report` must not claim the topics of `shop-report-daily`, which may be of another manifest.
+        // The group `shop-report` must not claim the topics of `shop-report-daily`, which may belong to another
+        // manifest.
         let is_owner = |group: &str| group.len() > self.group.as_str().len() && self.topic.starts_with(group);
         if ours.is_none() && usage.readers.iter().any(|reader| is_owner(&reader.group)) {
             return Ok(Backlog::Empty);

@@ -1,6 +1,6 @@
-//! Checks a plan that adds partitions under the state of a processor, and names the command that moves that state.
+//! Checks a plan that adds partitions to the changelogs of a processor, and names the command that moves the state.
 //!
-//! Partitions cannot be removed again, so a plan after which the state could not move has a problem.
+//! Partitions cannot be removed again, so the plan is blocked if the state could not be moved afterwards.
 
 use std::collections::BTreeSet;
 
@@ -72,7 +72,8 @@ fn all<'t>(topology: &'t Topology, observed: &Observed) -> Vec<Growth<'t>> {
 }
 
 impl Growth<'_> {
-    /// What would keep the state from moving. `written` are the partitions in which the changelogs have records.
+    /// The problem that would prevent moving the state, if any. `written` are the partitions in which the changelogs
+    /// have records.
     async fn obstacle(
         &self,
         written: Option<&BTreeSet<i32>>,
@@ -95,13 +96,14 @@ impl Growth<'_> {
         if latest::lack_checkpoints(changelogs, observed, connection).await {
             return Some(self.count_not_recorded());
         }
-        // These partitions are not processed until the state has moved. One without a changelog may itself have been added.
+        // These partitions are not processed until the state has moved. A partition with an empty changelog may itself
+        // have been added earlier.
         let mut waiting = read::partitions(self.inputs.iter().map(String::as_str), observed, self.before as usize);
         waiting.retain(|(_, number)| is_ordered || written.is_some_and(|written| !written.contains(number)));
         if waiting.is_empty() {
             return None;
         }
-        // A plan does not require the Read ACL. The move repeats this check.
+        // A plan does not require the Read ACL. `processors repartition` repeats this check.
         let lag = backlog::unread(&self.processor.reading.group, &waiting, connection).await.ok()??;
         Some(self.unread(lag))
     }

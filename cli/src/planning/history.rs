@@ -1,7 +1,8 @@
-//! Refuses a new stateful processor whose source has records from before it got more partitions.
+//! Refuses a new stateful processor whose source topic has records from before its partition count was raised.
 //!
-//! Those records are not in the partitions of their keys, so two tasks would each have a part of a key's state. Kafka does not record
-//! earlier partition counts. They are inferred from the first records of each partition, in a way that no other partitioner matches.
+//! Those records are not in the current partitions of their keys, so two tasks would each have a part of a key's state.
+//! Kafka does not record earlier partition counts. They are inferred from the first records of each partition, with a
+//! test that only murmur2 partitioning passes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +15,7 @@ use topology::ir::{Input, Operation, Part, Processor, Service, Start, Topic};
 
 use super::{backlog, latest};
 
-/// With so many keys in the partitions of an earlier count, the chance of a coincidence is below one in a million.
+/// If this many keys match an earlier partition count, the chance of a coincidence is below one in a million.
 const MIN_KEYS: usize = 32;
 
 /// The first records of each partition.
@@ -28,7 +29,7 @@ pub(super) async fn problems(topology: &Topology, observed: &Observed, connectio
             let count = i32::try_from(found.partitions.max(topic.partitions.value.get())).unwrap_or(i32::MAX);
             let sample = latest::first_records(name, observed, connection).await;
             let Some(earlier) = earlier_count(&sample, count) else { continue };
-            // A group that this principal may not describe can have offsets.
+            // If this principal cannot describe the group, the group may have committed offsets.
             let committed = backlog::committed(&processor.reading.group, connection).await;
             if committed.is_ok_and(|committed| committed.keys().all(|(topic, _)| topic != name)) {
                 problems.push(problem(service, name, (earlier, count)));
@@ -61,7 +62,7 @@ fn new_sources<'t>(
     inputs.filter_map(|input| if let Input::Topic(topic, _) = input { Some(&topology[topic]) } else { None }).collect()
 }
 
-/// The count by which murmur2 has placed the first records, if some of their keys now belong elsewhere.
+/// The partition count that murmur2 used for the first records, if some of their keys now belong in other partitions.
 fn earlier_count(sample: &Sample, count: i32) -> Option<i32> {
     let keys = |partition: i32| sample.get(&partition).into_iter().flatten().filter_map(|record| record.key.as_deref());
     let placed_by = |count: i32| {
@@ -71,7 +72,8 @@ fn earlier_count(sample: &Sample, count: i32) -> Option<i32> {
     };
     let (earlier, old) = (1..count).map(placed_by).max_by_key(|(_, old)| old.len())?;
     let mut moved = old.iter().filter(|key| partition_of(key, count) != partition_of(key, earlier)).peekable();
-    // Every key matches a single partition, so the others have to show that the producers use murmur2.
+    // Every key matches an earlier count of 1, so in that case the other partitions must show that the producers use
+    // murmur2.
     let mut added = sample.range(1..).flat_map(|(&own, _)| keys(own).map(move |key| (key, own))).peekable();
     let is_murmur2 =
         earlier > 1 || (added.peek().is_some() && added.all(|(key, own)| partition_of(key, count) == Some(own)));

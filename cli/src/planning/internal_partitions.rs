@@ -10,7 +10,8 @@ use provision::{Desired, Observed};
 use topology::Topology;
 use topology::ir::{FlowTopic, Service};
 
-/// The desired state with those counts, and a problem for each sub-topology whose existing topics do not fit each other.
+/// The desired state with those partition counts, and a problem for each sub-topology whose existing topics are not
+/// co-partitioned.
 pub(super) fn aligned<'d>(
     topology: &Topology,
     desired: &'d Desired,

@@ -18,10 +18,11 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const OFFSETS: i64 = 200;
 const PARTITIONS: usize = 8;
 
-/// The prefix of the keys under which the runtime stores checkpoints in a changelog. Their values are no state of the stage.
+/// The prefix of the keys under which the runtime stores checkpoints in a changelog. Their values are not part of the
+/// stage's state.
 pub(super) const CHECKPOINT: &[u8] = b"\xff\xfftopology-";
 
-/// Records by topic and partition, in their order.
+/// Records by topic and partition, in offset order.
 pub(super) type Latest = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
 
 /// Recent records of each existing topic. A plan does not require the Read ACL; without it, there is a notice.
@@ -40,12 +41,12 @@ pub(super) async fn records<'t>(
     (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))
 }
 
-/// Whether the first partition of a sample may have earlier records.
+/// Whether the first partition has records before those in the sample.
 pub(super) fn is_partial(partitions: &BTreeMap<i32, Vec<Record>>) -> bool {
     partitions.get(&0).and_then(|records| records.first()).is_some_and(|first| first.place.offset > 0)
 }
 
-/// The last value of a key in the first partition of each topic; nothing unless they can be read in time.
+/// The last value of a key in the first partition of each topic; empty if the topics cannot be read in time.
 pub(super) async fn search(
     key: &[u8],
     topics: Vec<&str>,
@@ -67,7 +68,7 @@ pub(super) async fn search(
     tokio::time::timeout(READ_TIMEOUT, search).await.ok().and_then(Result::ok).unwrap_or_default()
 }
 
-/// The first records of the first partitions of a topic, as far as they can be read.
+/// The first records of the first partitions of a topic, or as many as can be read.
 pub(super) async fn first_records(
     topic: &str,
     observed: &Observed,

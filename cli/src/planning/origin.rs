@@ -1,4 +1,4 @@
-//! Identifies where a manifest comes from, so that two manifests of the same name are told apart.
+//! Identifies where a manifest comes from, to distinguish two manifests with the same name.
 
 use std::path::Path;
 

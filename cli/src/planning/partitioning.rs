@@ -22,7 +22,8 @@ pub(super) async fn misplaced(topology: &Topology, observed: &Observed, connecti
     let mut notices = Vec::from_iter(denied);
     for (service, part) in &parts {
         let follows = |topic: &str| follows_keys(topic, &latest, observed);
-        // Internal topics use the default partitioner. If no input is known to, all may share a custom one.
+        // Internal topics use the default partitioner. If no input is known to use it, all inputs may share a custom
+        // partitioner.
         let is_own = |input: &Input| matches!(input, Input::Own(_));
         if part.inputs.iter().any(is_own) || declared(topology, part).any(|topic| follows(topic) == Some(true)) {
             let others = declared(topology, part).filter(|topic| follows(topic) == Some(false));

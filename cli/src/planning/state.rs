@@ -49,7 +49,8 @@ pub(super) async fn outdated(
         } else {
             values.clone().any(|value| !store.can_read(value)).then(|| notice(store))
         };
-        // Several stores record the same dependency. The reason for an unreadable schema is the more specific one.
+        // Several stores can record the same edit. An incompatible schema is the more specific reason, so it takes
+        // precedence.
         if let Some(edit) =
             edit.filter(|_| !matches!(outdated, Some(Notice::StateSchemaChanged { incompatibility: Some(_), .. })))
         {
@@ -128,7 +129,7 @@ fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), F
 
 /// The end of a changelog partition.
 struct Tail<'r> {
-    /// The id of the schemas of the last commit, if its writer has recorded them.
+    /// The id of the schemas of the last commit, if the writer recorded one.
     writer: Option<&'r [u8]>,
     value: Option<&'r [u8]>,
 }

@@ -1,7 +1,7 @@
-//! Checks that external topics which are declared with strings hold no records in the Schema Registry wire format.
+//! Checks that external topics that are declared with strings hold no records in the Schema Registry wire format.
 //!
-//! Such records often decode as UTF-8 without an error. The registry reveals them only if the environment has one and the
-//! subject is named after the topic.
+//! Such records often decode as UTF-8 without an error. The registry reveals them only if the environment has a
+//! registry and the subject is named after the topic.
 
 use provision::plan::Problem;
 use provision::{Connection, Observed, Plan};
@@ -19,7 +19,7 @@ pub(super) async fn check(topology: &Topology, observed: &Observed, connection: 
         sides.filter(|(topic, side)| topic.payload(*side).value == Payload::String).collect();
     let mut names: Vec<&str> = strings.iter().map(|(topic, _)| topic.name.as_str()).collect();
     names.dedup();
-    // The principal of a plan rarely may read another team's records, so that is not worth a notice.
+    // The principal of a plan can rarely read another team's records, so a denial gets no notice.
     let (latest, _) = latest::records(names.into_iter(), observed, connection).await;
     for (topic, side) in strings {
         let records = latest.get(topic.name.as_str()).into_iter().flat_map(|partitions| partitions.values().flatten());

@@ -15,7 +15,7 @@ impl ProjectFiles for OnDisk<'_> {
         Files::of(self.0).read(path)
     }
 
-    /// A symbolic link to a directory counts as a directory, unless it leads to one that contains it.
+    /// A symbolic link to a directory counts as a directory. A link to one of its own parents is omitted.
     fn list(&self, directory: &str) -> io::Result<Vec<DirectoryEntry>> {
         let files = Files::of(self.0);
         let directory = files.resolve(directory)?;
@@ -25,7 +25,7 @@ impl ProjectFiles for OnDisk<'_> {
                 None => kind.is_dir(),
                 Some(Ok(target)) if directory.starts_with(&target) => return None,
                 Some(Ok(target)) => target.is_dir(),
-                // Listing it reports the refusal, so that its files are not silently left out.
+                // Treated as a directory, so that listing it reports the error and its files are not silently skipped.
                 Some(Err(_)) => path.metadata().map_or(path.extension().is_none(), |target| target.is_dir()),
             };
             Some(DirectoryEntry { name: name.to_string_lossy().into_owned(), is_directory })

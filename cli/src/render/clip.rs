@@ -1,14 +1,14 @@
-//! A text whose long lines are cut to what is around the places that matter: minified schemas are one line of megabytes.
+//! Shortens long lines to the part around their labels. A minified schema can be one line of several megabytes.
 
 use std::ops::Range;
 
-/// The most bytes of a line that are shown.
+/// The maximum number of bytes that are shown of a line.
 const LONGEST: usize = 400;
-/// How many bytes of a cut line come before its first place.
+/// How many bytes of a shortened line are shown before its first label.
 const BEFORE: usize = 80;
 const GAP: &str = "…";
 
-/// A text with as many lines as the one that it was made of.
+/// A text with shortened lines. It has as many lines as the original.
 #[derive(Debug)]
 pub(super) struct Clipped {
     pub(super) text: String,
@@ -17,16 +17,16 @@ pub(super) struct Clipped {
 
 #[derive(Debug)]
 struct Line {
-    /// Where it is in the text that it was made of.
+    /// The range of the line in the original text.
     old: Range<usize>,
-    /// The part of it that is left.
+    /// The part of that range that is shown.
     kept: Range<usize>,
-    /// Where that part is now.
+    /// The offset of that part in the clipped text.
     new: usize,
 }
 
 impl Clipped {
-    /// Cuts what is too long; `starts` are the places that must stay.
+    /// Shortens the long lines. `starts` are the offsets of the labels.
     pub(super) fn new(text: &str, starts: &[usize]) -> Self {
         let mut clipped = Self { text: String::with_capacity(text.len().min(1 << 16)), lines: Vec::new() };
         let mut at = 0;
@@ -58,7 +58,7 @@ impl Clipped {
         self.lines.push(Line { old, kept, new });
     }
 
-    /// Where a byte of the old text is in this one, or what is left nearest to it.
+    /// Maps an offset in the original text to the clipped text. A removed byte maps to the nearest byte that is shown.
     pub(super) fn locate(&self, byte: usize) -> usize {
         let line = self.lines.partition_point(|line| line.old.end <= byte);
         match self.lines.get(line) {
@@ -67,14 +67,14 @@ impl Clipped {
         }
     }
 
-    /// Whether the line of a byte was cut, so that its column is another one.
+    /// Whether the line of a byte was shortened, which changes its columns.
     pub(super) fn is_cut(&self, byte: usize) -> bool {
         let line = self.lines.partition_point(|line| line.old.end <= byte);
         self.lines.get(line).is_some_and(|line| line.kept != line.old)
     }
 }
 
-/// The next byte at or after this one where a character begins.
+/// The first character boundary at or after an offset.
 fn boundary(text: &str, mut byte: usize) -> usize {
     while !text.is_char_boundary(byte) {
         byte += 1;

@@ -1,4 +1,4 @@
-//! Findings as workflow commands, which GitHub shows beside the changed lines of a pull request.
+//! Renders findings as workflow commands, which GitHub shows beside the changed lines of a pull request.
 
 use topology::source::Sources;
 use topology::{Diagnostic, Severity};

@@ -11,14 +11,14 @@ use super::clip::Clipped;
 /// The maximum number of findings to print; `--format json` has all of them.
 const SHOWN: usize = 100;
 
-/// How to draw.
+/// The options of the renderer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Style {
     pub(crate) color: bool,
     pub(crate) width: usize,
 }
 
-/// All findings, the summary last.
+/// Renders the findings, followed by the number of omitted ones.
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic], style: Style) -> String {
     let mut text = String::new();
     let mut shown: Vec<&Diagnostic> = diagnostics.iter().collect();
@@ -47,8 +47,8 @@ fn render_one(sources: &Sources, diagnostic: &Diagnostic, style: Style) -> Strin
             handler = handler.with_footer(format!("  why: {note}"));
         }
         let mut part = String::new();
-        // Writing into a String cannot fail, and miette's own errors come from spans outside of the text, which
-        // `Excerpt` clamps; a finding must be readable even then.
+        // Writing to a `String` cannot fail, and miette fails only for spans outside the text, which `Excerpt` clamps.
+        // If it fails anyway, the finding must still be readable.
         if handler.render_report(&mut part, report).is_err() {
             return format!("{}: {}\n", diagnostic.code, diagnostic.message);
         }
@@ -61,7 +61,7 @@ fn render_one(sources: &Sources, diagnostic: &Diagnostic, style: Style) -> Strin
 /// The message of a report that continues a finding in another file. Its line is removed, so that the excerpts read as one finding.
 const CONTINUED: &str = "continued";
 
-/// The part of a finding that is in one file, in miette's terms.
+/// The part of a finding that is in one file, as a miette diagnostic.
 #[derive(Debug)]
 struct Report {
     code: &'static str,
@@ -114,7 +114,7 @@ impl Excerpt {
             } else {
                 label.text.clone()
             };
-            // The first place is the one that the header names.
+            // The header shows the location of the first label.
             let new = if position == 0 { LabeledSpan::new_primary_with_span } else { LabeledSpan::new_with_span };
             new(Some(text), (start, end - start))
         });

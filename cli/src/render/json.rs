@@ -1,4 +1,4 @@
-//! Findings as one JSON document. Fields are only ever added; `format_version` changes if one must go.
+//! Renders findings as one JSON document. Fields are only added; removing one requires a new `format_version`.
 
 use serde_json::{Value, json};
 use topology::Diagnostic;
@@ -7,7 +7,6 @@ use topology::source::{Location, Sources};
 
 use super::{Summary, severity_word};
 
-/// The document.
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic]) -> Value {
     json!({
         "format_version": 1,

@@ -8,10 +8,10 @@ use records::headers::Header;
 use records::moment;
 use serde_json::Value;
 
-/// How many bytes of what cannot be read are shown.
+/// How many bytes of an undecodable key or value are shown.
 const SHOWN_BYTES: usize = 16;
 
-/// The line, with its end.
+/// The line, with a final line feed.
 pub(crate) fn line(record: &Record, decoded: &Decoded, color: bool) -> String {
     let (dim, red, plain) = if color { ("\x1b[2m", "\x1b[31m", "\x1b[0m") } else { ("", "", "") };
     let time = record.timestamp.map_or_else(|| "-".to_owned(), moment::text);
@@ -34,7 +34,7 @@ pub(crate) fn line(record: &Record, decoded: &Decoded, color: bool) -> String {
     line + "\n"
 }
 
-/// A text as it is, unless it would break the line; everything else as JSON.
+/// A string without quotes, unless it is empty or has control characters; any other value as JSON.
 pub(crate) fn text(value: &Value) -> String {
     match value {
         Value::String(text) if !text.is_empty() && !text.contains(char::is_control) => text.clone(),

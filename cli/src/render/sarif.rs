@@ -1,6 +1,7 @@
-//! Findings as SARIF 2.1.0, which code-scanning services read.
+//! Renders findings as SARIF 2.1.0, which code-scanning services read.
 //!
-//! GitHub rejects a document in which a result has no location, and resolves each URI against the root of the repository.
+//! GitHub rejects a document in which a result has no location, and resolves each URI against the root of the
+//! repository.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,7 +18,6 @@ use crate::git;
 /// The paths of the sources that are files, unlike the schemas of a revision or a registry.
 type Paths = BTreeMap<FileId, String>;
 
-/// The document.
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic], rules: &[&'static Rule]) -> Value {
     let used: Vec<&&Rule> = rules.iter().filter(|rule| diagnostics.iter().any(|d| d.code == rule.code)).collect();
     let labelled = diagnostics.iter().flat_map(|diagnostic| &diagnostic.labels).map(|label| label.location.file);

@@ -54,7 +54,7 @@ pub struct HistoryReport {
 pub struct VerifyReport {
     format_version: u32,
     aggregate: String,
-    /// What was replayed.
+    /// The numbers of replayed events and aggregates.
     #[serde(flatten)]
     pub totals: ReplayTotals,
     /// The aggregates that differ.
@@ -158,7 +158,7 @@ pub fn rebuild<'p>(
     if !options.restart {
         require_no_supervised_members(context, &group()?)?;
     }
-    // Built first, so that the instances are not down while it compiles.
+    // The build comes first, so that the instances are not down while it runs.
     let program = build()?;
     let mut totals = ReplayTotals::default();
     while_inactive(context, &group()?, options, || {

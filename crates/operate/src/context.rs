@@ -75,18 +75,18 @@ impl ClusterContext {
         self.topology.as_deref()
     }
 
-    /// The topic that a name on the command line means: with the environment's prefix, if the manifest gives it one.
+    /// Resolves a topic name from the command line, by adding the environment's prefix if the topic has one.
     pub fn topic_named(&self, name: &str) -> String {
         self.topology().map_or_else(|| name.to_owned(), |topology| topology.topic_on_cluster(name))
     }
 
-    /// Fails if a name on the cluster is that of a topic of another environment.
+    /// Fails if a topic on the cluster belongs to another environment.
     pub fn require_own_topic(&self, name: &str) -> Result<(), Failure> {
         let own = self.topology().and_then(|topology| topology.own_topic_for(name));
         own.map_or(Ok(()), |own| Err(other_environment("topic", name, &own)))
     }
 
-    /// The same for a consumer group.
+    /// Fails if a consumer group belongs to another environment.
     pub fn require_own_group(&self, id: &str) -> Result<(), Failure> {
         let own = self.topology().and_then(|topology| topology.own_group_for(id));
         own.map_or(Ok(()), |own| Err(other_environment("group", id, &own)))
@@ -160,7 +160,7 @@ impl ClusterContext {
     }
 }
 
-/// Fails for a service that only other environments have.
+/// Fails if a service exists only in other environments.
 pub fn require_in_environment(topology: &Topology, name: &str) -> Result<(), Failure> {
     let has = |topology: &Topology| topology.services.iter().any(|service| service.name.as_str() == name);
     if has(topology) || !has(topology.as_declared()) {

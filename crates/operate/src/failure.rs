@@ -66,7 +66,8 @@ impl Failure {
 
     /// Appends an error and its chain of sources to the causes.
     ///
-    /// A path that is refused for leaving its repository is a fault of the project, whichever operation used it.
+    /// If one of them refuses a path that leaves its repository, the kind becomes [`FailureKind::Findings`], because
+    /// the project is at fault.
     pub fn because(mut self, error: &(dyn Error + 'static)) -> Self {
         let mut next = Some(error);
         while let Some(error) = next {
@@ -93,7 +94,7 @@ impl Failure {
         self.causes.iter().fold(self.message.clone(), |text, cause| format!("{text}: {cause}"))
     }
 
-    /// What to do about it, if that is known.
+    /// The remedy, if there is one.
     pub fn remedy(&self) -> Option<&str> {
         self.help.as_deref()
     }

@@ -40,8 +40,8 @@ pub struct ServiceProgram<'a> {
 }
 
 impl ServiceProgram<'_> {
-    /// Fails if the flow uses settings and one refers to an unset variable. Its default would give other results than
-    /// the running instances have.
+    /// Fails if the flow uses settings and one refers to an unset variable. With the setting's default, the results
+    /// would differ from those of the running instances.
     pub fn require_settings(&self) -> Result<(), Failure> {
         require_flow_settings(self.service, self.environment)
     }

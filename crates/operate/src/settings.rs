@@ -18,7 +18,7 @@ pub fn require_values<'t>(
     let mut problems = Vec::new();
     for service in services {
         let declared: BTreeMap<_, _> = known_settings(environment, service).collect();
-        // A service takes an empty variable as unset.
+        // A service treats an empty variable as unset.
         let value = |name: &str| declared.get(name).cloned().or_else(|| inherited(name)).filter(|it| !it.is_empty());
         for Setting { name, kind, default, .. } in &service.settings {
             let variable = format!("TOPOLOGY_SETTING_{}", name.as_str().to_uppercase());
@@ -40,8 +40,8 @@ pub fn require_values<'t>(
     )))
 }
 
-/// Fails if the flow of a service uses settings, and one is missing or refers to an unset variable. Its default would give
-/// other results than the running instances have.
+/// Fails if the flow of a service uses settings, and one is missing or refers to an unset variable. With the setting's
+/// default, the results would differ from those of the running instances.
 pub fn require_flow_settings(service: &Service, environment: &Environment) -> Result<(), Failure> {
     if !service.flow_reads_settings() {
         return Ok(());

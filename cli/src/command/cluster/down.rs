@@ -10,7 +10,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
 
-/// How long it may take to end.
+/// How long the cluster may take to shut down.
 const GRACE: Duration = Duration::from_secs(10);
 
 pub(super) fn run(args: &ClusterDownArgs, scope: &Scope) -> Result<ExitStatus, Failure> {

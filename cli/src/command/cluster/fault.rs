@@ -39,7 +39,7 @@ fn client(args: &ClusterFaultArgs, scope: &Scope) -> Result<Client, Failure> {
     Client::connect(&record.control).map_err(|error| cannot(&error))
 }
 
-/// What is asked of the cluster.
+/// A request to the cluster's control port.
 #[derive(Debug)]
 enum Order {
     Inject(Fault),
@@ -81,7 +81,7 @@ impl Order {
         }
     }
 
-    /// Executes the order and describes the result.
+    /// Sends the request and describes the result.
     fn give(self, client: &mut Client) -> Result<String, ClientError> {
         Ok(match self {
             Self::Inject(fault) => {

@@ -16,7 +16,8 @@ use crate::failure::Failure;
 use crate::local::failed;
 use crate::project;
 
-/// The folder of a running cluster: the one that is named, the project's if its `up` runs, or the user's.
+/// The data directory of a running cluster: that of `--data`, else that of the project's running `up`, else the user's
+/// default.
 pub(super) fn of_running(folder: &ClusterFolder, scope: &Scope) -> Result<PathBuf, Failure> {
     match &folder.data {
         Some(path) => named(path),
@@ -24,7 +25,7 @@ pub(super) fn of_running(folder: &ClusterFolder, scope: &Scope) -> Result<PathBu
     }
 }
 
-/// The folder for a new cluster: the one that is named, or the user's.
+/// The data directory for a new cluster: that of `--data`, or else the user's default.
 pub(super) fn of_new(data: Option<&Path>) -> Result<PathBuf, Failure> {
     data.map_or_else(of_user, named)
 }
@@ -46,7 +47,7 @@ fn of_user() -> Result<PathBuf, Failure> {
     Ok(state.join("topology/cluster"))
 }
 
-/// A directory that the user has named. Its links are checked here, because the cluster follows them.
+/// Resolves a directory that the user has named. Its symbolic links are checked here, because the cluster follows them.
 fn named(path: &Path) -> Result<PathBuf, Failure> {
     Files::NAMED.check_tree(path).map_err(|error| unusable(path, &error))?;
     Ok(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()))
@@ -58,12 +59,12 @@ fn unusable(folder: &Path, error: &std::io::Error) -> Failure {
         .help("choose another directory with `--data DIR`")
 }
 
-/// The process that serves a folder.
+/// The record of the process that serves a data directory, if one is running.
 pub(super) fn record(folder: &Path) -> Result<Option<Record>, Failure> {
     Record::running(folder).map_err(|error| failed("cannot determine whether a cluster is running", &error))
 }
 
-/// How many brokers the data of a folder is spread over; none where there is no data.
+/// The number of brokers that the existing data is spread over; `None` if there is no data.
 pub(super) fn brokers(folder: &Path) -> Result<Option<u16>, Failure> {
     let last =
         Record::last(folder).map_err(|error| failed("the cluster's data directory could not be read", &error))?;

@@ -1,4 +1,4 @@
-//! A cluster in this process, until a signal ends it.
+//! Runs a cluster in this process until a signal arrives.
 
 use std::cell::RefCell;
 use std::io;
@@ -16,11 +16,11 @@ use crate::failure::Failure;
 use crate::interrupt::{self, Signals};
 use crate::local::failed;
 
-/// Everything that a cluster is started with.
+/// The configuration of a cluster process.
 #[derive(Clone, Debug)]
 pub(super) struct Service {
     pub(super) folder: PathBuf,
-    /// The port of each broker; 0 for a free one.
+    /// The port of each broker; 0 picks a free port.
     pub(super) ports: Vec<u16>,
     pub(super) shape: ClusterShape,
 }
@@ -40,7 +40,7 @@ pub(super) fn run(args: ClusterServeArgs) -> Result<ExitStatus, Failure> {
     Ok(ExitStatus::Clean)
 }
 
-/// Describes the repairs of log recovery.
+/// Describes what log recovery has repaired.
 fn recovery_notes(recovery: &Recovery) -> Vec<String> {
     let mut notes = Vec::new();
     if recovery.unclean {
@@ -59,14 +59,14 @@ fn recovery_notes(recovery: &Recovery) -> Vec<String> {
     notes
 }
 
-/// Sends what the cluster has to say to stderr, from this level on.
+/// Logs to stderr at this level, unless `TOPOLOGY_LOG` sets a filter.
 pub(super) fn log_to_stderr(level: &str) {
     let filter = EnvFilter::try_from_env("TOPOLOGY_LOG").unwrap_or_else(|_| EnvFilter::new(level));
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr).with_ansi(false).init();
 }
 
 impl Service {
-    /// Refuses what cannot be started: a folder that is served or is not a cluster's, and ports that others have.
+    /// Fails if the data directory is in use or does not belong to a cluster, or if a port is taken.
     pub(super) fn check(&self) -> Result<(), Failure> {
         if let Some(record) = place::record(&self.folder)? {
             let pid = record.identity.pid;
@@ -92,7 +92,7 @@ impl Service {
         ))
     }
 
-    /// Refuses fewer brokers than the data has: replicas would have none to be on.
+    /// Fails if the data is spread over more brokers than were requested, because some replicas would have no broker.
     fn has_every_broker(&self) -> Result<(), Failure> {
         let (wanted, known) = (self.ports.len(), place::brokers(&self.folder)?.map_or(0, usize::from));
         if self.shape.ephemeral || wanted >= known {
@@ -103,10 +103,11 @@ impl Service {
             .help(format!("start it with {known} brokers or more, or remove the data with `down --purge` first")))
     }
 
-    /// Runs the cluster and says what ended it. `started` is told when every broker answers.
+    /// Runs the cluster, and returns the name of the signal that stopped it. Calls `started` once every broker is
+    /// listening.
     pub(super) fn run(&self, started: impl FnOnce(&Record, &Started)) -> Result<&'static str, Failure> {
-        // Before the cluster is there: a signal from its first moment on ends it in order. The cluster has a runtime of its
-        // own, in which this one's signals are awaited.
+        // The handlers are installed before the cluster starts, so that a signal at any time shuts it down cleanly. The
+        // cluster has its own runtime, in which these signals are awaited.
         let runtime = interrupt::runtime()?;
         let mut signals = runtime.block_on(async { Signals::listen() })?;
         let outcome = RefCell::new(Ok("asked to"));

@@ -20,7 +20,7 @@ use crate::local::failed;
 use crate::local::lines::seconds;
 use crate::terminal::{Terminal, Verbosity};
 
-/// How long a cluster may take until every broker answers; one with much data reads it first.
+/// How long the brokers may take to become ready, which includes loading their data.
 const LIMIT: Duration = Duration::from_mins(2);
 const PAUSE: Duration = Duration::from_millis(10);
 
@@ -57,7 +57,7 @@ fn foreground(service: &Service, terminal: Terminal) -> Result<ExitStatus, Failu
     Ok(ExitStatus::Clean)
 }
 
-/// The bootstrap servers go to stdout, everything else to stderr.
+/// Prints the bootstrap servers to stdout, and a description of the cluster to stderr.
 fn announce(record: &Record, folder: &Path, took: Duration, terminal: Terminal) {
     let count = record.addresses.len();
     let brokers = if count == 1 { "1 broker".to_owned() } else { format!("{count} brokers") };
@@ -114,7 +114,7 @@ fn arguments(service: &Service) -> Vec<String> {
     words
 }
 
-/// Waits until every broker answers.
+/// Waits until every broker responds.
 async fn ready(mut child: Child, service: &Service) -> Result<Record, Failure> {
     let deadline = Instant::now() + LIMIT;
     let mut reason = "it is not listening yet".to_owned();

@@ -1,4 +1,4 @@
-//! Estimates as one JSON document. Fields are only ever added; `format_version` changes if one must go.
+//! Formats estimates as one JSON document. Fields are only added; removing one requires a new `format_version`.
 
 use serde_json::{Map, Value, json};
 use topology::Topology;
@@ -7,7 +7,6 @@ use topology::cost::{Amount, Change, Estimate, Line, Load, Part};
 
 use super::{Answer, Question, text};
 
-/// The document.
 pub(super) fn of(topology: &Topology, question: &Question, answer: &Answer) -> Value {
     let load = &question.load;
     let earlier = answer.earlier.as_ref().map(|earlier| {
@@ -88,7 +87,7 @@ fn one(question: &Question, estimate: &Estimate) -> Value {
     })
 }
 
-/// Dollars a month; `most` is null where no price has an upper bound.
+/// Dollars per month. `most` is null if there is no upper bound.
 fn amount(amount: Amount) -> Value {
     json!({ "least": amount.least, "most": amount.most })
 }

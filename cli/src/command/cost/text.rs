@@ -12,10 +12,9 @@ use crate::humanize::grouped;
 use crate::plural::counted;
 use crate::table::Table;
 
-/// More topics than this are summed up.
+/// The maximum number of topics that are listed individually.
 const SHOWN: usize = 15;
 
-/// The whole report.
 pub(super) fn report(topology: &Topology, question: &Question, answer: &Answer, explain: bool) -> String {
     let Answer { estimates: answer, earlier } = answer;
     let load = &question.load;
@@ -69,7 +68,7 @@ fn overview(answer: &[Estimate]) -> String {
     table.to_string()
 }
 
-/// What decides the number of brokers.
+/// The name of the resource that determines the number of brokers.
 pub(super) fn limit(limit: Limit) -> &'static str {
     match limit {
         Limit::Zones => "zones",
@@ -101,7 +100,7 @@ fn remarks(answer: &[Estimate], load: &Load) -> String {
     if lines.is_empty() { String::new() } else { format!("\n{}\n", lines.join("\n")) }
 }
 
-/// Which topics something was assumed of.
+/// The topics that each assumption applies to.
 fn assumptions(load: &Load) -> BTreeMap<Assumption, Vec<&str>> {
     let mut found: BTreeMap<Assumption, Vec<&str>> = BTreeMap::new();
     for topic in &load.topics {
@@ -116,7 +115,7 @@ fn assumptions(load: &Load) -> BTreeMap<Assumption, Vec<&str>> {
     found
 }
 
-/// Each line of a bill with its numbers.
+/// The formula of each line item.
 fn formulas(estimate: &Estimate) -> String {
     let mut text = format!("\n{} in {}\n", estimate.provider.as_str(), estimate.region);
     if let Some(brokers) = &estimate.brokers {
@@ -148,13 +147,13 @@ fn formula(line: &Line) -> String {
         return format!("{factors} × no published price (`{}`)", line.item);
     };
     let unit = Amount { least: price.least, most: price.most };
-    // Where the price begins with 0, so does the amount.
+    // If the price range starts at 0, so does the amount.
     let amount = if price.least <= 0.0 { exact(line.amount()) } else { dollars(line.amount()) };
     let source = &price.source;
     format!("{factors} × {} per {} = {amount} ({source}, {})", exact(unit), line.unit(), price.date)
 }
 
-/// The estimate whose numbers are shown for topics: the cheapest one that is known in whole.
+/// The estimate that the costs per topic are shown for: the cheapest one whose prices are all known.
 fn reference(answer: &[Estimate]) -> &Estimate {
     let known = answer.iter().filter(|estimate| estimate.total().most.is_some());
     let cheapest = known.min_by(|one, other| one.total().least.total_cmp(&other.total().least));
@@ -208,7 +207,7 @@ fn changes(question: &Question, answer: &[Estimate]) -> String {
     format!("\n{table}")
 }
 
-/// What the manifest of another revision would cost.
+/// Compares the costs with those of the manifest at another revision.
 fn since(earlier: &Earlier, answer: &[Estimate]) -> String {
     let mut table = Table::new(&["PROVIDER", &earlier.revision, "NOW", "DIFFERENCE"]);
     for (now, then) in answer.iter().zip(&earlier.estimates) {
@@ -227,7 +226,7 @@ fn difference(from: &Estimate, to: &Estimate) -> String {
     }
 }
 
-/// All prices, for writing a file of one's own.
+/// Lists all prices, as a basis for a custom price file.
 pub(super) fn prices(prices: &Prices) -> String {
     let mut table = Table::new(&["REGION", "ITEM", "PRICE", "PER", "DATE", "SOURCE"]);
     for (region, item, price) in prices.iter() {
@@ -246,7 +245,7 @@ fn known(dollars: f64) -> Amount {
     Amount { least: dollars, most: Some(dollars) }
 }
 
-/// Whole dollars: an estimate has no cents.
+/// Formats an amount in whole dollars, because an estimate is not precise to the cent.
 fn dollars(amount: Amount) -> String {
     let least = grouped(amount.least);
     match amount.most {
@@ -259,7 +258,7 @@ fn dollars(amount: Amount) -> String {
     }
 }
 
-/// A price as it was published.
+/// Formats a price without rounding it.
 fn exact(price: Amount) -> String {
     match price.most {
         Some(_) if price.is_exact() => format!("${}", price.least),

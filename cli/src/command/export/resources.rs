@@ -30,7 +30,8 @@ pub(super) fn of(topology: &Topology, environment: &Environment) -> Resources {
     }
 }
 
-/// The same with stand-ins for the external topics and their subjects, as under `up`, if the export creates the cluster.
+/// Like [`of`], but if the export creates the cluster, adds stand-ins for the external topics and their subjects, as
+/// `up` does.
 pub(super) fn with_stand_ins(topology: &Topology, environment: &Environment) -> Resources {
     let mut resources = of(topology, environment);
     let brokers = match &environment.cluster {
@@ -45,7 +46,7 @@ pub(super) fn with_stand_ins(topology: &Topology, environment: &Environment) -> 
     for mut topic in topics.into_iter().filter(|topic| external.has_topic(&topic.name)) {
         topic.replication_factor = topic.replication_factor.min(brokers);
         topic.config.retain(|key, _| Topic::CLIENT_CONFIG.contains(&key.as_str()));
-        // An aggregate requires this of the topic of its events.
+        // An aggregate requires unlimited retention for its event topic.
         topic.config.insert("retention.ms".to_owned(), "-1".to_owned());
         resources.topics.push(topic);
     }

@@ -1,4 +1,4 @@
-//! `import --from`: a project for the files of another tool.
+//! `import --from`: creates a project from the files of another tool.
 
 use std::path::{Path, PathBuf};
 
@@ -87,7 +87,7 @@ fn read(path: &Path) -> Result<(String, Vec<u8>), Failure> {
     }
 }
 
-/// Reads a file that the imported files refer to. It must be in the repository of one of those that were `named`.
+/// Reads a file that the imported files refer to. It must be in the same repository as one of the `named` files.
 fn read_referenced(named: &[PathBuf], path: &str) -> std::io::Result<Vec<u8>> {
     let path = std::path::absolute(path)?;
     let read = |file: &PathBuf| Files::around(&Files::NAMED.resolve(file)?).read(&path);
@@ -108,13 +108,13 @@ fn check_free(folder: &Path, converted: &Converted) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Whether two schemas differ in their layout at most.
+/// Whether two schemas are equal apart from formatting.
 fn is_same(known: &str, text: &str) -> bool {
     let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
     known == text || json(known).is_some_and(|known| Some(known) == json(text))
 }
 
-/// Shows what lint finds in the manifest, and says whether there are errors.
+/// Prints the lint findings of the new manifest, and returns whether there are errors.
 fn check(converted: &Converted, terminal: Terminal) -> bool {
     let read = |path: &str| {
         let text = converted.files.get(path).map(|text| text.clone().into_bytes());
@@ -126,7 +126,7 @@ fn check(converted: &Converted, terminal: Terminal) -> bool {
     findings.iter().any(|finding| finding.severity == Severity::Error)
 }
 
-/// Reports the skipped items. Identical ones in the same file share a line.
+/// Reports the skipped items. Identical items in the same file share a line.
 fn tell(left_out: &[LeftOut], terminal: Terminal) {
     let mut told: Vec<(&LeftOut, Vec<usize>)> = Vec::new();
     for one in left_out {

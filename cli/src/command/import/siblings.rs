@@ -1,4 +1,4 @@
-//! The files in the directories of named `.tf` files, all of which Terraform reads.
+//! Finds the other files in the directories of the named `.tf` files. Terraform reads the whole directory.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -7,8 +7,8 @@ use worktree::Files;
 
 use crate::terminal::Terminal;
 
-/// The unnamed files that the import reads too: automatic variable files, and those without which it could get other values or
-/// wider access than Terraform. The remaining `.tf` files are reported.
+/// The files that are imported although they were not named: automatic variable files, and `.tf` files without which
+/// the import could get other values or wider access than Terraform. The remaining `.tf` files are reported.
 pub(super) fn implicit(named: &[PathBuf], terminal: Terminal) -> Vec<PathBuf> {
     let directories: BTreeSet<&Path> =
         named.iter().filter(|path| is_configuration(path)).filter_map(|path| path.parent()).collect();

@@ -7,7 +7,7 @@ use provision::claims::Claimed;
 use topology::Topology;
 use topology::ir::{Granted, Side};
 
-/// A phrase for each affected party.
+/// One line of text for each affected service and principal.
 pub(super) struct Affected {
     /// The services that use a changed topic or schema.
     pub(super) services: Vec<String>,
@@ -58,7 +58,7 @@ fn changed_topics<'a>(topology: &'a Topology, changed: &'a BTreeSet<Claimed>) ->
     direct.chain(by_schema.map(|topic| topic.name.as_str())).collect()
 }
 
-/// The principals of grants with the changed topics that they can access.
+/// Each pair of a principal with a grant and a changed topic that the grant covers.
 fn granted<'a>(topology: &Topology, topics: &BTreeSet<&'a str>) -> Vec<(String, &'a str)> {
     let mut granted = Vec::new();
     for grant in topology.access.iter().flat_map(|access| &access.grants) {

@@ -23,7 +23,7 @@ pub(super) struct PlanFindings<'p> {
     since_revision: Vec<Diagnostic>,
     /// The findings of `--against` that the manifest allows. Only the Markdown plan shows them.
     allowed: Vec<Diagnostic>,
-    /// The findings about registered schemas that `--against` does not have.
+    /// The findings about registered schemas, without those that `--against` has reported.
     since_registered: Vec<Diagnostic>,
     /// The values of manifest tests that do not match their topics. Only the Markdown plan shows them.
     invalid_tests: Vec<Diagnostic>,
@@ -62,13 +62,15 @@ impl<'p> PlanFindings<'p> {
         terminal.findings(&self.sources, &[&self.since_revision[..], &self.since_registered].concat());
     }
 
-    /// Shows the findings if errors of the manifest, or a failure to read the cluster, prevent a plan. A review needs them most then.
+    /// Prints the findings when errors in the manifest, or a failure to read the cluster, prevent a plan. That is when
+    /// a reviewer needs them most.
     pub(super) fn show_without_plan(&self, scope: &Scope) {
         self.show_changes(scope.terminal);
         let Some(topology) = self.project.topology.as_ref().filter(|_| self.args.format == PlanFormat::Markdown) else {
             return;
         };
-        // An error can hide the environment from the topology, but the marker of the comment must still name it.
+        // After an error, the topology may lack the environment, but the marker of the pull request comment must still
+        // name it.
         let environment: Option<EnvironmentName> = match &scope.global.env {
             Some(name) => name.parse().ok(),
             None => topology.environment(None).map(|default| default.name.clone()),

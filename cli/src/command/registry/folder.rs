@@ -1,10 +1,10 @@
-//! An archive of a registry as files that people can read and git can compare.
+//! Stores an export of a registry as files that are easy to read and to diff.
 //!
 //! ```text
 //! registry.json                       format version, settings of the registry and of contexts
 //! subjects/<subject>/subject.json     the subject's name and settings
 //! subjects/<subject>/<version>.json   id, GUID, references, metadata, rules
-//! subjects/<subject>/<version>.avsc   the text as it is stored; .proto, .schema.json
+//! subjects/<subject>/<version>.avsc   the schema text as it is stored; or .proto, .schema.json
 //! ```
 
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use crate::disk;
 use crate::failure::Failure;
 use crate::project::read_file;
 
-/// Changes when older programs cannot read what is written.
+/// Incremented when older releases can no longer read an export.
 const FORMAT_VERSION: u32 = 1;
 
 const HEAD: &str = "registry.json";
@@ -40,20 +40,20 @@ struct SubjectHead {
     settings: Settings,
 }
 
-/// Writes an archive. The folder is replaced as a whole, after everything is on disk beside it.
+/// Writes an archive to a temporary sibling directory, which then replaces `folder`.
 pub(super) fn write(folder: &Path, archive: &Archive) -> Result<(), Failure> {
     disk::check_paths(Files::NAMED, [folder])?;
     may_replace(folder)?;
     let beside = beside(folder, "partial");
     let written = write_files(&beside, archive).and_then(|()| swap(folder, &beside));
     written.map_err(|error| {
-        // The error matters; what is left of the attempt is named by it.
+        // The write error is the one to report, and it names any files that the cleanup leaves behind.
         drop(Files::NAMED.remove_tree(&beside));
         Failure::world(format!("the export could not be written to `{}`", folder.display())).because(&error)
     })
 }
 
-/// Only what an export wrote may be replaced by one.
+/// Fails unless the directory is missing, empty or an earlier export.
 fn may_replace(folder: &Path) -> Result<(), Failure> {
     let is_free = match Files::NAMED.list(folder) {
         Ok(entries) => entries.is_empty() || folder.join(HEAD).is_file(),
@@ -101,7 +101,7 @@ fn write_files(folder: &Path, archive: &Archive) -> io::Result<()> {
             Files::NAMED.replace(folder.join(format!("{number}.{}", extension(version))), &version.schema)?;
             let mut head = serde_json::to_value(version).map_err(io::Error::other)?;
             if let Some(fields) = head.as_object_mut() {
-                // The text has a file of its own.
+                // The schema text has its own file.
                 fields.remove("schema");
             }
             write_json(&folder.join(format!("{number}.json")), &head)?;
@@ -124,8 +124,8 @@ fn extension(version: &SchemaVersion) -> &'static str {
     }
 }
 
-/// A subject as the name of a folder. What file systems may not take is written as in URLs; capitals too, because some
-/// systems take `A` and `a` for one.
+/// The directory name for a subject. Characters that a file system may reject are percent-encoded. So are upper-case
+/// letters, because some file systems are case-insensitive.
 fn file_name(subject: &str) -> String {
     const LONGEST: usize = 200;
     let mut name = String::new();
@@ -149,7 +149,7 @@ fn file_name(subject: &str) -> String {
     name
 }
 
-/// Reads what [`write`] wrote.
+/// Reads an archive that [`write()`] has written.
 pub(super) fn read(folder: &Path) -> Result<Archive, Failure> {
     let head: Head = read_json(&folder.join(HEAD))?;
     if head.format_version != FORMAT_VERSION {

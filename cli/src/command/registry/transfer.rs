@@ -16,14 +16,14 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::terminal::Terminal;
 
-/// A listing of many schemas takes longer than a request of `plan`.
+/// Listing many schemas takes longer than the requests of `plan`.
 const CALL_TIMEOUT: Duration = Duration::from_mins(2);
 
 pub(super) fn export(args: &ExportArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let client = client(&args.registry)?;
     let archive =
         client.archive(&args.subject_prefix).map_err(|refusal| refused(&client, "list its contents", refusal))?;
-    // Files are written whole or not at all, whatever comes meanwhile.
+    // A signal must not leave a partial export.
     interrupt::orderly(&terminal, |_| folder::write(&args.folder, &archive))?.0?;
     terminal.step("Exported", &format!("{} to {}", counted(&archive), args.folder.display()));
     Ok(ExitStatus::Clean)
@@ -57,7 +57,7 @@ pub(super) fn import(args: &ImportArgs, terminal: Terminal) -> Result<ExitStatus
     Ok(ExitStatus::Clean)
 }
 
-/// Writes the plan. A signal stops it between two versions, so that no subject stays in mode IMPORT.
+/// Applies the import plan. A signal stops it only between two versions, so that no subject stays in mode `IMPORT`.
 fn write(plan: &ImportPlan, missing: usize, client: &Client, terminal: Terminal) -> Result<(), Failure> {
     const RESUME: &str = "the versions written so far remain; run the import again to resume";
     let bar = terminal.progress("{spinner} {msg}");

@@ -1,6 +1,6 @@
 //! `schema check`: checks the compatibility of a schema, or of all schemas of the project, with earlier versions.
 //!
-//! * [`registered`]: against what a registry has.
+//! * [`registered`]: checks against the versions in a registry.
 
 mod registered;
 
@@ -23,7 +23,7 @@ use crate::failure::Failure;
 use crate::project::Project;
 use crate::render::{Summary, github, json as json_render, sarif};
 
-/// What was found, and at which level if there is one for all.
+/// The findings of a check, and the compatibility level if all schemas have the same one.
 struct Checked {
     sources: Sources,
     diagnostics: Vec<Diagnostic>,
@@ -96,7 +96,8 @@ fn compared(args: &SchemaCheckArgs, level: Level, old: (&Text, &Document), new: 
     findings(&report, texts, &Audience::default())
 }
 
-/// Every schema of the manifest against a revision. What else is wrong with the project is for `lint`, errors aside.
+/// Checks every schema of the manifest against a revision. The project's other findings are left to `lint`, except for
+/// errors.
 fn project_against(revision: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, Failure> {
     let mut project = Project::load(&scope.global)?;
     project.diagnostics.retain(|found| found.severity == Severity::Error && found.code != POLICY_VIOLATION);

@@ -1,4 +1,4 @@
-//! `schema diff OLD NEW`: every difference, and what it does to readers on both sides.
+//! `schema diff OLD NEW`: lists every difference, with its effect on old and new readers.
 
 use operate::schema_diff::SchemaDiff;
 use schema::Strictness;

@@ -1,4 +1,4 @@
-//! `schema explain RULE`: what a compatibility rule means.
+//! `schema explain RULE`: explains a compatibility rule.
 
 use schema::compatibility::{rule, rules};
 use schema::near::nearest;

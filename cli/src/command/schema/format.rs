@@ -13,7 +13,7 @@ use crate::project;
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &SchemaFmtArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
-    // Everything is read before anything is written: a mistake in the last file leaves the first as it was.
+    // All files are read before any is written, so that an error in one file leaves every file unchanged.
     let mut changed = Vec::new();
     for path in &args.files {
         let text = read(path)?;

@@ -1,4 +1,4 @@
-//! `schema canonical` and `schema fingerprint`: what registries store of a schema, and how it is known.
+//! `schema canonical` and `schema fingerprint`: print the form of a schema that registries store, and its fingerprints.
 
 use schema::identity::Identity;
 use schema::{Document, Strictness};
@@ -58,7 +58,7 @@ fn parsing(document: &Document) -> Result<String, Failure> {
     }
 }
 
-/// The names by which a schema is known, without references, metadata and rules, which a file does not have.
+/// The fingerprints of a schema. They do not cover references, metadata and rules, which a file does not have.
 fn rows(document: &Document) -> Vec<(&'static str, String)> {
     let stored = Identity::of(&document.canonical(), [], None, None);
     let normalized = Identity::of(&document.normalized(), [], None, None);

@@ -1,8 +1,8 @@
-//! Where a schema is, and its text with everything that it refers to.
+//! Reads a schema and its references.
 //!
-//! A place is a file, `git:REVISION:FILE`, or `-` for standard input. What a Protobuf file imports and a JSON Schema
-//! refers to is looked for beside it and in the folders above, and so is what Avro IDL (`.avdl`) imports; JSON of Avro names
-//! no files, so its references are given.
+//! A schema comes from a file, from `git:REVISION:FILE`, or from stdin with `-`. The imports of Protobuf and Avro IDL
+//! (`.avdl`) and the references of JSON Schema are looked up in the schema's directory and its parents. Avro's JSON
+//! notation names no files, so it needs `--reference`.
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
@@ -20,20 +20,20 @@ use crate::args::SchemaTextArgs;
 use crate::failure::Failure;
 use crate::git;
 
-/// How many files one schema may refer to.
+/// The maximum number of files that one schema may reference.
 const MAX_REFERENCES: usize = 1_000;
 
 /// A schema that was read.
 #[derive(Debug)]
 pub(crate) struct Text {
-    /// The texts of the document among the sources: 0 is the schema itself.
+    /// The files of the document in the sources. The first is the schema itself.
     pub(crate) files: Vec<FileId>,
-    /// `None` where one of the diagnostics is an error.
+    /// `None` if one of the diagnostics is an error.
     pub(crate) document: Option<Document>,
     pub(crate) diagnostics: Vec<Diagnostic>,
 }
 
-/// Where a schema is.
+/// Where a schema is read from.
 #[derive(Clone, Debug)]
 enum Origin {
     Stdin,
@@ -52,7 +52,7 @@ impl Origin {
                 .help("write `git:REVISION:FILE`, such as `git:main:schemas/order.avsc`")
         };
         let (revision, path) = split_revision(rest).ok_or_else(wrong)?;
-        // git would take a revision that begins so for an option.
+        // Git would parse a revision that starts with `-` as an option.
         if revision.is_empty() || revision.starts_with('-') || path.is_empty() {
             return Err(wrong());
         }
@@ -77,7 +77,7 @@ impl Origin {
             .map_err(|error| Failure::usage(format!("{} is not UTF-8 text", self.name())).because(&error.utf8_error()))
     }
 
-    /// The path by which the file is known; empty for standard input.
+    /// The path of the file; empty for stdin.
     fn path(&self) -> &Path {
         match self {
             Self::Stdin => Path::new(""),
@@ -85,12 +85,12 @@ impl Origin {
         }
     }
 
-    /// The notation of Avro that the name stands for.
+    /// The Avro notation that the file extension implies.
     fn notation(&self) -> Notation {
         self.path().to_str().map_or(Notation::Json, Notation::of_path)
     }
 
-    /// The same kind of place with another path.
+    /// Another file from the same disk or revision.
     fn at(&self, path: PathBuf) -> Self {
         match self {
             Self::Git { revision, .. } => Self::Git { revision: revision.clone(), path },
@@ -115,8 +115,8 @@ impl Origin {
     }
 }
 
-/// A revision and a file. The first colon parts them, unless it is in the braces of a date or of a search
-/// (`main@{2026-01-31 08:00}:order.avsc`).
+/// Splits `REVISION:FILE` at the first colon outside braces. A revision with a date or a search can contain a colon:
+/// `main@{2026-01-31 08:00}:order.avsc`.
 fn split_revision(text: &str) -> Option<(&str, &str)> {
     let mut depth = 0_u32;
     let position = text.char_indices().find_map(|(position, letter)| {
@@ -131,7 +131,7 @@ fn split_revision(text: &str) -> Option<(&str, &str)> {
     Some((&text[..position], &text[position + 1..]))
 }
 
-/// Reads a schema and what it refers to.
+/// Reads and parses a schema with its references.
 pub(crate) fn read(
     place: &str,
     args: &SchemaTextArgs,
@@ -142,7 +142,7 @@ pub(crate) fn read(
     let format = format(&place, args)?;
     let text = place.read()?;
     let mut files = vec![sources.add(place.name(), text.clone())];
-    // What a schema of a revision refers to is that of the revision, where it was there already.
+    // The references of a schema at a revision come from the same revision, if they existed then.
     let given = args.reference.iter().map(|(name, path)| {
         let then = Some(place.at(path.clone())).filter(Origin::exists);
         (name.clone(), then.unwrap_or_else(|| Origin::Disk(path.clone())))
@@ -185,7 +185,7 @@ fn format(place: &Origin, args: &SchemaTextArgs) -> Result<Format, Failure> {
     }
 }
 
-/// Finds what a schema refers to, each text after those that it refers to itself.
+/// Collects the references of a schema, each after its own references.
 struct Finder<'a> {
     place: &'a Origin,
     format: Format,
@@ -193,7 +193,7 @@ struct Finder<'a> {
     files: &'a mut Vec<FileId>,
     seen: BTreeSet<String>,
     found: Vec<Referenced>,
-    /// How each of them is written.
+    /// The notation of each reference.
     notations: Vec<Notation>,
 }
 
@@ -210,7 +210,8 @@ impl Finder<'_> {
         Ok(())
     }
 
-    /// The user has named the schema, but its author has named the imports.
+    /// Fails if an import is outside the schema's repository. The user chose the schema, but its author chose the
+    /// imports.
     fn require_same_repository(&self, imported: &Origin) -> Result<(), Failure> {
         let (Origin::Disk(schema), Origin::Disk(path)) = (self.place, imported) else { return Ok(()) };
         let resolve = || Files::around(&Files::NAMED.resolve(schema)?).resolve(std::path::absolute(path)?);
@@ -234,8 +235,8 @@ impl Finder<'_> {
         Ok(())
     }
 
-    /// The file of this name in the folder of the schema, or the nearest one above it. What is not there may be built in,
-    /// or else the parser reports it.
+    /// Finds a file in the schema's directory or its nearest parent. A missing file may be built in; otherwise the
+    /// parser reports it.
     fn find(&self, name: &str) -> Option<Origin> {
         let path = Some(name).filter(|path| !path.is_empty() && !path.contains("://"))?;
         let folders = self.place.path().ancestors().skip(1);
@@ -243,7 +244,7 @@ impl Finder<'_> {
     }
 }
 
-/// A type that is not known may be in a file that was not named.
+/// Suggests `--reference` for an unknown Avro type, which may be defined in another file.
 fn with_reference(finding: Diagnostic, format: Format) -> Diagnostic {
     if finding.code != "schema::unknown-type" || format != Format::Avro {
         return finding;
@@ -257,7 +258,7 @@ fn with_reference(finding: Diagnostic, format: Format) -> Diagnostic {
     Diagnostic { help: Some(help), ..finding }
 }
 
-/// A finding of the engine in the words of the manifest's.
+/// Converts a finding of the `schema` crate to a diagnostic.
 fn diagnostic(finding: Finding, files: &[FileId]) -> Diagnostic {
     let severity = match finding.severity {
         schema::Severity::Error => Severity::Error,

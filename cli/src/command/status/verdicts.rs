@@ -1,5 +1,5 @@
-//! Fetches the status of consumer groups from the console of `up`. It takes a history of lag to tell whether a group
-//! keeps up, and only the console has one.
+//! Fetches the status of consumer groups from the console that `up` runs. Whether a group keeps up depends on the
+//! history of its lag, which only the console has.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,7 +26,7 @@ pub(super) struct GroupVerdict {
 }
 
 impl GroupVerdict {
-    /// The status as the console's pages name it.
+    /// The status as the console displays it.
     pub(super) fn words(&self) -> &str {
         match self.verdict.as_str() {
             "keeps-up" => "healthy",

@@ -50,7 +50,8 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
     Ok(ExitStatus::Clean)
 }
 
-/// Where a record is in the input: the number of its argument, line or sample, and its position in an array there.
+/// The position of a record in the input: the number of its argument, line or sample, and its index if that is an
+/// array.
 type Position = (usize, Option<usize>);
 
 /// All records to produce.

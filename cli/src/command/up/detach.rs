@@ -1,7 +1,7 @@
-//! `up --detach`: starts the supervisor as a background process, and shows its output while it starts.
+//! `up --detach`: starts the supervisor as a background process, and shows its output during the startup.
 //!
-//! The supervisor writes to a file, so it does not hold the caller's stdout or stderr. A timeout or an interrupt ends only the
-//! waiting.
+//! The supervisor writes to a file, so it does not hold the caller's stdout or stderr. A timeout or an interrupt stops
+//! the waiting, but not the supervisor.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -28,7 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const STILL_RUNNING: &str = "the environment keeps running: inspect it with `topology status` and `topology logs`, \
     and stop it with `topology down`";
 
-/// Starts or updates the environment. With `wait`, returns once it is ready, or fails after that long.
+/// Starts or updates the environment. With `wait`, returns once the environment is ready, or fails after that timeout.
 pub(super) async fn run(job: Job<'_>, wait: Option<Duration>) -> Result<ExitStatus, Failure> {
     let mut signals = Signals::listen()?;
     let timeout = async {
@@ -112,7 +112,7 @@ impl Background {
         client.map(|_| Startup::read(&running::folder(job.project))).transpose()
     }
 
-    /// Shows the lines that it has written since the last call.
+    /// Prints the lines that the supervisor has written since the last call.
     fn relay(&mut self, terminal: Terminal) {
         while self.log.read_until(b'\n', &mut self.line).is_ok() && self.line.ends_with(b"\n") {
             terminal.report(&String::from_utf8_lossy(&self.line));

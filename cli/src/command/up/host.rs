@@ -1,4 +1,4 @@
-//! The `up` that owns the processes, from the first port to the last exit.
+//! Runs the first `up` of a project, which supervises the processes from their startup to their shutdown.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ use crate::interrupt::Signals;
 use crate::local::lines::{Lines, seconds};
 use crate::local::{Endpoints, REGISTRY, cluster, console, failed};
 
-/// How long the cluster may take until it is ready.
+/// How long the cluster may take to become ready.
 const CLUSTER_LIMIT: Duration = Duration::from_mins(2);
 
 pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals) -> Result<ExitStatus, Failure> {
@@ -62,7 +62,7 @@ pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals
     outcome.map(|_| ExitStatus::Clean)
 }
 
-/// Starts everything and then waits until it is dropped. It returns only on failure.
+/// Starts all processes, and then waits until the future is dropped. Returns only on failure.
 async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static str>, Failure> {
     let began = Instant::now();
     let terminal = job.terminal;
@@ -72,7 +72,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     for moved in ports.moved() {
         terminal.say(&format!("     port changed: {moved}"));
     }
-    // The cluster starts while cargo builds; the first failure ends both.
+    // The cluster starts while Cargo builds; the first failure cancels both.
     let start = async {
         let infrastructure =
             cluster::prepare((job.topology, job.environment), &folder, supervisor.run_id(), &ports, terminal).await?;
@@ -103,7 +103,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
         supervisor.wait_ready(&changes.started, job.ready_timeout).await
     };
     if let Err(launch::Error::NotReady { processes }) = &mut readiness {
-        // In the foreground, the lines of services have been shown.
+        // In the foreground, the logs of the services have already been printed.
         let is_shown = |name: &str| !job.is_detached && job.instances.iter().any(|instance| instance.name == name);
         for process in processes.iter_mut().filter(|process| is_shown(&process.name)) {
             process.lines.clear();
@@ -159,7 +159,7 @@ fn announce(
     }
 }
 
-/// Stops in reverse order; another signal kills what is left.
+/// Stops the processes in reverse order. Another signal kills the remaining ones.
 async fn stop(supervisor: &Supervisor, signals: &mut Signals) {
     supervisor.stop(Urgency::Graceful);
     loop {

@@ -1,4 +1,4 @@
-//! Handles an `up` while another is running: builds and applies, then has the other restart the changed processes.
+//! Runs an `up` while another is running: builds and applies, then has the supervisor restart the changed processes.
 
 use std::time::{Duration, Instant};
 
@@ -21,7 +21,7 @@ use crate::local::progress;
 use crate::local::{Endpoints, cluster, failed, running};
 use crate::terminal::Terminal;
 
-/// How long a processor may take to stop, and the cluster to start again.
+/// How long a processor may take to stop, or the cluster to restart.
 const LIMIT: Duration = Duration::from_mins(1);
 
 pub(super) async fn run(job: Job<'_>, client: Client, mut signals: Signals) -> Result<ExitStatus, Failure> {
@@ -104,8 +104,8 @@ fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
     .help(format!("run `topology apply`, then `topology {command} {service} --restart`, then `topology up` again")))
 }
 
-/// Stops the processors whose running flow uses an internal topic that the new flow abandons, and says whether there were any.
-/// Whether records are left in such a topic is known only once nothing writes to it.
+/// Stops the processors whose running flow uses an internal topic that the new flow abandons, and returns whether there
+/// were any. Whether such a topic has unread records is known only once nothing writes to it.
 async fn stop_outgoing_flows(
     client: &Client,
     status: &Status,
@@ -128,7 +128,7 @@ async fn stop_outgoing_flows(
     Ok(true)
 }
 
-/// Starts brokers and the registry where they are down: the plan asks them.
+/// Restarts the brokers and the registry if they have exited, because the plan needs them.
 async fn start_cluster(client: &Client, status: &Status, terminal: Terminal) -> Result<(), Failure> {
     let records = status.processes.iter().map(|process| &process.record);
     let is_asked = |kind: Kind| !matches!(kind, Kind::Service | Kind::Console);

@@ -1,7 +1,7 @@
-//! Records how far the supervisor's startup is, for the `up --detach` that waits for it.
+//! Records the progress of the supervisor's startup, for the `up --detach` that waits for it.
 //!
-//! A supervisor records [`Startup::InProgress`] before it opens its control socket, so the record is current whenever the
-//! socket answers.
+//! A supervisor records [`Startup::InProgress`] before it opens its control socket, so the record is current whenever
+//! the socket accepts a connection.
 
 use launch::folder::Project as StateFolder;
 

@@ -32,8 +32,8 @@ pub(super) fn declared<'s>(
     all
 }
 
-/// The last record of an identity in each sampled partition, by changelog. A service repeats it often enough, unless only other
-/// tasks write to its changelog.
+/// The last identity record in each sampled partition, by changelog. A service repeats that record often enough for the
+/// sample to have it, unless only other tasks write to the changelog; then the first partition is searched.
 pub(super) async fn recorded(
     latest: &Latest,
     observed: &Observed,
@@ -65,7 +65,7 @@ pub(super) fn adoption(store: &Store<'_>, own: &StateIdentity) -> Vec<Notice> {
     notices
 }
 
-/// The notice for the first of these records that a store cannot continue with.
+/// The notice for the first recorded identity that the store cannot continue from.
 pub(super) fn check(store: &Store<'_>, own: &StateIdentity, records: &[Vec<u8>]) -> Option<Notice> {
     let edit = records.iter().find_map(|record| own.adopt_record(record, None).err())?;
     Some(Notice::RebuildRequired { processor: store.service.name.to_string(), stage: edit.stage, reason: edit.reason })

@@ -1,4 +1,5 @@
-//! Checks the flow of each processor against the metadata of its committed offsets, as the service does when it gets a partition.
+//! Checks the flow of each processor against the metadata of its committed offsets, as the service does when a
+//! partition is assigned.
 
 use codec::offset_metadata::{RetiredChangelogs, changelog_id};
 use provision::plan::{Change, Notice, Problem};
@@ -6,9 +7,11 @@ use provision::{Connection, Observed, Plan};
 use topology::Topology;
 use topology::compatibility::allows_stranded_results;
 
-/// A notice for each processor that would strand results, or use a retired changelog. Offsets that this principal cannot read are left to the service.
+/// A notice for each processor that would strand results, or use a retired changelog. If this principal cannot read the
+/// offsets, the check is left to the service.
 ///
-/// Only groups with one of `changelogs` are asked for, because a cluster creates its offsets topic at the first such request.
+/// Only groups that have one of the `changelogs` are queried, because the first such request makes a cluster create its
+/// offsets topic.
 pub(super) async fn stranded(
     topology: &Topology,
     (observed, changelogs): (&Observed, &[&str]),
@@ -23,7 +26,7 @@ pub(super) async fn stranded(
     let notices = topology.processors().filter_map(|(service, processor)| {
         let offsets = committed.get(processor.reading.group.as_str()).filter(|offsets| !offsets.is_empty())?;
         let own = topology.pending_results(service, processor);
-        // The offsets of a renamed topic's earlier name are never replaced.
+        // The offsets under a renamed topic's earlier name are never overwritten.
         let is_superseded = |name: &str| {
             let mut sources = service.reads_as_group().map(|topic| &topology[topic.value]);
             let renamed = sources.find(|topic| topic.was.as_ref().is_some_and(|was| was.value.as_str() == name));
@@ -45,7 +48,8 @@ pub(super) async fn stranded(
     notices.collect()
 }
 
-/// A problem for each such processor whose source this plan renames. The copied offsets have no metadata, so the service would start.
+/// A problem for each processor with stranded results whose source topic this plan renames. The copied offsets have no
+/// metadata, so the service would not detect the edit.
 pub(in crate::planning) fn hidden_by_rename(topology: &Topology, plan: &Plan) -> Vec<Problem> {
     let problem = |notice: &Notice| {
         let Notice::ResultsStranded { processor, reason, .. } = notice else { return None };

@@ -27,15 +27,15 @@ const READ_TIMEOUT: Duration = Duration::from_mins(1);
 /// What remains of a changelog partition after compaction.
 #[derive(Default)]
 struct Content {
-    /// By the keys of their records.
+    /// The recorded schemas, by record key.
     schemas: BTreeMap<Vec<u8>, StateSchema>,
-    /// The fingerprint of each value that does not have the store's own, by a hash of its key.
+    /// The fingerprint of each value that differs from the store's current fingerprint, by a hash of the value's key.
     outdated: HashMap<u64, Option<u32>>,
     identity: Option<StateIdentity>,
     hasher: RandomState,
 }
 
-/// What happens to the state of a store at its next start; `None` if it is read as it is.
+/// The notice about what happens to a store's state at its next start; `None` if the state is read unchanged.
 pub(super) async fn check(
     (topology, store, rows): (&Topology, &Store<'_>, &StoredRows),
     identity: Option<&StateIdentity>,
@@ -146,7 +146,7 @@ impl Content {
         !self.fingerprints().into_iter().all(is_known)
     }
 
-    /// The schemas that its values may have.
+    /// The schemas that the values of this partition may have been written with.
     fn writers(&self, own: u32) -> impl Iterator<Item = &StateSchema> {
         let used: Vec<u32> = self.fingerprints().into_iter().flatten().chain([own]).collect();
         self.schemas.values().filter(move |schema| used.iter().any(|used| are_equivalent(*used, schema.fingerprint)))

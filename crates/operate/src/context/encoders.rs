@@ -212,7 +212,8 @@ fn message(topology: &Topology, schema: SchemaId) -> Option<String> {
     }
 }
 
-/// The encoder of a subject, if the subject exists, and whether it has the declared schema. Otherwise it has the latest.
+/// The encoder of a subject, if the subject exists, and whether it uses the declared schema rather than the latest
+/// version.
 fn registered(
     context: &ClusterContext,
     desired: &Desired,

@@ -144,7 +144,8 @@ impl ClusterContext {
         }
     }
 
-    /// Fails for a service that is not generated. It reads no retry topic, even if one is left from an earlier version.
+    /// Fails for a service that is not generated. Such a service reads no retry topic, even if one remains from an
+    /// earlier version.
     pub(crate) fn require_retry_support(&self, name: &str) -> Result<(), Failure> {
         let mut others = self.services().iter().filter(|service| service.command().is_some() || service.is_external());
         if others.all(|service| service.name.as_str() != name) {
@@ -161,7 +162,7 @@ impl ClusterContext {
         self.declared_service(group).and_then(Service::processor).is_some_and(Processor::has_state)
     }
 
-    /// The service of this manifest that has a group.
+    /// The service that uses a group, if the manifest declares it.
     pub(crate) fn declared_service(&self, group: &Group) -> Option<&Service> {
         self.services().iter().find(|service| Some(service.name.as_str()) == group.owner.service.as_deref())
     }
@@ -192,7 +193,7 @@ impl ClusterContext {
         let committed_topics = committed.keys().map(|(topic, _)| topic);
         let mut partitions = Vec::new();
         for topic in known.iter().chain(committed_topics).collect::<BTreeSet<_>>() {
-            // Commits outlive their topic.
+            // Committed offsets can outlive their topic.
             let numbers = self.client.of(topic)?.unwrap_or_default();
             let of_topic = numbers.into_iter().map(|number| (topic.clone(), number));
             let is_included = |partition: &PartitionId| known.contains(topic) || committed.contains_key(partition);

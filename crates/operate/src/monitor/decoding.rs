@@ -67,7 +67,7 @@ impl<'a> RecordDecoder<'a> {
         Ok(Decoded::of(self.context, &mut self.decoder, record)?.document(record))
     }
 
-    /// The same with [`DETAILS`], and with the attempts to decode what is unreadable.
+    /// Like [`Self::document`], with [`DETAILS`] and the attempts to decode any unreadable key or value.
     pub(super) fn detailed(&mut self, record: &Record) -> Result<Value, Failure> {
         let mut document = self.document(record)?;
         add_attempts(self.context, record, &mut document);
@@ -90,7 +90,8 @@ impl<'a> RecordDecoder<'a> {
         Ok(document)
     }
 
-    /// Another text by which a search finds a key without a schema: its number, or its bytes if they are shown encoded.
+    /// An alternative search term for a key without a schema: its text if the document shows it encoded, or its value
+    /// as an integer.
     fn key_alias(&self, record: &Record, document: &Value) -> Option<String> {
         let bytes = record.key.as_deref().filter(|_| document.get("key_schema").is_none())?;
         let integer = match (bytes.try_into(), bytes.try_into()) {

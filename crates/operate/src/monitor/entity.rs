@@ -26,7 +26,7 @@ use crate::interrupt;
 use crate::program::ServiceProgram;
 use crate::topic::TopicScan;
 
-/// The most events in a history.
+/// The maximum number of events in a history.
 const MAX_EVENTS: usize = 100;
 
 /// How long a replay, or a scan of the event topic, may take.

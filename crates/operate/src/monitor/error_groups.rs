@@ -147,7 +147,8 @@ impl PendingGroup {
     }
 }
 
-/// The origin comes from headers, which any producer can write, and is about to become part of a command.
+/// Whether a dead letter can be replayed. Its origin is validated, because it comes from headers that any producer can
+/// write, and becomes part of a command line.
 fn is_replayable(queue: &DeadLetterQueue<'_>, letter: &Letter) -> bool {
     let origin = &letter.origin;
     !letter.lacks_value()

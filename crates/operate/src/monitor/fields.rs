@@ -14,7 +14,7 @@ use schema::Document;
 
 const MAX_FIELDS: usize = 5_000;
 const MAX_DEPTH: usize = 32;
-/// The most symbols that are listed for an enum.
+/// The maximum number of symbols that are listed for an enum.
 const MAX_SYMBOLS: usize = 50;
 /// Longer documentation and defaults are cut, because each use of a type repeats them.
 const MAX_TEXT_BYTES: usize = 2_000;

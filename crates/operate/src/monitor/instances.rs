@@ -109,7 +109,7 @@ impl Directory<'_> {
     }
 }
 
-/// Resolves the names concurrently. The system's resolver has no timeout, so a slow lookup is left to finish alone.
+/// Resolves the names concurrently. The system's resolver has no timeout, so a slow lookup is abandoned on its thread.
 fn resolve_all(addresses: &[&ServiceAddress]) -> Vec<Target> {
     let start = |address: &&ServiceAddress| {
         let ((sender, receiver), authority) = (mpsc::channel(), address.authority.clone());
@@ -140,7 +140,7 @@ fn resolve(authority: &str) -> Result<Vec<SocketAddr>, String> {
     Ok(one_family(authority.to_socket_addrs().map_err(|error| error.to_string())?.collect()))
 }
 
-/// A dual-stack instance has an address in each family, and must not count twice.
+/// Keeps one address family, because a dual-stack instance has an address in each and must not count twice.
 fn one_family(mut addresses: Vec<SocketAddr>) -> Vec<SocketAddr> {
     if addresses.iter().any(SocketAddr::is_ipv4) {
         addresses.retain(SocketAddr::is_ipv4);

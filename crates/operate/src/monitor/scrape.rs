@@ -17,10 +17,10 @@ const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The timeout of an interactive query, which may be forwarded to other instances.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The most instances that are scraped at once.
+/// The maximum number of instances that are scraped at once.
 const CONCURRENCY: usize = 32;
 
-/// The most keys that an interactive query returns.
+/// The maximum number of keys that an interactive query returns.
 const MAX_KEYS: u32 = 100;
 
 impl Directory<'_> {

@@ -18,7 +18,7 @@ use crate::schema_diff::SchemaDiff;
 /// How long compatibility levels are fetched; each subject needs its own request.
 const LEVELS_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// After this time, a diff is completed with larger changes than necessary.
+/// After this time, the diff is completed with an approximation that may show larger changes than necessary.
 const DIFF_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Every subject with its latest version, sorted by name.

@@ -92,7 +92,8 @@ pub(crate) fn change(
     })
 }
 
-/// Commits offsets that are detached from every earlier changelog. Those that were not recreated can no longer be used.
+/// Commits offsets whose metadata retires every earlier changelog. A changelog that was not recreated can no longer be
+/// used.
 pub(crate) fn commit(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<(), Failure> {
     commit_with(retire_all, context, group, offsets)
 }
@@ -103,7 +104,7 @@ fn retire_all(earlier: &str) -> String {
     retired.to_metadata("")
 }
 
-/// For a group that the manifest does not declare, and which may still use its changelogs.
+/// Retires no further changelogs. This is for a group that the manifest does not declare, which may still use them.
 fn retired_changelogs(earlier: &str) -> String {
     RetiredChangelogs::of(earlier).to_metadata("")
 }

@@ -17,7 +17,7 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::offsets::Offsets;
 
-/// How many offsets of a partition are read. The records in question precede the others.
+/// How many offsets of a partition are read. Records from before the partition count was raised come first.
 const SAMPLE: i64 = 100_000;
 
 /// Fails if a stateful stage would read such a record from these offsets.
@@ -56,7 +56,7 @@ pub(super) fn check(
     Ok(())
 }
 
-/// Whether the state was moved, or is placed by another partition count.
+/// Whether the changelog records that its state was moved, or was written with another partition count.
 fn has_grown(context: &ClusterContext, changelog: &str, count: i32) -> Result<bool, Failure> {
     // A reset also replaces a changelog that was deleted.
     if context.client.of(changelog)?.is_none() {

@@ -87,7 +87,8 @@ impl<'a> ProcessorReset<'a> {
             if position.committed.is_some() && self.topics.iter().any(|name| name.as_str() == topic) {
                 offsets.insert(partition.clone(), position.bounds.first);
             }
-            // The offsets of a source's earlier name are committed again, which clears the stages that their metadata records.
+            // The offsets under a source topic's earlier name are committed again, to clear the stages that their
+            // metadata records.
             let mut earlier =
                 self.service.reads_as_group().filter_map(|source| self.topology[source.value].was.as_ref());
             if let Some(committed) = position.committed.filter(|_| earlier.any(|was| was.value.as_str() == topic)) {

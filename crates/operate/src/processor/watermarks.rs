@@ -51,9 +51,9 @@ pub struct Wait {
     pub waits_for: InputPartition,
     /// `producer_delay`, `unread_input` or `pending_results`.
     pub reason: String,
-    /// For how long nothing has changed.
+    /// How long the wait has lasted without progress.
     pub seconds: u64,
-    /// The same as a sentence.
+    /// A sentence that describes the wait.
     pub message: String,
     /// The address of the instance that reported it.
     #[serde(skip_deserializing)]

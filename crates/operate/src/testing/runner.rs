@@ -129,8 +129,9 @@ impl ServiceProgram<'_> {
     }
 }
 
-/// Replaces a dead letter by the given record that caused it. Downstream of a `key_by`, a dead letter comes from an
-/// internal topic, which a test cannot name. The step is that of its header, or else the current `step`.
+/// Replaces the content of a dead letter with the given record that caused it. Downstream of a `key_by`, a dead letter
+/// comes from an internal topic, which a test cannot name. The given record is identified by the step header, or else
+/// by the current `step`.
 fn as_given(record: OutputRecord, step: Option<usize>, script: &Script) -> OutputRecord {
     let is_letter = record.topic.ends_with(&FailureRole::DeadLetters.suffix());
     let step = record.header(STEP_HEADER).parse().ok().or(step).filter(|_| is_letter);

@@ -88,7 +88,7 @@ impl Line {
     }
 }
 
-/// Makes a backlog of each run of consecutive records.
+/// Wraps each run of consecutive records in a backlog.
 fn as_backlogs(lines: Vec<Line>) -> Vec<Line> {
     let boundary = |is_queueing: bool| Line { document: json!({ "backlog": is_queueing }), step: None };
     let (mut all, mut is_queueing) = (Vec::new(), false);

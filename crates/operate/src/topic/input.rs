@@ -8,10 +8,10 @@ use serde_json::Deserializer;
 
 use super::TopicProducer;
 
-/// What each record of a text consists of.
+/// The content of each record in the input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InputKind {
-    /// Its value alone.
+    /// Only the value.
     Values,
     /// An object with its key, value, headers and timestamp.
     Records,
@@ -20,20 +20,20 @@ pub enum InputKind {
 /// The text of one record.
 #[derive(Debug)]
 pub struct Input<'t> {
-    /// The line on which it, or its array, begins, from 1.
+    /// The line on which the record or its array begins, starting at 1.
     pub line: usize,
-    /// Its position in that array, from 1.
+    /// The position of the record in that array, starting at 1.
     pub element: Option<usize>,
     /// The text, with every number as it was written.
     pub text: Cow<'t, str>,
 }
 
 impl TopicProducer<'_> {
-    /// The records of a file.
+    /// Splits the content of a file into records.
     ///
     /// # Errors
     ///
-    /// With the line of a record that is not JSON.
+    /// If a record is not valid JSON, returns its line and the reason.
     pub fn split<'t>(&self, text: &'t str, kind: InputKind) -> Result<Vec<Input<'t>>, (usize, ValidationError)> {
         if kind == InputKind::Values && self.values.is_verbatim() {
             return Ok(plain_texts(text));
@@ -70,7 +70,8 @@ fn numbered<'t>(texts: impl Iterator<Item = Cow<'t, str>>) -> Vec<Input<'t>> {
     (1..).zip(texts).map(|(element, text)| Input { line: 1, element: Some(element), text }).collect()
 }
 
-/// The JSON values of a text, each with its first line. Each must end its last line, so that `1 000` is not two records.
+/// The JSON values of a text, each with its first line number. Nothing may follow a value on its last line, so that `1
+/// 000` is not two records.
 fn json_values(text: &str) -> Result<Vec<(usize, &str)>, (usize, ValidationError)> {
     let mut stream = Deserializer::from_str(text).into_iter::<IgnoredAny>();
     let (mut values, mut line, mut counted) = (Vec::new(), 1, 0);

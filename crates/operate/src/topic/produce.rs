@@ -94,7 +94,7 @@ impl<'a> TopicProducer<'a> {
                 "expected an object with `key` and `value`; omit `--records` for values alone",
             ));
         }
-        // A null loses nothing in JSON, and this topic may allow it.
+        // JSON represents a forbidden null exactly, and this topic may allow null.
         let is_lost = |part: &Value| part["reason"] != FORBIDDEN_NULL;
         if record
             .get("unreadable")

@@ -1,4 +1,4 @@
-//! Schemas against what a registry has: a file against a subject, or every schema of the manifest.
+//! Checks a file against a registered subject, or every schema of the manifest against the registry.
 
 use provision::Desired;
 use provision::connection::Timeouts;
@@ -17,7 +17,7 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::project::{self, Project};
 
-/// Every schema of the manifest against the versions that its subject has.
+/// Checks every schema of the manifest against the versions of its subject.
 pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, Failure> {
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
@@ -48,7 +48,7 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, 
     Ok(Checked { sources, diagnostics, level: None })
 }
 
-/// A file against the versions of a subject, at the level that the registry holds it to.
+/// Checks a file against the versions of a subject, by default at the subject's compatibility level.
 pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, Failure> {
     let Some(subject) = &args.subject else {
         return Err(Failure::usage("the subject is missing").help("name it with `--subject`, such as orders-value"));
@@ -90,11 +90,11 @@ pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<
     Ok(Checked { sources, diagnostics, level: Some(level) })
 }
 
-/// Which versions of a subject are looked at.
+/// Selects the versions of a subject to compare with.
 struct Question<'a> {
     subject: &'a str,
     level: Level,
-    /// The property that parts versions into groups: those of the latest one's group count.
+    /// The compatibility group: only versions with the latest version's value of this metadata property are compared.
     group: Option<&'a str>,
 }
 
@@ -102,11 +102,11 @@ struct Question<'a> {
 struct Version {
     number: u32,
     files: Vec<FileId>,
-    /// Its schema, or why that cannot be understood here.
+    /// The parsed schema, or why it cannot be parsed.
     read: Result<Document, String>,
 }
 
-/// The live versions that the level looks at, oldest first.
+/// The versions that the compatibility level covers, without soft-deleted ones, oldest first.
 fn versions(client: &Client, question: &Question<'_>, sources: &mut Sources) -> Result<Vec<Version>, Refusal> {
     let Question { subject, level, group } = *question;
     let property = |version: &SchemaVersion| {

@@ -10,9 +10,10 @@ use schema::json_schema::{Document, Node};
 
 use super::{MAX_DEPTH, RECURSIVE, field, note, push};
 
-/// The most subschemas that are merged for one value.
+/// The maximum number of subschemas that are merged for one value.
 const MAX_PARTS: usize = 200;
-/// The most subschemas that are visited in all. Nested arrays add no rows, so the limit on rows does not bound them.
+/// The maximum number of subschemas that are visited in total. Nested arrays add no rows, so the limit on rows does not
+/// bound them.
 const MAX_VISITS: usize = 100_000;
 
 const CONSTRAINTS: [&str; 12] = [

@@ -61,7 +61,7 @@ impl Matcher {
         let lacks_schema = record.value.as_deref().and_then(Frame::of).is_some()
             && document.get("value_schema").is_none()
             && decoder.registry_problem().is_some();
-        // A forbidden null hides nothing from the filter.
+        // A null that the topic forbids counts as unreadable, but has no content that the filter could miss.
         let is_hidden =
             |side: &str, bytes: &Option<Vec<u8>>| bytes.is_some() && document["unreadable"].get(side).is_some();
         Ok(if filter.admits(&document) {
