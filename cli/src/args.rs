@@ -28,27 +28,27 @@ use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use provision::connection::Url;
 
-pub(crate) use self::access::{AccessArgs, AccessCommand, Deed, WhoCanArgs, WhyArgs};
+pub(crate) use self::access::{AccessArgs, AccessCommand, TopicOperation, WhoCanArgs, WhyArgs};
 pub(crate) use self::aggregates::{
     AggregatesArgs, AggregatesCommand, AggregatesRebuildArgs, AggregatesSendArgs, AggregatesVerifyArgs, HistoryArgs,
 };
 pub(crate) use self::cluster::{
-    ClusterArgs, ClusterCommand, ClusterDownArgs, ClusterFaultArgs, ClusterFolder, ClusterServeArgs, ClusterShape,
-    ClusterStatusArgs, ClusterUpArgs, CoordinatorKind, FaultCommand, RequestArgs,
+    BrokerOptions, ClusterArgs, ClusterCommand, ClusterDownArgs, ClusterFaultArgs, ClusterServeArgs, ClusterStatusArgs,
+    ClusterUpArgs, CoordinatorKind, DataDirArgs, FaultCommand, RequestArgs,
 };
 pub(crate) use self::console::ConsoleArgs;
 pub(crate) use self::cost::CostArgs;
-pub(crate) use self::dlq::{Chosen, DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqShowArgs};
+pub(crate) use self::dlq::{DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqSelection, DlqShowArgs};
 pub(crate) use self::env::{ClientKind, EnvArgs, EnvFormat};
 pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput, ExportPrevious};
-pub(crate) use self::offsets::{MoveArgs, OffsetsArgs, OffsetsCommand};
+pub(crate) use self::offsets::{OffsetChangeArgs, OffsetsArgs, OffsetsCommand};
 pub(crate) use self::processors::{
     FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs,
     ProcessorsResetArgs,
 };
 pub(crate) use self::provisioning::{
-    AdoptArgs, ApplyArgs, DestroyArgs, DoctorArgs, DriftArgs, Execution, Pace, PlanArgs, PlanFormat, ReleaseArgs,
-    RunsArgs, RunsCommand, RunsListing, UndoArgs,
+    AdoptArgs, ApplyArgs, DestroyArgs, DoctorArgs, DriftArgs, ExecutionArgs, PlanArgs, PlanFormat, ReleaseArgs,
+    RunsArgs, RunsCommand, RunsListing, ThrottleArgs, UndoArgs,
 };
 pub(crate) use self::query::QueryArgs;
 pub(crate) use self::registry::{HttpArgs, RegistryArgs, RegistryCommand, ServeArgs, UserArgs, UserRole};
@@ -302,7 +302,7 @@ pub(crate) struct Endpoints {
 }
 
 #[derive(Debug, Args)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own, and any may be with any other")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent command-line flag")]
 pub(crate) struct UpArgs {
     /// Build the services with optimisations.
     #[arg(long)]

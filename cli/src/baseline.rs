@@ -89,9 +89,9 @@ fn find(project: &Project, revision: &str) -> Result<Option<(Loaded, Revision)>,
 
 /// A warning that the revision has errors, so that parts of it are not compared.
 fn not_compared(old: &Loaded, revision: &str) -> Option<Diagnostic> {
-    const SHOWN: usize = 3;
+    const MAX_SHOWN: usize = 3;
     let errors = old.diagnostics.iter().filter(|found| found.severity == Severity::Error);
-    let shown = errors.take(SHOWN).map(|found| {
+    let shown = errors.take(MAX_SHOWN).map(|found| {
         let place = found.labels.first().map(|label| {
             let line = old.sources.line_column(label.location).line;
             format!(" ({}:{line})", old.sources.get(label.location.file).name)

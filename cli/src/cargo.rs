@@ -56,7 +56,7 @@ impl Profile {
 
 /// The result of a build.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Built {
+pub(crate) struct BuildOutput {
     /// The executables of the workspace, by name: those of the services, and any that the user has added.
     pub(crate) executables: BTreeMap<String, PathBuf>,
 }
@@ -68,17 +68,17 @@ pub(crate) async fn build(
     profile: Profile,
     run: &RunId,
     terminal: Terminal,
-) -> Result<Built, Failure> {
+) -> Result<BuildOutput, Failure> {
     let began = Instant::now();
-    let mut collected = Messages::default();
+    let mut collected = CargoOutput::default();
     let services = service_crates(topology.as_declared());
     if !codegen::is_rust_project(topology) {
         terminal.step("Skipped", "the build, because no service is generated");
-        return Ok(Built::default());
+        return Ok(BuildOutput::default());
     }
     if services.is_empty() && !has_packages(&project.root) {
         terminal.step("Skipped", "the build, because the manifest has no services");
-        return Ok(Built::default());
+        return Ok(BuildOutput::default());
     }
     // Cargo follows any symbolic link, so the links are checked first.
     disk::check_paths(Files::of(&project.root), CARGO_FILES)?;
@@ -94,8 +94,8 @@ pub(crate) async fn build(
         command = command.env(name, value);
     }
     let building = command.run(|stream, line| match stream {
-        Stream::Out => collected.take(line),
-        Stream::Error => collected.said.extend(progress.borrow_mut().take(line).map(str::to_owned)),
+        Stream::Out => collected.parse_line(line),
+        Stream::Error => collected.stderr.extend(progress.borrow_mut().parse_line(line).map(str::to_owned)),
     });
     let ticks = async {
         loop {
@@ -105,17 +105,17 @@ pub(crate) async fn build(
     };
     let outcome = tokio::select! {
         outcome = building => outcome,
-        () = ticks => unreachable!("it ticks for ever"),
+        () = ticks => unreachable!("the loop never ends"),
     };
     progress.borrow().finish();
     let outcome = outcome.map_err(|error| {
-        Failure::world("cargo, which builds the services, did not start")
+        Failure::environment("cargo, which builds the services, did not start")
             .because(&error)
             .help("install Rust, or set CARGO to its path")
     })?;
     if outcome.status.success() {
         terminal.step("Built", &format!("{} in {}", counted(services.len(), "service"), seconds(began.elapsed())));
-        return Ok(Built { executables: collected.executables });
+        return Ok(BuildOutput { executables: collected.executables });
     }
     Err(collected.explain(project, topology, terminal, &outcome.in_words()))
 }
@@ -167,17 +167,17 @@ fn command(root: &Path, profile: Profile, run: &RunId, terminal: Terminal) -> He
 
 /// The collected output of Cargo.
 #[derive(Debug, Default)]
-struct Messages {
+struct CargoOutput {
     executables: BTreeMap<String, PathBuf>,
     /// The compiler's messages, as JSON.
     compiler: Vec<Value>,
     /// Cargo's own lines on stderr.
-    said: Vec<String>,
+    stderr: Vec<String>,
 }
 
-impl Messages {
+impl CargoOutput {
     /// Parses one line of Cargo's stdout.
-    fn take(&mut self, line: &str) {
+    fn parse_line(&mut self, line: &str) {
         let Ok(message) = serde_json::from_str::<Value>(line) else { return };
         match message["reason"].as_str() {
             Some("compiler-artifact") => {
@@ -192,7 +192,7 @@ impl Messages {
 
     /// Prints why the build failed. Errors in expressions are shown at their location in the manifest, and other errors
     /// as rustc rendered them.
-    fn explain(&self, project: &Project, topology: &Topology, terminal: Terminal, ended: &str) -> Failure {
+    fn explain(&self, project: &Project, topology: &Topology, terminal: Terminal, exit_description: &str) -> Failure {
         let read = |path: &str| Files::of(&project.root).read_text(path).ok();
         let located = codegen::locate::compiler_diagnostics(topology, &self.compiler, &read);
         terminal.findings(&project.sources, &located.diagnostics);
@@ -200,14 +200,14 @@ impl Messages {
             terminal.report(rendered);
         }
         if located.diagnostics.is_empty() && located.others.is_empty() {
-            let last = self.said.len().saturating_sub(30);
-            terminal.report(&self.said[last..].join("\n"));
+            let last = self.stderr.len().saturating_sub(30);
+            terminal.report(&self.stderr[last..].join("\n"));
         }
         if let Some(failure) = non_packages(&project.root).filter(|_| self.compiler.is_empty()) {
             return failure;
         }
         if located.diagnostics.is_empty() {
-            Failure::findings(format!("the services could not be built: cargo {ended}"))
+            Failure::findings(format!("the services could not be built: cargo {exit_description}"))
                 .help("fix the errors above, then run the same command again")
         } else {
             Failure::findings("expressions in the manifest do not compile")

@@ -15,7 +15,7 @@ pub(crate) mod plan;
 pub(crate) mod apply;
 pub(crate) mod destroy;
 pub(crate) mod drift;
-pub(crate) mod handover;
+pub(crate) mod ownership;
 pub(crate) mod runs;
 pub(crate) mod undo;
 pub(crate) mod up;
@@ -72,8 +72,8 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
         Command::Apply(args) => apply::run(&args, &scope),
         Command::Drift(args) => drift::run(&args, &scope),
         Command::Destroy(args) => destroy::run(&args, &scope),
-        Command::Adopt(args) => handover::adopt(args, &scope),
-        Command::Release(args) => handover::release(args, &scope),
+        Command::Adopt(args) => ownership::adopt(args, &scope),
+        Command::Release(args) => ownership::release(args, &scope),
         Command::Runs(args) => runs::run(&args, &scope),
         Command::Undo(args) => undo::run(&args, &scope),
         Command::Up(args) => up::run(&args, &scope),

@@ -149,15 +149,15 @@ pub(crate) fn external(
 fn running_endpoints(project: &Project, environment: &Environment) -> Result<Endpoints, Failure> {
     let name = environment.name.as_str();
     let missing = || {
-        Failure::world(format!("environment `{name}` is not running"))
+        Failure::environment(format!("environment `{name}` is not running"))
             .help("start it with `topology up`, or select a cluster with `--bootstrap-servers` and `--registry-url`")
     };
     let state = running::state(project)?.ok_or_else(missing)?;
     if state.environment != name {
         let running = &state.environment;
-        return Err(Failure::world(format!("environment `{name}` is not running, but `{running}` is")).help(format!(
-            "add `--env {running}`, or select a cluster with `--bootstrap-servers` and `--registry-url`"
-        )));
+        return Err(Failure::environment(format!("environment `{name}` is not running, but `{running}` is")).help(
+            format!("add `--env {running}`, or select a cluster with `--bootstrap-servers` and `--registry-url`"),
+        ));
     }
     Endpoints::from_record(&state.endpoints).ok_or_else(missing)
 }

@@ -57,7 +57,7 @@ fn refused(error: &io::Error) -> Failure {
     let failure = if Refusal::is(error) {
         Failure::findings("a symbolic link cannot be followed; nothing was changed")
     } else {
-        Failure::world("a path could not be resolved; nothing was changed")
+        Failure::environment("a path could not be resolved; nothing was changed")
     };
     failure.because(error)
 }
@@ -68,10 +68,10 @@ fn refused(error: &io::Error) -> Failure {
 /// Call [`check()`] first.
 pub(crate) fn write(root: &Path, files: &[File], mut written: Written) -> Result<Written, Failure> {
     let old_lock = Files::of(root).read_text(lock::PATH).unwrap_or_default();
-    let kept: BTreeSet<&str> = files.iter().map(|file| file.path.as_str()).collect();
+    let expected: BTreeSet<&str> = files.iter().map(|file| file.path.as_str()).collect();
     // Obsolete files are removed before the new lock file is written, so that the next run still recognises them after
     // an interrupt.
-    for path in generated_files(root, files)?.into_iter().filter(|path| !kept.contains(path.as_str())) {
+    for path in generated_files(root, files)?.into_iter().filter(|path| !expected.contains(path.as_str())) {
         if is_own(root, &path, &old_lock) {
             remove(root, &path, GENERATED)?;
             written.removed.push(path);
@@ -116,7 +116,7 @@ pub(crate) fn read(path: &Path) -> Result<Option<String>, Failure> {
         // The generator writes only UTF-8, so a lossy conversion still differs from every generated file.
         Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(Failure::world(format!("`{}` could not be read", path.display())).because(&error)),
+        Err(error) => Err(Failure::environment(format!("`{}` could not be read", path.display())).because(&error)),
     }
 }
 
@@ -182,12 +182,12 @@ pub(crate) fn replace(path: &Path, text: &str) -> io::Result<()> {
     Files::NAMED.replace(path, text)
 }
 
-/// Removes a file, and its parent directories below `stays` that become empty.
-pub(crate) fn remove(root: &Path, path: &str, stays: &str) -> Result<(), Failure> {
+/// Removes a file, and its parent directories below `boundary` that become empty.
+pub(crate) fn remove(root: &Path, path: &str, boundary: &str) -> Result<(), Failure> {
     let files = Files::of(root);
     files.remove_file(path).map_err(|error| cannot_write(&root.join(path), &error))?;
     let parents = Path::new(path).ancestors().skip(1);
-    for folder in parents.take_while(|folder| *folder != Path::new(stays) && folder.starts_with(stays)) {
+    for folder in parents.take_while(|folder| *folder != Path::new(boundary) && folder.starts_with(boundary)) {
         if files.remove_empty_directory(folder).is_err() {
             break;
         }
@@ -196,11 +196,11 @@ pub(crate) fn remove(root: &Path, path: &str, stays: &str) -> Result<(), Failure
 }
 
 fn cannot_write(path: &Path, error: &io::Error) -> Failure {
-    Failure::world(format!("`{}` could not be written", path.display()))
+    Failure::environment(format!("`{}` could not be written", path.display()))
         .because(error)
         .help("check that the directory exists, that it is writable, and that the disk has space")
 }
 
 fn cannot_list(folder: &Path, error: &io::Error) -> Failure {
-    Failure::world(format!("directory `{}` could not be listed", folder.display())).because(error)
+    Failure::environment(format!("directory `{}` could not be listed", folder.display())).because(error)
 }

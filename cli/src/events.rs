@@ -10,7 +10,7 @@ impl Observer for Terminal {
             return self.report(text);
         }
         for (verb, text) in lines(event) {
-            if verb.is_empty() { self.say(&text) } else { self.step(verb, &text) }
+            if verb.is_empty() { self.info(&text) } else { self.step(verb, &text) }
         }
     }
 }

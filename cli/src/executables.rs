@@ -7,7 +7,7 @@ use operate::settings::require_flow_settings;
 use topology::Topology;
 use topology::ir::{Environment, Service};
 
-use crate::cargo::{self, Built, Profile};
+use crate::cargo::{self, BuildOutput, Profile};
 use crate::command::Scope;
 use crate::failure::Failure;
 use crate::project::{self, Project};
@@ -19,7 +19,7 @@ pub(crate) struct Executables<'p> {
     topology: &'p Topology,
     environment: &'p Environment,
     run: RunId,
-    built: Built,
+    built: BuildOutput,
 }
 
 impl<'p> Executables<'p> {
@@ -29,7 +29,7 @@ impl<'p> Executables<'p> {
         let environment = project::environment(topology, &scope.global)?;
         needed.iter().try_for_each(|service| require_flow_settings(service, environment))?;
         generation::report(&generation::write(project, topology)?, scope.terminal);
-        let run = RunId::new().map_err(|error| Failure::world("cannot start a build").because(&error))?;
+        let run = RunId::new().map_err(|error| Failure::environment("cannot start a build").because(&error))?;
         let built = interrupt::block_on(cargo::build(project, topology, Profile::Dev, &run, scope.terminal))?;
         Ok(Self { project, topology, environment, run, built })
     }

@@ -5,39 +5,39 @@ mod copying;
 use provision::claims::CLAIMS_TOPIC;
 use provision::{Connection, Event, Invocation, Outcome, Parallelism, Plan, Purpose, Report};
 
-use self::copying::Copying;
-use crate::args::{Execution, Format};
+use self::copying::CopyProgress;
+use crate::args::{ExecutionArgs, Format};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::planning::{self, Recipe};
+use crate::planning::{self, PlanInputs};
 use crate::target::Target;
 use crate::terminal::Terminal;
 use crate::unresponsive;
 
 /// A plan, the cluster to apply it to, and its author.
 #[derive(Debug)]
-pub(crate) struct Work<'a> {
+pub(crate) struct PlannedRun<'a> {
     pub(crate) plan: &'a Plan,
     pub(crate) connection: &'a Connection,
     /// The author and the inputs of the plan; `None` if the run is not recorded on the cluster.
-    pub(crate) run: Option<(Invocation, Recipe<'a>)>,
+    pub(crate) run: Option<(Invocation, PlanInputs<'a>)>,
 }
 
 /// Whether the user has already confirmed a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Consent {
+pub(crate) enum Confirmation {
     Given,
     /// The prompt, and the command to suggest with `--yes` if stdin is not a terminal.
-    Asked(&'static str, &'static str),
+    Prompt(&'static str, &'static str),
 }
 
 /// Shows a plan, asks for confirmation if needed, and applies it.
-pub(crate) fn carry_out(
-    work: &Work<'_>,
+pub(crate) fn confirm_and_apply(
+    work: &PlannedRun<'_>,
     target: &Target,
-    consent: Consent,
-    execution: &Execution,
+    confirmation: Confirmation,
+    execution: &ExecutionArgs,
     terminal: Terminal,
 ) -> Result<ExitStatus, Failure> {
     let (plan, invocation) = (work.plan, work.run.as_ref().map(|(invocation, _)| invocation));
@@ -55,7 +55,7 @@ pub(crate) fn carry_out(
     }
     target.permit(plan)?;
     let is_release = invocation.is_some_and(|invocation| invocation.purpose == Purpose::Release);
-    if let Consent::Asked(question, command) = consent
+    if let Confirmation::Prompt(question, command) = confirmation
         && (!plan.steps.is_empty() || (is_release && !plan.external_uses.is_empty()))
         && !execution.yes
         && !terminal.confirm(
@@ -71,11 +71,11 @@ pub(crate) fn carry_out(
     let report = report.map_err(|failure| copying::with_reassignment_hint(plan, failure))?;
     if execution.format == Format::Json {
         let document = serde_json::to_string_pretty(&report)
-            .map_err(|error| Failure::world("the report could not be written").because(&error))?;
+            .map_err(|error| Failure::environment("the report could not be written").because(&error))?;
         terminal.result(&(document + "\n"));
     }
     if let Some(why) = report.not_claimed.as_ref().filter(|_| is_release && !plan.external_uses.is_empty()) {
-        return Err(Failure::world(format!("the dependencies of other manifests were not updated: {why}"))
+        return Err(Failure::environment(format!("the dependencies of other manifests were not updated: {why}"))
             .help(format!("check the Write ACL on topic {CLAIMS_TOPIC}, and run the command again")));
     }
     let status = outcome(&report, terminal)?;
@@ -90,8 +90,12 @@ pub(crate) fn carry_out(
 }
 
 /// Applies a plan and prints its progress.
-pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal: Terminal) -> Result<Report, Failure> {
-    let copying = Copying::new(terminal);
+pub(crate) async fn execute(
+    work: &PlannedRun<'_>,
+    parallelism: Parallelism,
+    terminal: Terminal,
+) -> Result<Report, Failure> {
+    let copying = CopyProgress::new(terminal);
     let progress = |event: Event<'_>| match event {
         Event::Copying { step, copied, bytes } => copying.bytes(step, copied, bytes),
         Event::CopyingRecords { step, copied, records } => copying.records(step, copied, records),
@@ -108,11 +112,11 @@ pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal:
         }
         _ => {}
     };
-    let Work { plan, connection, run } = work;
+    let PlannedRun { plan, connection, run } = work;
     let applied = async {
         match run {
-            Some((invocation, recipe)) => {
-                let replan = Box::pin(recipe.plan(connection));
+            Some((invocation, inputs)) => {
+                let replan = Box::pin(inputs.plan(connection));
                 Box::pin(provision::apply_in_turn(invocation, connection, (plan, replan), parallelism, progress)).await
             }
             None => provision::apply(connection, plan, parallelism, progress).await,
@@ -148,10 +152,10 @@ pub(crate) fn outcome(report: &Report, terminal: Terminal) -> Result<ExitStatus,
         ));
     }
     if report.is_complete() {
-        terminal.say(&format!("{} of {} steps done", report.done(), report.steps.len()));
+        terminal.info(&format!("{} of {} steps done", report.done(), report.steps.len()));
         return Ok(ExitStatus::Clean);
     }
-    Err(Failure::world(format!("only {} of {} steps completed", report.done(), report.steps.len()))
+    Err(Failure::environment(format!("only {} of {} steps completed", report.done(), report.steps.len()))
         .help("fix the errors above and run `topology apply` again to complete the remaining steps"))
 }
 

@@ -14,7 +14,7 @@ pub(crate) enum ExitStatus {
     /// 2 with `plan --detailed-exitcode`: there are changes, as in Terraform.
     Changes,
     /// 3: an environment error: network, disk, a missing program, a process that died.
-    World,
+    Environment,
 }
 
 impl From<ExitStatus> for ExitCode {
@@ -23,7 +23,7 @@ impl From<ExitStatus> for ExitCode {
             ExitStatus::Clean => 0,
             ExitStatus::Findings => 1,
             ExitStatus::Usage | ExitStatus::Changes => 2,
-            ExitStatus::World => 3,
+            ExitStatus::Environment => 3,
         })
     }
 }

@@ -14,23 +14,23 @@ use crate::terminal::Terminal;
 pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, Failure> {
     let files = files(project, topology)?;
     disk::check(&project.root, &files)?;
-    let settled = renamed::settle(&project.root, topology.as_declared())?;
-    disk::write(&project.root, &files, settled)
+    let moved = renamed::reconcile(&project.root, topology.as_declared())?;
+    disk::write(&project.root, &files, moved)
 }
 
 /// Prints the files that changed.
 pub(crate) fn report(written: &Written, terminal: Terminal) {
     for (from, to) in &written.moved {
-        terminal.say(&format!("       moved {from} to {to}"));
+        terminal.info(&format!("       moved {from} to {to}"));
     }
     for (verb, paths) in [("created", &written.created), ("updated", &written.updated), ("removed", &written.removed)] {
         for path in paths {
-            terminal.say(&format!("{verb:>12} {path}"));
+            terminal.info(&format!("{verb:>12} {path}"));
         }
     }
     if let [first, others @ ..] = written.foreign.as_slice() {
         let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-        terminal.say(&format!(
+        terminal.info(&format!(
             "warning: kept `{}`{more} in generated/, which `topology` did not write; cargo may compile such files, so move \
              or delete them; `topology generate --check` lists them",
             first.escape_debug()

@@ -14,11 +14,11 @@ pub(crate) fn file(folder: &Path, revision: &str, path: &Path) -> Result<Vec<u8>
     if output.status.success() {
         return Ok(output.stdout);
     }
-    let said = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     // An unknown revision is the more useful error.
     check_revision(folder, revision)?;
     Err(Failure::usage(format!("git has no file `{}` at revision `{revision}`", path.display()))
-        .help(format!("git reported: {}", said.trim().trim_start_matches("fatal: "))))
+        .help(format!("git reported: {}", stderr.trim().trim_start_matches("fatal: "))))
 }
 
 /// Whether a file exists at a revision.
@@ -66,7 +66,7 @@ pub(crate) fn deleted_files(folder: &Path, revision: &str) -> Result<Vec<String>
     let output =
         run(folder, &["diff-index", "--name-only", "--diff-filter=D", "-z", "--end-of-options", revision, "--"])?;
     if !output.status.success() {
-        return Err(Failure::world(format!("the working tree could not be compared with revision `{revision}`"))
+        return Err(Failure::environment(format!("the working tree could not be compared with revision `{revision}`"))
             .help(format!("git reported: {}", String::from_utf8_lossy(&output.stderr).trim())));
     }
     Ok(String::from_utf8_lossy(&output.stdout).split_terminator('\0').map(str::to_owned).collect())
@@ -113,6 +113,6 @@ fn shadowed_working_tree(folder: &Path) -> Option<PathBuf> {
 
 fn run(folder: &Path, arguments: &[&str]) -> Result<Output, Failure> {
     command(folder).args(arguments).output().map_err(|error| {
-        Failure::world("`git` could not be started").because(&error).help("install git, or compare with a file")
+        Failure::environment("`git` could not be started").because(&error).help("install git, or compare with a file")
     })
 }

@@ -65,14 +65,14 @@ fn main() -> ExitCode {
     let terminal = terminal::Terminal::new(&cli.global);
     provision::connection::Route::warn_through(move |warning| terminal.report(&format!("warning: {warning}")));
     match command::run(cli, terminal) {
-        Ok(_) if terminal::lost() => exit::ExitStatus::World.into(),
+        Ok(_) if terminal::has_write_failed() => exit::ExitStatus::Environment.into(),
         Ok(status) => status.into(),
         Err(failure) => {
             terminal.report(&failure.render(terminal.color));
             ExitCode::from(match failure.kind() {
                 FailureKind::Findings => exit::ExitStatus::Findings,
                 FailureKind::Usage => exit::ExitStatus::Usage,
-                FailureKind::Environment => exit::ExitStatus::World,
+                FailureKind::Environment => exit::ExitStatus::Environment,
             })
         }
     }

@@ -16,11 +16,11 @@ mod backlog;
 mod growth;
 mod history;
 mod internal_partitions;
-mod latest;
+mod sample;
 mod origin;
 mod partitioning;
 mod read;
-mod recipe;
+mod inputs;
 mod state;
 mod wire_format;
 
@@ -34,7 +34,7 @@ use topology::platform::Platform;
 use topology::source::Sources;
 use topology::{Diagnostic, Topology};
 
-pub(crate) use self::recipe::Recipe;
+pub(crate) use self::inputs::PlanInputs;
 pub(crate) use self::state::refuse_incompatible_state;
 use crate::args::Format;
 use crate::failure::Failure;
@@ -152,7 +152,7 @@ pub(crate) fn show(plan: &Plan, format: Format, terminal: Terminal) {
 
 /// The failure of a command that could not read everything that it has to compare.
 pub(crate) fn incomplete(what: &str) -> Failure {
-    Failure::world(format!("{what} is incomplete: some resources could not be read"))
+    Failure::environment(format!("{what} is incomplete: some resources could not be read"))
         .help("grant this principal the ACLs that the output names, or use another principal")
 }
 

@@ -118,7 +118,7 @@ fn folder_of(manifest: &Path) -> Result<PathBuf, Failure> {
         _ => Path::new("."),
     };
     let root = worktree::Files::NAMED.resolve(root).and_then(|root| root.canonicalize());
-    root.map_err(|error| Failure::world("the project directory is not accessible").because(&error))
+    root.map_err(|error| Failure::environment("the project directory is not accessible").because(&error))
 }
 
 /// The environment that `--env` names, or the first.
@@ -150,7 +150,7 @@ pub(crate) fn without_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
 
 fn find_upwards() -> Result<PathBuf, Failure> {
     let start = std::env::current_dir()
-        .map_err(|error| Failure::world("the current directory is not accessible").because(&error))?;
+        .map_err(|error| Failure::environment("the current directory is not accessible").because(&error))?;
     // A broken link counts, so that it is reported and the manifest of another project is not used instead.
     let found = start.ancestors().map(|folder| folder.join(MANIFEST)).find(|path| path.is_file() || path.is_symlink());
     let Some(found) = found else {

@@ -21,14 +21,14 @@ use crate::failure::Failure;
 const SERVICES: &str = "services";
 
 /// A package that depends on a generated library that the manifest no longer produces.
-struct Left {
+struct OrphanedPackage {
     folder: String,
     names: PackageNames,
 }
 
 /// A package that is renamed for a service. It may already be in the right directory.
 struct Move<'a> {
-    from: Left,
+    from: OrphanedPackage,
     to: &'a ServiceCrates,
 }
 
@@ -37,16 +37,16 @@ struct Move<'a> {
 /// # Errors
 ///
 /// If code remains that only the user can decide about. Nothing is written in that case.
-pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failure> {
+pub(crate) fn reconcile(root: &Path, topology: &Topology) -> Result<Written, Failure> {
     let crates = service_crates(topology);
-    let mut left = left(root, &crates)?;
+    let mut orphans = orphans(root, &crates)?;
     let mut moves = Vec::new();
     for (service, crates) in topology.generated_services().zip(&crates) {
-        if let Some(here) = left.remove(&crates.binary_folder) {
-            is_told(service, &here)?;
+        if let Some(here) = orphans.remove(&crates.binary_folder) {
+            require_offsets_decision(service, &here)?;
             moves.push(Move { from: here, to: crates });
         } else if let Some(was) = &service.was
-            && let Some(there) = left.remove(&format!("{SERVICES}/{was}"))
+            && let Some(there) = orphans.remove(&format!("{SERVICES}/{was}"))
         {
             if !disk::files(root, &crates.binary_folder)?.is_empty() {
                 return Err(two_folders(&there.folder, &crates.binary_folder));
@@ -56,7 +56,7 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
     }
     let scaffolds = lock::scaffolds(&disk::read(&root.join(lock::PATH))?.unwrap_or_default());
     let mut stubs = Vec::new();
-    for folder in left.into_keys() {
+    for folder in orphans.into_keys() {
         match stub(root, &folder, &scaffolds)? {
             Some(files) => stubs.extend(files),
             None => {
@@ -69,7 +69,7 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
     }
     let mut written = Written::default();
     for step in moves {
-        step.carry_out(root, &mut written)?;
+        step.apply(root, &mut written)?;
     }
     for path in stubs {
         disk::remove(root, &path, SERVICES)?;
@@ -79,7 +79,7 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
 }
 
 /// The orphaned packages under `services/`, by directory.
-fn left(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Left>, Failure> {
+fn orphans(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, OrphanedPackage>, Failure> {
     let excluded = rename::excluded(&disk::read(&root.join("Cargo.toml"))?.unwrap_or_default());
     let is_gone = |library: &str| {
         let is_shared = ["events", "runtime", "codec"].iter().any(|shared| library == format!("generated/{shared}"));
@@ -94,14 +94,14 @@ fn left(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Left>,
         }
         let Some(package) = disk::read(&root.join(&folder).join("Cargo.toml"))? else { continue };
         if let Some(names) = PackageNames::read(&package, is_gone).filter(|_| !excluded.contains(&folder)) {
-            found.insert(folder.clone(), Left { folder, names });
+            found.insert(folder.clone(), OrphanedPackage { folder, names });
         }
     }
     Ok(found)
 }
 
 /// Fails unless the manifest says whether a service resumes from the offsets of the service whose code it has.
-fn is_told(service: &Service, here: &Left) -> Result<(), Failure> {
+fn require_offsets_decision(service: &Service, here: &OrphanedPackage) -> Result<(), Failure> {
     let earlier = here.names.service();
     let has_new_group = service.reading().is_some_and(|reading| reading.group_named.is_none()) && service.was.is_none();
     if !has_new_group {
@@ -153,14 +153,14 @@ fn unclaimed(root: &Path, crates: &[ServiceCrates], folder: &str) -> Failure {
     let name = folder.trim_start_matches("services/");
     let is_new = |crates: &&ServiceCrates| !root.join(&crates.binary_folder).exists();
     let new: Vec<String> = crates.iter().filter(is_new).map(|crates| format!("`{}`", crates.service)).collect();
-    let heir = match new.as_slice() {
+    let rename_hint = match new.as_slice() {
         [only] => {
             format!("If it was renamed to {only}, set `was: {name}` there to keep its code and committed offsets.")
         }
         _ => format!("If it was renamed, set `was: {name}` on the new service to keep its code and committed offsets."),
     };
     Failure::findings(format!("`{name}` is not in the manifest any more, but its code is in {folder}; nothing was written")).help(format!(
-        "{heir} Otherwise delete {folder}, or keep it out of the build with `exclude = [\"{folder}\"]` under [workspace] in \
+        "{rename_hint} Otherwise delete {folder}, or keep it out of the build with `exclude = [\"{folder}\"]` under [workspace] in \
          Cargo.toml."
     ))
 }
@@ -168,13 +168,13 @@ fn unclaimed(root: &Path, crates: &[ServiceCrates], folder: &str) -> Failure {
 impl Move<'_> {
     /// Moves the directory and updates the package names in its files. If this fails halfway, the next run completes
     /// it.
-    fn carry_out(self, root: &Path, written: &mut Written) -> Result<(), Failure> {
+    fn apply(self, root: &Path, written: &mut Written) -> Result<(), Failure> {
         let (from, to) = (&self.from.folder, &self.to.binary_folder);
         let names = PackageNames::of(self.to);
         if from != to {
             Files::of(root)
                 .rename(from, to)
-                .map_err(|error| Failure::world(format!("{from} could not be moved to {to}")).because(&error))?;
+                .map_err(|error| Failure::environment(format!("{from} could not be moved to {to}")).because(&error))?;
             written.moved.push((from.clone(), to.clone()));
             change(root, "Cargo.toml", |text| rename::workspace(text, from, to))?;
         }
@@ -206,5 +206,5 @@ fn change(root: &Path, path: &str, edit: impl Fn(&str) -> String) -> Result<(), 
         return Ok(());
     }
     disk::rewrite(&root.join(path), &new)
-        .map_err(|error| Failure::world(format!("`{path}` could not be written")).because(&error))
+        .map_err(|error| Failure::environment(format!("`{path}` could not be written")).because(&error))
 }

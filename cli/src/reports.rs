@@ -5,13 +5,13 @@ use operate::offsets::OffsetChange;
 use operate::pause::ChangeOptions;
 use serde::Serialize;
 
-use crate::args::{Format, MoveArgs};
+use crate::args::{Format, OffsetChangeArgs};
 use crate::plural::counted;
 use crate::table::Table;
 use crate::terminal::Terminal;
 
 /// Converts the flags to options that report progress on the terminal.
-pub(crate) fn options(args: MoveArgs, terminal: &Terminal) -> ChangeOptions<'_> {
+pub(crate) fn options(args: OffsetChangeArgs, terminal: &Terminal) -> ChangeOptions<'_> {
     ChangeOptions { dry_run: args.dry_run, restart: args.restart, observer: terminal }
 }
 

@@ -32,7 +32,7 @@ pub(crate) fn name_for(folder: &Path) -> Result<TopologyName, Failure> {
 pub(crate) fn write(folder: &Path, files: &[File], terminal: Terminal) -> Result<(), Failure> {
     let written = disk::add(folder, files, Written::default())?;
     for path in &written.created {
-        terminal.say(&format!("     created {}/{path}", folder.display()));
+        terminal.info(&format!("     created {}/{path}", folder.display()));
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// The maximum width of a column. A wider cell makes only its own row longer.
-const WIDEST: usize = 200;
+const MAX_WIDTH: usize = 200;
 
 /// A header, and rows with the same number of cells.
 #[derive(Clone, Debug)]
@@ -26,7 +26,7 @@ impl fmt::Display for Table {
         let columns = self.rows.iter().map(Vec::len).max().unwrap_or(0);
         let width =
             |column: usize| self.rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max();
-        let widths: Vec<usize> = (0..columns).map(|column| width(column).unwrap_or(0).min(WIDEST)).collect();
+        let widths: Vec<usize> = (0..columns).map(|column| width(column).unwrap_or(0).min(MAX_WIDTH)).collect();
         for row in &self.rows {
             let cells: Vec<String> =
                 row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}", width = *width)).collect();

@@ -17,19 +17,19 @@ use crate::render::human;
 static PROGRESS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
 
 /// Whether a result could not be written.
-static LOST: AtomicBool = AtomicBool::new(false);
+static WRITE_FAILED: AtomicBool = AtomicBool::new(false);
 
 /// Whether stdout was closed by its reader.
-static UNREAD: AtomicBool = AtomicBool::new(false);
+static STDOUT_CLOSED: AtomicBool = AtomicBool::new(false);
 
 /// Whether stdout is closed (`| head`), in which case a command that streams must exit.
-pub(crate) fn is_unread() -> bool {
-    UNREAD.load(Ordering::Relaxed)
+pub(crate) fn is_stdout_closed() -> bool {
+    STDOUT_CLOSED.load(Ordering::Relaxed)
 }
 
 /// Whether a result could not be written to stdout, which makes any command fail.
-pub(crate) fn lost() -> bool {
-    LOST.load(Ordering::Relaxed)
+pub(crate) fn has_write_failed() -> bool {
+    WRITE_FAILED.load(Ordering::Relaxed)
 }
 
 /// How much is printed.
@@ -51,7 +51,7 @@ pub(crate) struct Terminal {
     /// Whether stdout is coloured.
     pub(crate) color_stdout: bool,
     /// Whether stderr is a terminal, and so can show progress bars.
-    pub(crate) live: bool,
+    pub(crate) is_interactive: bool,
 }
 
 impl Terminal {
@@ -61,16 +61,16 @@ impl Terminal {
             Color::Never => false,
             Color::Auto => is_terminal && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty()),
         };
-        let live = io::stderr().is_terminal();
+        let is_interactive = io::stderr().is_terminal();
         Self {
             verbosity: match (global.quiet, global.verbose) {
                 (true, _) => Verbosity::Quiet,
                 (_, true) => Verbosity::Verbose,
                 _ => Verbosity::Normal,
             },
-            color: wanted(live),
+            color: wanted(is_interactive),
             color_stdout: wanted(io::stdout().is_terminal()),
-            live,
+            is_interactive,
         }
     }
 
@@ -80,23 +80,23 @@ impl Terminal {
         let mut stdout = io::stdout().lock();
         match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
             Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
-                LOST.store(true, Ordering::Relaxed);
+                WRITE_FAILED.store(true, Ordering::Relaxed);
                 self.report(&format!("the result could not be written: {error}"));
             }
-            Err(_) => UNREAD.store(true, Ordering::Relaxed),
+            Err(_) => STDOUT_CLOSED.store(true, Ordering::Relaxed),
             Ok(()) => {}
         }
     }
 
     /// Writes an informational line to stderr, unless `--quiet` is set.
-    pub(crate) fn say(self, text: &str) {
+    pub(crate) fn info(self, text: &str) {
         if self.verbosity > Verbosity::Quiet {
             self.report(text);
         }
     }
 
     /// Writes a line to stderr, even with `--quiet`. A write error is ignored, because it cannot be reported.
-    #[expect(clippy::unused_self, reason = "whatever the user reads goes through this value")]
+    #[expect(clippy::unused_self, reason = "all output goes through the terminal")]
     pub(crate) fn report(self, text: &str) {
         PROGRESS.suspend(|| drop(writeln!(io::stderr().lock(), "{}", text.trim_end_matches('\n'))));
     }
@@ -110,7 +110,7 @@ impl Terminal {
 
     /// Creates a progress bar. It is hidden with `--quiet`, or if stderr is not a terminal.
     pub(crate) fn progress(self, template: &str) -> ProgressBar {
-        if !self.live || self.verbosity == Verbosity::Quiet {
+        if !self.is_interactive || self.verbosity == Verbosity::Quiet {
             return ProgressBar::hidden();
         }
         let style = ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_spinner());
@@ -121,7 +121,7 @@ impl Terminal {
 
     /// Prompts for confirmation, and returns whether the user typed `yes`. `otherwise` is the hint if stdin is not a
     /// terminal.
-    #[expect(clippy::unused_self, reason = "whatever the user reads goes through this value")]
+    #[expect(clippy::unused_self, reason = "all output goes through the terminal")]
     pub(crate) fn confirm(self, question: &str, otherwise: &str) -> Result<bool, Failure> {
         if !io::stdin().is_terminal() {
             return Err(Failure::usage("cannot ask for confirmation: stdin is not a terminal").help(otherwise));
@@ -131,14 +131,14 @@ impl Terminal {
         io::stdin()
             .lock()
             .read_line(&mut answer)
-            .map_err(|error| Failure::world("the answer could not be read").because(&error))?;
+            .map_err(|error| Failure::environment("the answer could not be read").because(&error))?;
         Ok(answer.trim() == "yes")
     }
 
     /// Prints a step of a longer command, with its verb right-aligned as Cargo does.
     pub(crate) fn step(self, verb: &str, object: &str) {
         let (green, plain) = if self.color { ("\x1b[1;32m", "\x1b[0m") } else { ("", "") };
-        self.say(&format!("{green}{verb:>12}{plain} {object}"));
+        self.info(&format!("{green}{verb:>12}{plain} {object}"));
     }
 
     fn style(self) -> human::Style {

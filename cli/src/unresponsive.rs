@@ -35,30 +35,30 @@ pub(crate) async fn work<T, E>(
     terminal: Terminal,
     work: impl Future<Output = Result<T, E>>,
 ) -> Result<T, E> {
-    let (began, mut told) = (Instant::now(), BTreeSet::new());
+    let (began, mut reported) = (Instant::now(), BTreeSet::new());
     let watching = async {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            tell(connection, terminal, &mut told).await;
+            report_brokers(connection, terminal, &mut reported).await;
         }
     };
     let done = tokio::select! {
         done = work => done,
-        () = watching => unreachable!("it watches for ever"),
+        () = watching => unreachable!("the loop never ends"),
     };
     if done.is_err() && began.elapsed() > SLOW_FAILURE {
-        tell(connection, terminal, &mut told).await;
+        report_brokers(connection, terminal, &mut reported).await;
     }
     done
 }
 
-async fn tell(connection: &Connection, terminal: Terminal, told: &mut BTreeSet<String>) {
+async fn report_brokers(connection: &Connection, terminal: Terminal, reported: &mut BTreeSet<String>) {
     for broker in provision::silent(connection).await {
         // A failed login is not the broker's fault, and the command reports it as its error.
         let is_login = matches!(broker.reason, Reason::Authentication(_));
-        if !is_login && told.insert(broker.server.clone()) {
+        if !is_login && reported.insert(broker.server.clone()) {
             terminal.step("No response", &broker.to_string());
-            terminal.say("             restart it, or try again after its partitions have failed over");
+            terminal.info("             restart it, or try again after its partitions have failed over");
         }
     }
 }

@@ -23,7 +23,7 @@ pub(crate) enum AccessCommand {
 pub(crate) struct WhoCanArgs {
     /// Operation on the topic.
     #[arg(value_enum, value_name = "OPERATION")]
-    pub(crate) deed: Deed,
+    pub(crate) operation: TopicOperation,
     /// Name of the topic.
     pub(crate) topic: String,
     /// Output format.
@@ -35,7 +35,7 @@ pub(crate) struct WhoCanArgs {
 
 /// An operation on a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Deed {
+pub(crate) enum TopicOperation {
     Read,
     Write,
 }

@@ -30,7 +30,7 @@ pub(crate) enum ClusterCommand {
 
 /// Selects a cluster by its data directory.
 #[derive(Clone, Debug, Args)]
-pub(crate) struct ClusterFolder {
+pub(crate) struct DataDirArgs {
     /// Data directory of the cluster. Default: the cluster of this project's running `up`, otherwise topology/cluster
     /// in `$XDG_STATE_HOME` or ~/.local/state.
     #[arg(long, value_name = "DIR", env = "TOPOLOGY_CLUSTER_DATA")]
@@ -39,7 +39,7 @@ pub(crate) struct ClusterFolder {
 
 /// Options shared by `cluster up` and `cluster serve`.
 #[derive(Clone, Debug, Args)]
-pub(crate) struct ClusterShape {
+pub(crate) struct BrokerOptions {
     /// Store data in memory only; it is lost when the cluster stops.
     #[arg(long)]
     pub(crate) ephemeral: bool,
@@ -60,7 +60,7 @@ pub(crate) struct ClusterUpArgs {
     #[arg(long, value_name = "DIR", env = "TOPOLOGY_CLUSTER_DATA")]
     pub(crate) data: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) shape: ClusterShape,
+    pub(crate) options: BrokerOptions,
     /// Run in the background, and return when all brokers are ready. Stop it with `cluster down`.
     #[arg(long)]
     pub(crate) detach: bool,
@@ -69,7 +69,7 @@ pub(crate) struct ClusterUpArgs {
 #[derive(Debug, Args)]
 pub(crate) struct ClusterStatusArgs {
     #[command(flatten)]
-    pub(crate) folder: ClusterFolder,
+    pub(crate) folder: DataDirArgs,
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
@@ -78,7 +78,7 @@ pub(crate) struct ClusterStatusArgs {
 #[derive(Debug, Args)]
 pub(crate) struct ClusterDownArgs {
     #[command(flatten)]
-    pub(crate) folder: ClusterFolder,
+    pub(crate) folder: DataDirArgs,
     /// Also delete the cluster's data.
     #[arg(long)]
     pub(crate) purge: bool,
@@ -87,7 +87,7 @@ pub(crate) struct ClusterDownArgs {
 #[derive(Debug, Args)]
 pub(crate) struct ClusterFaultArgs {
     #[command(flatten)]
-    pub(crate) folder: ClusterFolder,
+    pub(crate) folder: DataDirArgs,
     #[command(subcommand)]
     pub(crate) command: FaultCommand,
 }
@@ -222,7 +222,7 @@ pub(crate) struct ClusterServeArgs {
     #[arg(long, value_name = "DIR")]
     pub(crate) data: PathBuf,
     #[command(flatten)]
-    pub(crate) shape: ClusterShape,
+    pub(crate) options: BrokerOptions,
 }
 
 /// Parses a duration with an optional sign into milliseconds.

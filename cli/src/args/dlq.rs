@@ -25,7 +25,7 @@ pub(crate) enum DlqCommand {
 
 /// Selects DLQ records.
 #[derive(Debug, Args)]
-pub(crate) struct Chosen {
+pub(crate) struct DlqSelection {
     /// Only the DLQ entries for these source records, such as `orders:3:1234`.
     #[arg(value_name = "TOPIC:PARTITION:OFFSET")]
     pub(crate) records: Vec<Place>,
@@ -41,7 +41,7 @@ pub(crate) struct DlqListArgs {
     #[arg(value_name = "SERVICE")]
     pub(crate) service: Option<String>,
     #[command(flatten)]
-    pub(crate) chosen: Chosen,
+    pub(crate) selection: DlqSelection,
     /// Output format. `json` prints one object per line.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
@@ -55,7 +55,7 @@ pub(crate) struct DlqShowArgs {
     #[arg(value_name = "SERVICE")]
     pub(crate) service: String,
     #[command(flatten)]
-    pub(crate) chosen: Chosen,
+    pub(crate) selection: DlqSelection,
     /// Output format. `json` prints one object per line.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
@@ -69,7 +69,7 @@ pub(crate) struct DlqReplayArgs {
     #[arg(value_name = "SERVICE")]
     pub(crate) service: String,
     #[command(flatten)]
-    pub(crate) chosen: Chosen,
+    pub(crate) selection: DlqSelection,
     /// Include records that were already replayed.
     #[arg(long)]
     pub(crate) again: bool,

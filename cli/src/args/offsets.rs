@@ -29,7 +29,7 @@ pub(crate) enum OffsetsCommand {
 
 /// Options of the commands that change committed offsets.
 #[derive(Clone, Copy, Debug, Args)]
-pub(crate) struct MoveArgs {
+pub(crate) struct OffsetChangeArgs {
     /// Show the result without changing anything.
     #[arg(long)]
     pub(crate) dry_run: bool,
@@ -70,7 +70,7 @@ pub(crate) struct OffsetsResetArgs {
     #[arg(long, value_name = "NUMBER", requires = "topic")]
     pub(crate) partition: Vec<i32>,
     #[command(flatten)]
-    pub(crate) moving: MoveArgs,
+    pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }
@@ -93,7 +93,7 @@ pub(crate) struct OffsetsSkipArgs {
     #[arg(long, value_name = "NUMBER", requires = "topic")]
     pub(crate) offset: Option<i64>,
     #[command(flatten)]
-    pub(crate) moving: MoveArgs,
+    pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }
@@ -119,7 +119,7 @@ pub(crate) struct OffsetsImportArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) moving: MoveArgs,
+    pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }

@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand, ValueEnum};
 use records::Point;
 
-use super::{Endpoints, MoveArgs};
+use super::{Endpoints, OffsetChangeArgs};
 
 #[derive(Debug, Args)]
 pub(crate) struct ProcessorsArgs {
@@ -65,7 +65,7 @@ pub(crate) struct ProcessorsResetArgs {
     #[arg(short, long)]
     pub(crate) yes: bool,
     #[command(flatten)]
-    pub(crate) moving: MoveArgs,
+    pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }
@@ -73,7 +73,7 @@ pub(crate) struct ProcessorsResetArgs {
 #[derive(Debug, Args)]
 #[command(
     after_help = "Run it after `topology apply` has raised the partition count to a multiple of the old one. It builds the \
-                  processor, checks that no unread record needs the state where it is, and moves each partition in one \
+                  processor, checks that no unread record needs the state in its old partition, and moves each partition in one \
                   transaction. If it is interrupted, run it again."
 )]
 pub(crate) struct ProcessorsRepartitionArgs {
@@ -85,7 +85,7 @@ pub(crate) struct ProcessorsRepartitionArgs {
     #[arg(long)]
     pub(crate) no_move: bool,
     #[command(flatten)]
-    pub(crate) moving: MoveArgs,
+    pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }

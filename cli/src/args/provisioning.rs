@@ -19,13 +19,13 @@ pub(crate) struct Deletion {
 
 /// The replication throttle.
 #[derive(Clone, Copy, Debug, Args)]
-pub(crate) struct Pace {
+pub(crate) struct ThrottleArgs {
     /// Throttle replication during reassignment to this many bytes per second per broker, such as 50MB.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     throttle: Option<usize>,
 }
 
-impl Pace {
+impl ThrottleArgs {
     /// Bytes per second; `None` means unlimited.
     pub(crate) fn rate(self) -> Option<u64> {
         self.throttle.map(|bytes| bytes as u64)
@@ -61,7 +61,7 @@ pub(crate) struct PlanArgs {
     #[command(flatten)]
     pub(crate) deletion: Deletion,
     #[command(flatten)]
-    pub(crate) pace: Pace,
+    pub(crate) throttle: ThrottleArgs,
     /// Preview the changes that `destroy` would make.
     #[arg(long, group = "deletes")]
     pub(crate) destroy: bool,
@@ -72,16 +72,16 @@ pub(crate) struct ApplyArgs {
     /// Plan saved by `plan --output`. Default: compute and show a new plan.
     pub(crate) plan: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) execution: Execution,
+    pub(crate) execution: ExecutionArgs,
     #[command(flatten)]
     pub(crate) deletion: Deletion,
     #[command(flatten)]
-    pub(crate) pace: Pace,
+    pub(crate) throttle: ThrottleArgs,
 }
 
 /// Options of the commands that apply a plan.
 #[derive(Debug, Args)]
-pub(crate) struct Execution {
+pub(crate) struct ExecutionArgs {
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
     /// Output format.
@@ -100,7 +100,7 @@ pub(crate) struct Execution {
                         Use `plan --destroy --output FILE` to save the plan for review.")]
 pub(crate) struct DestroyArgs {
     #[command(flatten)]
-    pub(crate) execution: Execution,
+    pub(crate) execution: ExecutionArgs,
     /// Allow deleting these topics, including their records and committed offsets.
     #[arg(long, value_name = "TOPIC,...", value_delimiter = ',')]
     pub(crate) accept_loss: Vec<String>,
@@ -116,7 +116,7 @@ pub(crate) struct AdoptArgs {
     #[arg(long, value_name = "MANIFEST")]
     pub(crate) from: Option<String>,
     #[command(flatten)]
-    pub(crate) execution: Execution,
+    pub(crate) execution: ExecutionArgs,
 }
 
 #[derive(Debug, Args)]
@@ -132,7 +132,7 @@ pub(crate) struct ReleaseArgs {
     #[arg(long, value_name = "MANIFEST")]
     pub(crate) declared_by: Option<String>,
     #[command(flatten)]
-    pub(crate) execution: Execution,
+    pub(crate) execution: ExecutionArgs,
 }
 
 #[derive(Debug, Args)]
@@ -186,9 +186,9 @@ pub(crate) struct UndoArgs {
     /// Run id, or a prefix of it.
     pub(crate) run: String,
     #[command(flatten)]
-    pub(crate) execution: Execution,
+    pub(crate) execution: ExecutionArgs,
     #[command(flatten)]
-    pub(crate) pace: Pace,
+    pub(crate) throttle: ThrottleArgs,
     /// Allow deleting these topics that the run created, including their records and committed offsets.
     #[arg(long, value_name = "TOPIC,...", value_delimiter = ',')]
     pub(crate) accept_loss: Vec<String>,

@@ -3,7 +3,7 @@
 use clap::Args;
 use records::Point;
 
-use super::{Endpoints, MoveArgs};
+use super::{Endpoints, OffsetChangeArgs};
 
 #[derive(Debug, Args)]
 #[command(
@@ -37,7 +37,7 @@ pub(crate) struct ReplayArgs {
     #[arg(short, long, conflicts_with = "from")]
     pub(crate) yes: bool,
     #[command(flatten)]
-    pub(crate) moving: MoveArgs,
+    pub(crate) change: OffsetChangeArgs,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }

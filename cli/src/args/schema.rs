@@ -57,7 +57,7 @@ Examples:
   topology schema check old.avsc new.avsc --level full
   topology schema check git:main:schemas/order.avsc schemas/order.avsc
   topology schema check --against git:main                     every schema of the manifest
-  topology schema check --against registry --registry-url URL  the same, against what is registered
+  topology schema check --against registry --registry-url URL  the same, against the registry
   topology schema check order.avsc --against registry --subject orders-value --registry-url URL")]
 pub(crate) struct SchemaCheckArgs {
     /// Old and new schema, or only the new one with `--against`. Each is a file, `git:REVISION:FILE`, or - for stdin.

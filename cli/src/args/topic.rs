@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use records::Point;
 use records::filter::Filter;
 
-use super::{Endpoints, Execution, Format, Pace};
+use super::{Endpoints, ExecutionArgs, Format, ThrottleArgs};
 
 #[derive(Debug, Args)]
 pub(crate) struct TopicArgs {
@@ -37,7 +37,7 @@ pub(crate) struct ElectArgs {
     #[arg(long)]
     pub(crate) dry_run: bool,
     #[command(flatten)]
-    pub(crate) execution: Execution,
+    pub(crate) execution: ExecutionArgs,
 }
 
 #[derive(Debug, Args)]
@@ -52,12 +52,12 @@ pub(crate) struct ReassignArgs {
     #[arg(long, value_name = "ID,...", value_delimiter = ',')]
     pub(crate) brokers: Vec<i32>,
     #[command(flatten)]
-    pub(crate) pace: Pace,
+    pub(crate) throttle: ThrottleArgs,
     /// Show the plan without applying it.
     #[arg(long)]
     pub(crate) dry_run: bool,
     #[command(flatten)]
-    pub(crate) execution: Execution,
+    pub(crate) execution: ExecutionArgs,
 }
 
 #[derive(Debug, Args)]
@@ -72,7 +72,7 @@ pub(crate) struct ReassignmentsArgs {
     #[arg(long, requires = "cancel")]
     pub(crate) dry_run: bool,
     #[command(flatten)]
-    pub(crate) execution: Execution,
+    pub(crate) execution: ExecutionArgs,
 }
 
 #[derive(Debug, Args)]

@@ -19,8 +19,8 @@ const INTERVAL: Duration = Duration::from_secs(15);
 pub(super) struct Progress {
     terminal: Terminal,
     began: Instant,
-    told: Instant,
-    state: State,
+    last_printed: Instant,
+    state: BuildProgress,
     /// Cargo's last message since its last progress line, such as that it is waiting for a lock.
     latest: Option<String>,
     bar: ProgressBar,
@@ -29,7 +29,7 @@ pub(super) struct Progress {
 
 /// The content of Cargo's progress line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct State {
+struct BuildProgress {
     done: u64,
     total: u64,
     /// The crates that are being built.
@@ -41,12 +41,12 @@ impl Progress {
     pub(super) fn new(terminal: Terminal, log: Option<File>) -> Self {
         let bar = terminal.progress("{spinner} {pos} of {len} crates built in {elapsed}, now {msg}");
         let now = Instant::now();
-        Self { terminal, began: now, told: now, state: State::default(), latest: None, bar, log }
+        Self { terminal, began: now, last_printed: now, state: BuildProgress::default(), latest: None, bar, log }
     }
 
     /// Handles a line of Cargo's stderr. Returns the line if it is a message rather than progress.
-    pub(super) fn take<'a>(&mut self, line: &'a str) -> Option<&'a str> {
-        if let Some(state) = State::read(line) {
+    pub(super) fn parse_line<'a>(&mut self, line: &'a str) -> Option<&'a str> {
+        if let Some(state) = BuildProgress::read(line) {
             self.bar.set_length(state.total);
             self.bar.set_position(state.done);
             self.bar.set_message(state.current.clone());
@@ -67,11 +67,11 @@ impl Progress {
 
     /// Prints a progress line periodically if the bar is hidden. Call it often.
     pub(super) fn tick(&mut self) {
-        if self.told.elapsed() < INTERVAL {
+        if self.last_printed.elapsed() < INTERVAL {
             return;
         }
-        self.told = Instant::now();
-        let (State { done, total, current }, seconds) = (&self.state, self.began.elapsed().as_secs());
+        self.last_printed = Instant::now();
+        let (BuildProgress { done, total, current }, seconds) = (&self.state, self.began.elapsed().as_secs());
         let text = match (total, &self.latest) {
             (0, Some(latest)) => {
                 format!("the services: no crate has started to compile after {seconds} s; cargo reports: {latest}")
@@ -98,7 +98,7 @@ impl Progress {
     }
 }
 
-impl State {
+impl BuildProgress {
     /// Parses `Building [=====>     ] 12/118: tokio, rdkafka-sys(build)`.
     fn read(line: &str) -> Option<Self> {
         let (_, rest) = line.split_once("Building [")?.1.split_once("] ")?;
@@ -110,13 +110,13 @@ impl State {
 
 #[cfg(test)]
 mod tests {
-    use super::State;
+    use super::BuildProgress;
 
     #[test]
-    fn cargos_progress_is_understood() {
-        let state = State::read("    Building [=====>        ] 12/118: tokio, rdkafka-sys(build)");
+    fn parses_the_progress_line_of_cargo() {
+        let state = BuildProgress::read("    Building [=====>        ] 12/118: tokio, rdkafka-sys(build)");
         let current = "tokio, rdkafka-sys(build)".to_owned();
-        assert_eq!(state, Some(State { done: 12, total: 118, current }));
-        assert_eq!(State::read("   Compiling tokio v1.54.0"), None);
+        assert_eq!(state, Some(BuildProgress { done: 12, total: 118, current }));
+        assert_eq!(BuildProgress::read("   Compiling tokio v1.54.0"), None);
     }
 }

@@ -44,7 +44,7 @@ pub(super) async fn prepare(
 ) -> Result<Option<Target>, Failure> {
     let Some(workspace) = Workspace::find(cargo()).await else { return Ok(None) };
     if workspace.target.to_string_lossy().contains(char::is_whitespace) {
-        return Err(no_place(&workspace.target));
+        return Err(path_has_space(&workspace.target));
     }
     let folder = workspace.target.join(profile.folder());
     disk::check_paths(Files::NAMED, [&folder].into_iter().chain(&workspace.build))
@@ -65,7 +65,7 @@ pub(super) async fn prepare(
     Ok(Some(Target { directory: workspace.target, was_cleaned: is_foreign }))
 }
 
-fn no_place(target: &Path) -> Failure {
+fn path_has_space(target: &Path) -> Failure {
     let place = target.display();
     Failure::findings(format!(
         "the services cannot be built in `{place}`: librdkafka does not compile in a path that contains a space"
@@ -86,14 +86,14 @@ struct Workspace {
 
 impl Workspace {
     async fn find(cargo: Helper) -> Option<Self> {
-        let mut said = String::new();
-        let asked = cargo.args(["metadata", "--no-deps", "--format-version", "1"]).run(|stream, line| {
+        let mut stdout = String::new();
+        let request = cargo.args(["metadata", "--no-deps", "--format-version", "1"]).run(|stream, line| {
             if stream == Stream::Out {
-                line.clone_into(&mut said);
+                line.clone_into(&mut stdout);
             }
         });
-        asked.await.ok()?;
-        let metadata: Value = serde_json::from_str(&said).ok()?;
+        request.await.ok()?;
+        let metadata: Value = serde_json::from_str(&stdout).ok()?;
         let folder = |name: &str| metadata[name].as_str().map(PathBuf::from);
         let names = metadata["packages"].as_array()?.iter().filter_map(|package| package["name"].as_str());
         let packages = names.filter(|name| !SHARED.contains(name)).map(str::to_owned).collect();

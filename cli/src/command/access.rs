@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 use topology::Topology;
 use topology::access::{Acl, DeclaredAcl, Operation, Right, declared};
 
-use crate::args::{AccessCommand, Deed, Endpoints, Format, WhoCanArgs, WhyArgs};
+use crate::args::{AccessCommand, Endpoints, Format, TopicOperation, WhoCanArgs, WhyArgs};
 use crate::command::Scope;
 use crate::connect;
 use crate::exit::ExitStatus;
@@ -23,20 +23,20 @@ use crate::table::Table;
 pub(crate) fn run(command: &AccessCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
-    let (answer, format) = match command {
+    let (report, format) = match command {
         AccessCommand::WhoCan(args) => (who_can(args, &project, topology, scope)?, args.format),
         AccessCommand::Why(args) => (why(args, &project, topology, scope)?, args.format),
     };
     scope.terminal.result(&match format {
-        Format::Human => answer.text(),
-        Format::Json => format!("{:#}\n", answer.document()),
+        Format::Human => report.text(),
+        Format::Json => format!("{:#}\n", report.document()),
     });
     Ok(ExitStatus::Clean)
 }
 
 /// The query and its result, with a row for each principal or ACL.
-struct Answer {
-    question: Value,
+struct AccessReport {
+    query: Value,
     /// The column title in the table, and the field name in JSON.
     titles: [&'static str; 2],
     rows: Vec<Row>,
@@ -53,12 +53,12 @@ struct Row {
     decision: Option<Decision>,
 }
 
-fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Scope) -> Result<Answer, Failure> {
+fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Scope) -> Result<AccessReport, Failure> {
     let (declared, name) = (declared(topology), topology.topic_on_cluster(&args.topic));
     let is_known = topology.existing_topics().any(|topic| topic.name.as_str() == name);
-    let operation = match args.deed {
-        Deed::Read => Operation::Read,
-        Deed::Write => Operation::Write,
+    let operation = match args.operation {
+        TopicOperation::Read => Operation::Read,
+        TopicOperation::Write => Operation::Write,
     };
     let right = Right::topic(operation, &name);
     if !is_known && !declared.iter().any(|known| known.acl.right.name == name) {
@@ -66,9 +66,9 @@ fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Sc
         let near = nearest(&name, topology.existing_topics().map(|topic| topic.name.as_str()));
         return Err(near.map(|near| format!("did you mean `{near}`?")).into_iter().fold(failure, Failure::help));
     }
-    let rights = rights(&args.endpoints, project, topology, scope);
+    let cluster_acls = cluster_acls(&args.endpoints, project, topology, scope);
     let allows = |acl: &Acl| !acl.is_denial && acl.right.allows(&right);
-    let on_cluster = rights.iter().flatten().filter(|row| allows(row));
+    let on_cluster = cluster_acls.iter().flatten().filter(|row| allows(row));
     let mut principals: BTreeMap<&str, Vec<&DeclaredAcl>> =
         on_cluster.map(|row| (row.principal.as_str(), Vec::new())).collect();
     for known in declared.iter().filter(|known| allows(&known.acl)) {
@@ -88,13 +88,13 @@ fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Sc
         document: principal.into(),
         details: denied(decision(&by_manifest, principal, &right) == Decision::Denied).collect(),
         reasons: reasons(&acls, project),
-        decision: rights.as_ref().map(|rights| decision(rights, principal, &right)),
+        decision: cluster_acls.as_ref().map(|cluster_acls| decision(cluster_acls, principal, &right)),
     });
-    let question = json!({ "operation": right.operation, "topic": name });
-    Ok(Answer { question, titles: ["PRINCIPAL", "principal"], rows: rows.collect() })
+    let query = json!({ "operation": right.operation, "topic": name });
+    Ok(AccessReport { query, titles: ["PRINCIPAL", "principal"], rows: rows.collect() })
 }
 
-fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) -> Result<Answer, Failure> {
+fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) -> Result<AccessReport, Failure> {
     operate::context::require_in_environment(topology, &args.who)?;
     let service = topology.services.iter().find(|service| service.name.as_str() == args.who);
     let principal = service.map_or_else(|| args.who.clone(), |service| topology.principal(service).to_string());
@@ -103,9 +103,10 @@ fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) ->
             .help(format!("for a principal write `User:{principal}`")));
     }
     let declared = declared(topology);
-    let rights = rights(&args.endpoints, project, topology, scope);
+    let cluster_acls = cluster_acls(&args.endpoints, project, topology, scope);
     let own = |acl: &Acl| Acl { principal: principal.clone(), ..acl.clone() };
-    let on_cluster: BTreeSet<Acl> = rights.iter().flatten().filter(|row| row.is_about(&principal)).map(own).collect();
+    let on_cluster: BTreeSet<Acl> =
+        cluster_acls.iter().flatten().filter(|row| row.is_about(&principal)).map(own).collect();
     let allowed = on_cluster.iter().filter(|acl| !acl.is_denial);
     let mut known: BTreeMap<Acl, Vec<&DeclaredAcl>> = allowed.map(|acl| (acl.clone(), Vec::new())).collect();
     for one in declared.iter().filter(|one| one.acl.is_about(&principal)) {
@@ -119,19 +120,24 @@ fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) ->
             document: json!(acl.right),
             details: denied(acl.is_denial).chain(host.map(|host| ("host".to_owned(), host.into()))).collect(),
             reasons: reasons(acls, project),
-            decision: rights.as_ref().map(|rights| match (acl.is_denial, on_cluster.contains(acl)) {
+            decision: cluster_acls.as_ref().map(|cluster_acls| match (acl.is_denial, on_cluster.contains(acl)) {
                 (true, true) => Decision::Denied,
                 (true, false) => Decision::NotAllowed,
-                (false, _) => decision(rights, &principal, &acl.right),
+                (false, _) => decision(cluster_acls, &principal, &acl.right),
             }),
         }
     });
-    Ok(Answer { rows: rows.collect(), question: json!({ "principal": principal }), titles: ["ACL", "right"] })
+    Ok(AccessReport { rows: rows.collect(), query: json!({ "principal": principal }), titles: ["ACL", "right"] })
 }
 
 /// The ACLs of the cluster, if it is reachable.
-fn rights(endpoints: &Endpoints, project: &Project, topology: &Topology, scope: &Scope) -> Option<Vec<ObservedRight>> {
-    let asked = || {
+fn cluster_acls(
+    endpoints: &Endpoints,
+    project: &Project,
+    topology: &Topology,
+    scope: &Scope,
+) -> Option<Vec<ObservedRight>> {
+    let observe = || {
         let environment = project::environment(topology, &scope.global)?;
         let connection = connect::connection(project, environment, endpoints)?.with_timeouts(LAG_TIMEOUTS);
         let everything = Desired { access: Some(DesiredAccess::default()), ..Desired::default() };
@@ -139,13 +145,13 @@ fn rights(endpoints: &Endpoints, project: &Project, topology: &Topology, scope: 
             interrupt::block_on(async { provision::observe(&connection, &everything).await.map_err(Failure::from) })?;
         Ok::<_, Failure>(observed.access)
     };
-    let why = match asked() {
-        Ok(Some(ObservedAccess::Told(rights))) => return Some(rights),
+    let why = match observe() {
+        Ok(Some(ObservedAccess::Told(cluster_acls))) => return Some(cluster_acls),
         Ok(Some(ObservedAccess::Withheld(why))) => why,
         Ok(None) => return None,
         Err(failure) => failure.sentence(),
     };
-    scope.terminal.say(&format!("showing only the manifest's ACLs: {why}"));
+    scope.terminal.info(&format!("showing only the manifest's ACLs: {why}"));
     None
 }
 
@@ -174,7 +180,7 @@ fn reasons(acls: &[&DeclaredAcl], project: &Project) -> Vec<Reason> {
     each.into_iter().collect()
 }
 
-impl Answer {
+impl AccessReport {
     fn text(&self) -> String {
         if self.rows.is_empty() {
             return "no matching ACLs: no service needs one, and the manifest grants none\n".to_owned();
@@ -213,6 +219,6 @@ impl Answer {
             row.details.iter().for_each(|(key, value)| fields[key] = value.clone());
             fields
         });
-        json!({ "format_version": 1, "question": self.question, "answers": rows.collect::<Vec<_>>() })
+        json!({ "format_version": 1, "question": self.query, "answers": rows.collect::<Vec<_>>() })
     }
 }

@@ -10,12 +10,12 @@ use provision::{Plan, Purpose};
 use crate::args::{ApplyArgs, Global};
 use crate::command::Scope;
 use crate::connect;
-use crate::execution::{Consent, Work, carry_out};
+use crate::execution::{Confirmation, PlannedRun, confirm_and_apply};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::invocation::invocation;
 use crate::passwords;
-use crate::planning::{self, Recipe};
+use crate::planning::{self, PlanInputs};
 use crate::project::{self, Project};
 use crate::unresponsive;
 
@@ -45,26 +45,29 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
         planning::compare((topology, environment), desired, &connection),
     )?;
     let plan = if let Some(saved) = &saved {
-        still_true(saved, plan.placed_as(saved))?
+        remaining_steps(saved, plan.placed_as(saved))?
     } else {
         planning::show_broken(&project, &compared, terminal);
         plan
     };
-    let throttle = args.pace.rate().or_else(|| saved.as_ref()?.throttle());
+    let throttle = args.throttle.rate().or_else(|| saved.as_ref()?.throttle());
     let plan = planning::finish(plan.throttled(throttle), &connection, &target, terminal)?;
     let connection = connection.with_passwords(passwords::read(&project, &plan)?);
     // A saved plan has been reviewed, so it needs no confirmation.
-    let consent =
-        if args.plan.is_some() { Consent::Given } else { Consent::Asked("Apply this plan?", "topology apply") };
+    let confirmation = if args.plan.is_some() {
+        Confirmation::Given
+    } else {
+        Confirmation::Prompt("Apply this plan?", "topology apply")
+    };
     let purpose = if plan.destroys { Purpose::Destroy } else { Purpose::Apply };
-    let run = Some((invocation(topology, purpose), Recipe::Compare((topology, environment), &compared.desired)));
-    let work = Work { plan: &plan, connection: &connection, run };
-    carry_out(&work, &target, consent, &args.execution, terminal)
+    let run = Some((invocation(topology, purpose), PlanInputs::Compare((topology, environment), &compared.desired)));
+    let work = PlannedRun { plan: &plan, connection: &connection, run };
+    confirm_and_apply(&work, &target, confirmation, &args.execution, terminal)
 }
 
 /// The remaining steps of a saved plan. Fails if the fresh plan has a step that was not reviewed, because the manifest
 /// or the cluster has changed.
-fn still_true(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
+fn remaining_steps(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
     if saved.cluster_id != fresh.cluster_id {
         let (planned, actual) = (&saved.cluster_id, &fresh.cluster_id);
         return Err(Failure::usage(format!(

@@ -15,7 +15,7 @@ pub(crate) fn run(args: &BuildArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
     generation::report(&generation::write(&project, topology)?, scope.terminal);
-    let id = RunId::new().map_err(|error| Failure::world("the build could not be started").because(&error))?;
+    let id = RunId::new().map_err(|error| Failure::environment("the build could not be started").because(&error))?;
     let build = cargo::build(&project, topology, Profile::from_release(args.release), &id, scope.terminal);
     let built = interrupt::block_on(build)?;
     for (name, path) in &built.executables {

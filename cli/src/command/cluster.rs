@@ -5,7 +5,7 @@
 //! * [`up`]: starts a cluster in the foreground or in the background.
 //! * [`status`], [`down`]: inspect and stop it; [`fault`]: injects faults.
 
-mod place;
+mod data_dir;
 mod serve;
 mod up;
 mod status;

@@ -53,7 +53,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
         let listener = listener::listen(args.listen, args.port).await?;
         let address = listener
             .local_addr()
-            .map_err(|error| Failure::world("cannot read the listening address").because(&error))?;
+            .map_err(|error| Failure::environment("cannot read the listening address").because(&error))?;
         let scheme = if access.tls.is_some() { "https" } else { "http" };
         scope.terminal.result(&format!("{scheme}://{address}\n"));
         let whom = if access.token.is_some() { "clients with the token" } else { "this machine only" };
@@ -62,7 +62,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             scope.terminal.report("warning: without `--tls-cert`, the token is sent unencrypted");
         }
         if allows_writes {
-            scope.terminal.say(WRITES_NOTICE);
+            scope.terminal.info(WRITES_NOTICE);
         }
         let backend = Backend {
             follower: Arc::new(Follower::new(&loaded.session.context.connection)),
@@ -79,7 +79,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             actions: Arc::clone(&actions),
         };
         let served = console::serve(listener, access, backend).await;
-        served.map_err(|error| Failure::world("the console server failed").because(&error))
+        served.map_err(|error| Failure::environment("the console server failed").because(&error))
     });
     // An action that has stopped a service must start it again before the process exits.
     drop(actions.write());
@@ -100,7 +100,7 @@ fn release_memory_eagerly() {
 /// about thousands of topics are large and each thread retains its peak memory.
 fn client_runtime() -> Result<&'static Runtime, Failure> {
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::world("cannot start the async runtime").because(&error))?;
+    let runtime = runtime.map_err(|error| Failure::environment("cannot start the async runtime").because(&error))?;
     Ok(Box::leak(Box::new(runtime)))
 }
 

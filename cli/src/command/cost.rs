@@ -28,41 +28,41 @@ pub(crate) fn run(args: &CostArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let topology = project.checked(scope.terminal)?;
     let load = Load { internet: args.internet.into(), ..Load::of(topology) };
     let load = match args.measured {
-        Some(pause) => measured::load(load, pause, &project, args, scope)?,
+        Some(period) => measured::load(load, period, &project, args, scope)?,
         None if load.is_idle() => return Err(without_traffic(&project, topology)),
         None => load,
     };
-    let question = Question { load, prices, region: args.region.clone() };
-    let mut answer = question.ask(&args.providers)?;
+    let estimator = Estimator { load, prices, region: args.region.clone() };
+    let mut report = estimator.estimate(&args.providers)?;
     if let Some(revision) = &args.diff {
-        compare(&mut answer, &question, revision, (&project, topology.environment(scope.global.env.as_deref())))?;
+        compare(&mut report, &estimator, revision, (&project, topology.environment(scope.global.env.as_deref())))?;
     }
     scope.terminal.result(&match args.format {
-        Format::Human => text::report(topology, &question, &answer, args.explain),
-        Format::Json => format!("{:#}\n", document::of(topology, &question, &answer)),
+        Format::Human => text::report(topology, &estimator, &report, args.explain),
+        Format::Json => format!("{:#}\n", document::of(topology, &estimator, &report)),
     });
     Ok(ExitStatus::Clean)
 }
 
 /// The estimates.
 #[derive(Debug)]
-struct Answer {
+struct CostReport {
     /// One for each provider that has prices in the region; never empty.
     estimates: Vec<Estimate>,
-    earlier: Option<Earlier>,
+    baseline: Option<Baseline>,
 }
 
 /// The estimates of the same providers for another revision.
 #[derive(Debug)]
-struct Earlier {
+struct Baseline {
     revision: String,
     estimates: Vec<Estimate>,
 }
 
 /// Adds the estimates for a revision, with the same prices.
 fn compare(
-    answer: &mut Answer,
-    question: &Question,
+    report: &mut CostReport,
+    estimator: &Estimator,
     revision: &str,
     (project, environment): (&Project, Option<&Environment>),
 ) -> Result<(), Failure> {
@@ -72,27 +72,27 @@ fn compare(
             .help("compare with a revision that `topology lint` accepts"));
     };
     let topology = topology.with_environment(environment.map(|environment| environment.name.as_str()));
-    let load = Load { internet: question.load.internet, ..Load::of(&topology) };
+    let load = Load { internet: estimator.load.internet, ..Load::of(&topology) };
     if load.is_idle() {
         return Err(Failure::usage(format!("no topic has `traffic` at revision `{revision}`"))
             .help("compare with a revision that declares `traffic`"));
     }
-    let old = answer.estimates.iter().filter_map(|now| question.of(now.provider, &load));
-    answer.earlier = Some(Earlier { revision: revision.to_owned(), estimates: old.collect() });
+    let old = report.estimates.iter().filter_map(|now| estimator.of(now.provider, &load));
+    report.baseline = Some(Baseline { revision: revision.to_owned(), estimates: old.collect() });
     Ok(())
 }
 
 /// The load and the prices to estimate with.
 #[derive(Debug)]
-struct Question {
+struct Estimator {
     load: Load,
     prices: Prices,
     region: Option<String>,
 }
 
-impl Question {
+impl Estimator {
     /// Estimates the cost for these providers, or for all if there are none.
-    fn ask(&self, providers: &[Provider]) -> Result<Answer, Failure> {
+    fn estimate(&self, providers: &[Provider]) -> Result<CostReport, Failure> {
         let providers = if providers.is_empty() { &Provider::ALL[..] } else { providers };
         if let Some(region) = &self.region
             && !self.prices.regions().any(|known| known == region)
@@ -109,7 +109,7 @@ impl Question {
             return Err(Failure::usage(format!("`{}` has no prices in `{region}`", providers[0].as_str()))
                 .help("omit `--region`, or supply prices with `--prices FILE`"));
         }
-        Ok(Answer { estimates, earlier: None })
+        Ok(CostReport { estimates, baseline: None })
     }
 
     fn of(&self, provider: Provider, load: &Load) -> Option<Estimate> {

@@ -6,11 +6,11 @@ use provision::claims::Deletion;
 use crate::args::DestroyArgs;
 use crate::command::Scope;
 use crate::connect;
-use crate::execution::{self, Consent, Work};
+use crate::execution::{self, Confirmation, PlannedRun};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::invocation::invocation;
-use crate::planning::{self, Recipe};
+use crate::planning::{self, PlanInputs};
 use crate::project::{self, Project};
 use crate::unresponsive;
 
@@ -27,9 +27,9 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
         planning::compare((topology, environment), desired, &connection),
     )?;
     let plan = target.label(plan);
-    let consent = Consent::Asked("Delete these resources?", "topology destroy");
+    let confirmation = Confirmation::Prompt("Delete these resources?", "topology destroy");
     let run =
-        Some((invocation(topology, Purpose::Destroy), Recipe::Compare((topology, environment), &compared.desired)));
-    let work = Work { plan: &plan, connection: &connection, run };
-    execution::carry_out(&work, &target, consent, &args.execution, scope.terminal)
+        Some((invocation(topology, Purpose::Destroy), PlanInputs::Compare((topology, environment), &compared.desired)));
+    let work = PlannedRun { plan: &plan, connection: &connection, run };
+    execution::confirm_and_apply(&work, &target, confirmation, &args.execution, scope.terminal)
 }

@@ -5,7 +5,7 @@ use operate::dlq::{DeadLetter, DeadLetterQueue, DlqFilter, DlqReplayOptions};
 use records::Place;
 use serde_json::json;
 
-use crate::args::{Chosen, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqShowArgs, Format};
+use crate::args::{DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqSelection, DlqShowArgs, Format};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
@@ -33,9 +33,9 @@ fn list(args: &DlqListArgs, scope: &Scope) -> Result<(), Failure> {
     };
     let mut table = Table::new(&["SERVICE", "RECORD", "FAILED AT", "KIND", "ATTEMPTS", "REPLAYED", "ERROR"]);
     let (mut count, mut pending) = (0, 0);
-    let chosen = on_cluster(&context, &args.chosen);
+    let selection = on_cluster(&context, &args.selection);
     for queue in &queues {
-        queue.list(filter(&chosen), |letter| {
+        queue.list(filter(&selection), |letter| {
             count += 1;
             pending += usize::from(!letter.replayed);
             match args.format {
@@ -53,15 +53,15 @@ fn list(args: &DlqListArgs, scope: &Scope) -> Result<(), Failure> {
 
 fn show(args: &DlqShowArgs, scope: &Scope) -> Result<(), Failure> {
     let (context, name) = (Session::open(scope, &args.endpoints)?.context, &args.service);
-    let (chosen, mut is_empty) = (on_cluster(&context, &args.chosen), true);
-    DeadLetterQueue::open(&context, name)?.show(filter(&chosen), |letter| {
+    let (selection, mut is_empty) = (on_cluster(&context, &args.selection), true);
+    DeadLetterQueue::open(&context, name)?.show(filter(&selection), |letter| {
         is_empty = false;
         scope.terminal.result(&match args.format {
             Format::Human => details(&letter),
             Format::Json => format!("{}\n", json!(letter)),
         });
     })?;
-    match chosen.records.first() {
+    match selection.records.first() {
         Some(record) if is_empty => Err(Failure::usage(format!("`{name}` has no dead letter for record {record}"))
             .help(format!("`topology dlq list {name}` lists its dead letters"))),
         _ => Ok(()),
@@ -70,8 +70,8 @@ fn show(args: &DlqShowArgs, scope: &Scope) -> Result<(), Failure> {
 
 fn replay(args: &DlqReplayArgs, scope: &Scope) -> Result<(), Failure> {
     let context = Session::open(scope, &args.endpoints)?.context;
-    let chosen = on_cluster(&context, &args.chosen);
-    let options = DlqReplayOptions { filter: filter(&chosen), again: args.again, dry_run: args.dry_run };
+    let selection = on_cluster(&context, &args.selection);
+    let options = DlqReplayOptions { filter: filter(&selection), again: args.again, dry_run: args.dry_run };
     let report = DeadLetterQueue::open(&context, &args.service)?.replay(options, &scope.terminal)?;
     scope.terminal.result(&reports::dlq_replay(&report));
     Ok(())
@@ -94,18 +94,18 @@ fn purge(args: &DlqPurgeArgs, scope: &Scope) -> Result<(), Failure> {
         queue.purge()?;
         terminal.result(&format!("deleted {letters} of {name}\n"));
     } else {
-        terminal.say("nothing was deleted");
+        terminal.info("nothing was deleted");
     }
     Ok(())
 }
 
 /// The selection, with the names that its topics have on the cluster.
-fn on_cluster(context: &ClusterContext, args: &Chosen) -> Chosen {
+fn on_cluster(context: &ClusterContext, args: &DlqSelection) -> DlqSelection {
     let place = |record: &Place| Place { topic: context.topic_named(&record.topic), ..*record };
-    Chosen { records: args.records.iter().map(place).collect(), kind: args.kind.clone() }
+    DlqSelection { records: args.records.iter().map(place).collect(), kind: args.kind.clone() }
 }
 
-fn filter(args: &Chosen) -> DlqFilter<'_> {
+fn filter(args: &DlqSelection) -> DlqFilter<'_> {
     DlqFilter { records: &args.records, kinds: &args.kind }
 }
 

@@ -39,7 +39,7 @@ pub(crate) fn run(args: &DoctorArgs, scope: &Scope) -> Result<ExitStatus, Failur
         Format::Json => format!("{:#}\n", json!({ "format_version": 1, "environment": name, "checks": checks })),
     });
     Ok(if checks.iter().any(|check| check.status == CheckStatus::Error) {
-        ExitStatus::World
+        ExitStatus::Environment
     } else {
         ExitStatus::Clean
     })

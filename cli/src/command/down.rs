@@ -47,17 +47,17 @@ async fn stop(project: &Project, args: &DownArgs, terminal: Terminal) -> Result<
                 terminal.step("Waiting for", &names.join(", "));
                 waiting = names;
             }
-            Event::Notice { text } => terminal.say(&text),
+            Event::Notice { text } => terminal.info(&text),
             _ => {}
         };
         client.stop(Urgency::Graceful, on_event).await.map_err(cannot)?;
         terminal.step("Stopped", if args.purge { "all processes" } else { "all processes; the data is preserved" });
         return Ok(());
     }
-    let progress = |line: &str| terminal.say(line);
+    let progress = |line: &str| terminal.info(line);
     let orphans = recover(&folder, &progress).await.map_err(cannot)?;
     if orphans.is_empty() {
-        terminal.say("nothing is running");
+        terminal.info("nothing is running");
     } else {
         terminal.step("Stopped", &format!("{} processes left behind by a killed `up`", orphans.len()));
     }

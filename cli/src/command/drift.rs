@@ -22,7 +22,8 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
         Format::Human => drift.to_text(scope.terminal.color_stdout),
         Format::Json => {
             let document = serde_json::to_string_pretty(&drift);
-            document.map_err(|error| Failure::world("the drift report could not be written").because(&error))? + "\n"
+            document.map_err(|error| Failure::environment("the drift report could not be written").because(&error))?
+                + "\n"
         }
     });
     if args.detailed_exitcode && !drift.changes.is_empty() {

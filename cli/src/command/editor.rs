@@ -20,7 +20,7 @@ pub(crate) fn serve(global: &Global) -> Result<ExitStatus, Failure> {
         today: project::today,
     };
     let ending = lsp::serve(host, BufReader::new(io::stdin()), io::stdout().lock())
-        .map_err(|error| Failure::world("the connection to the editor failed").because(&error))?;
+        .map_err(|error| Failure::environment("the connection to the editor failed").because(&error))?;
     // The protocol requires exit code 1 without a shutdown request.
     Ok(if ending == lsp::Ending::Shutdown { ExitStatus::Clean } else { ExitStatus::Findings })
 }

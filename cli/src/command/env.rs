@@ -73,8 +73,11 @@ fn role(args: &EnvArgs, service: &Service) -> Result<Option<Role>, Failure> {
 fn addresses(environment: &Environment, running: Option<&Endpoints>) -> Result<(String, Option<String>), Failure> {
     let running = || {
         running.ok_or_else(|| {
-            Failure::world(format!("environment `{}` is not running, so its addresses are not known", environment.name))
-                .help("start it with `topology up --detach --wait`, or select another one with `--env`")
+            Failure::environment(format!(
+                "environment `{}` is not running, so its addresses are not known",
+                environment.name
+            ))
+            .help("start it with `topology up --detach --wait`, or select another one with `--env`")
         })
     };
     let servers = match &environment.cluster {

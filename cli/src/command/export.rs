@@ -228,8 +228,9 @@ fn write(folder: &Path, files: &[File], scope: &Scope) -> Result<(), Failure> {
     disk::check_paths(worktree::Files::NAMED, files.iter().map(|file| folder.join(&file.name)))?;
     for File { name, text } in files {
         let path = folder.join(name);
-        disk::replace(&path, text)
-            .map_err(|error| Failure::world(format!("`{}` could not be written", path.display())).because(&error))?;
+        disk::replace(&path, text).map_err(|error| {
+            Failure::environment(format!("`{}` could not be written", path.display())).because(&error)
+        })?;
         scope.terminal.step("Wrote", &path.display().to_string());
     }
     Ok(())

@@ -40,7 +40,7 @@ fn check(project: &Project, topology: &Topology, terminal: Terminal) -> Result<E
         terminal.result(&format!("{difference}\n"));
     }
     if differences.is_empty() {
-        terminal.say(&format!("{} generated files are up to date", listed.len()));
+        terminal.info(&format!("{} generated files are up to date", listed.len()));
         return Ok(ExitStatus::Clean);
     }
     let help = if differences.iter().any(|difference| difference.kind == DifferenceKind::Extra) {

@@ -54,9 +54,9 @@ fn entry(topology: &Topology, name: &str) -> Result<Entry, Failure> {
     let (noun, plain) = name.split_once(':').map_or((None, name), |(noun, plain)| (Some(noun), plain));
     let topic = topology.topic_on_cluster(plain);
     let wanted = |entry: &Entry| if matches!(entry, Entry::Topic(_)) { topic.as_str() } else { plain };
-    let is_meant =
+    let is_selected =
         |entry: &Entry| entry.name(topology) == wanted(entry) && noun.is_none_or(|noun| noun == entry.noun());
-    let found: Vec<Entry> = Entry::all(topology).filter(is_meant).collect();
+    let found: Vec<Entry> = Entry::all(topology).filter(is_selected).collect();
     match found[..] {
         [] => {
             let names = Entry::all(topology).map(|entry| entry.name(topology));

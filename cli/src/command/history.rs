@@ -23,12 +23,12 @@ pub(crate) fn run(args: &HistoryArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let report = query.run(&executables.program(service)?, |current| progress.update(current))?;
     if args.format == Format::Human && report.events.is_empty() {
         let until = if args.at.is_some() { " up to that point" } else { "" };
-        terminal.say(&format!("`{}` has no events{until}", harmless(&args.id)));
+        terminal.info(&format!("`{}` has no events{until}", harmless(&args.id)));
     } else {
         print(&report, table, args.format, terminal);
     }
     if report.hidden > 0 {
-        terminal.say(&format!("{} earlier events are not shown; raise `--limit` to see them", report.hidden));
+        terminal.info(&format!("{} earlier events are not shown; raise `--limit` to see them", report.hidden));
     }
     report.failure.map_or(Ok(ExitStatus::Clean), Err)
 }

@@ -65,13 +65,13 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     let files: Vec<File> = imported.files.into_iter().map(|(path, text)| File::scaffold(path, text)).collect();
     scaffold::write(folder, &files, terminal)?;
     if !own.is_empty() {
-        terminal.say(&format!("skipped the internal topics of stream processors: {}", own.join(", ")));
+        terminal.info(&format!("skipped the internal topics of stream processors: {}", own.join(", ")));
     }
     for (subject, why) in &imported.left_out {
-        terminal.say(&format!("skipped: subject `{subject}`, because {why}"));
+        terminal.info(&format!("skipped: subject `{subject}`, because {why}"));
     }
     for (who, why) in &imported.unnamed {
-        terminal.say(&format!("skipped: {who}, because {why}"));
+        terminal.info(&format!("skipped: {who}, because {why}"));
     }
     if !details.unreadable.is_empty() {
         terminal.report(&format!(

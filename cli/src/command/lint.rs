@@ -41,7 +41,7 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     match args.format {
         LintFormat::Human => {
             terminal.findings(sources, diagnostics);
-            terminal.say(&Summary::of(diagnostics).to_string());
+            terminal.info(&Summary::of(diagnostics).to_string());
         }
         LintFormat::Json => terminal.result(&format!("{:#}\n", json::render(sources, diagnostics))),
         LintFormat::Sarif => {
@@ -56,10 +56,10 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
 /// Writes the safe fixes, one file at a time, and prints each.
 fn fix(project: &Project, terminal: Terminal) -> Result<(), Failure> {
     let fixed = topology::fix::fix(&project.manifest.to_string_lossy(), &OnDisk(&project.root))
-        .map_err(|error| Failure::world("the manifest could not be read").because(&error))?;
+        .map_err(|error| Failure::environment("the manifest could not be read").because(&error))?;
     for (path, file) in &fixed {
         disk::rewrite(&project.root.join(path), &file.text).map_err(|error| {
-            Failure::world(format!("`{path}` could not be fixed, and is unchanged"))
+            Failure::environment(format!("`{path}` could not be fixed, and is unchanged"))
                 .because(&error)
                 .help("make the file and its directory writable, and run the command again")
         })?;

@@ -17,7 +17,7 @@ use crate::project::{self, Project};
 use crate::terminal::Terminal;
 
 /// The interval between checks for the log of a new process.
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
@@ -66,24 +66,24 @@ impl Logs {
 
     /// The processes that the names select. A service name selects only the running instances, if the environment is
     /// running; the log of a removed instance needs the instance's own name.
-    fn wanted(&self, asked: &[String]) -> Result<Vec<String>, Failure> {
+    fn wanted(&self, requested: &[String]) -> Result<Vec<String>, Failure> {
         let files = self.files();
-        if asked.is_empty() {
+        if requested.is_empty() {
             let running = self.processes.iter().map(|process| process.name.clone());
             return Ok(if self.is_running { running.collect() } else { files.into_iter().collect() });
         }
         let mut wanted: Vec<String> = Vec::new();
-        for name in asked {
-            let mut meant = names::meant(&self.processes, name);
-            meant.retain(|process| self.is_running || files.contains(process));
-            if meant.is_empty() && files.contains(name) {
-                meant.push(name.clone());
+        for name in requested {
+            let mut selected = names::resolve(&self.processes, name);
+            selected.retain(|process| self.is_running || files.contains(process));
+            if selected.is_empty() && files.contains(name) {
+                selected.push(name.clone());
             }
-            if meant.is_empty() {
+            if selected.is_empty() {
                 return Err(self.unknown(name, &files));
             }
-            meant.retain(|process| !wanted.contains(process));
-            wanted.extend(meant);
+            selected.retain(|process| !wanted.contains(process));
+            wanted.extend(selected);
         }
         Ok(wanted)
     }
@@ -100,9 +100,9 @@ impl Logs {
     }
 
     /// Every log file that the names select, including those of instances that were added after this command started.
-    fn candidates(&self, asked: &[String]) -> BTreeSet<String> {
+    fn candidates(&self, requested: &[String]) -> BTreeSet<String> {
         let mut files = self.files();
-        files.retain(|file| asked.is_empty() || asked.iter().any(|name| self.may_be(file, name)));
+        files.retain(|file| requested.is_empty() || requested.iter().any(|name| self.may_be(file, name)));
         files
     }
 
@@ -124,21 +124,26 @@ impl Logs {
 }
 
 /// Prints new lines, including those of processes that start later.
-async fn follow(logs: &Logs, asked: &[String], shown: &[String], terminal: Terminal) -> Result<ExitStatus, Failure> {
+async fn follow(
+    logs: &Logs,
+    requested: &[String],
+    shown: &[String],
+    terminal: Terminal,
+) -> Result<ExitStatus, Failure> {
     let cannot = |error: launch::Error| failed("the logs could not be followed", &error);
-    let mut followed = logs.candidates(asked);
+    let mut followed = logs.candidates(requested);
     followed.extend(shown.iter().cloned());
     let from_now: Vec<&String> = followed.iter().collect();
     let mut follow = Follow::new(&logs.folder, &from_now).map_err(cannot)?;
-    let mut look = tokio::time::interval(LOOK);
+    let mut ticks = tokio::time::interval(POLL_INTERVAL);
     loop {
         tokio::select! {
             line = follow.next() => {
                 let (name, line) = line.map_err(cannot)?;
                 show(terminal, shown, &name, &line);
             }
-            _ = look.tick() => {
-                for name in logs.candidates(asked) {
+            _ = ticks.tick() => {
+                for name in logs.candidates(requested) {
                     if followed.insert(name.clone()) {
                         follow.add(&logs.folder, &name);
                     }

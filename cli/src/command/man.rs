@@ -18,14 +18,16 @@ pub(crate) fn run(folder: Option<&Path>, terminal: Terminal) -> Result<ExitStatu
             let mut page = Vec::new();
             clap_mangen::Man::new(command)
                 .render(&mut page)
-                .map_err(|error| Failure::world("the page could not be written").because(&error))?;
+                .map_err(|error| Failure::environment("the page could not be written").because(&error))?;
             terminal.result(&String::from_utf8_lossy(&page));
         }
         Some(folder) => Files::NAMED
             .check_tree(folder)
             .and_then(|()| Files::NAMED.create_directory(folder))
             .and_then(|()| clap_mangen::generate_to(command, folder))
-            .map_err(|error| Failure::world(format!("`{}` could not be written", folder.display())).because(&error))?,
+            .map_err(|error| {
+                Failure::environment(format!("`{}` could not be written", folder.display())).because(&error)
+            })?,
     }
     Ok(ExitStatus::Clean)
 }

@@ -11,6 +11,6 @@ pub(crate) fn run(args: &NewArgs, terminal: Terminal) -> Result<ExitStatus, Fail
     let name = scaffold::name_for(folder)?;
     let files = codegen::project::new_project(&name);
     scaffold::write(folder, &files, terminal)?;
-    terminal.say(&format!("\nNext:\n    cd {}\n    topology up", folder.display()));
+    terminal.info(&format!("\nNext:\n    cd {}\n    topology up", folder.display()));
     Ok(ExitStatus::Clean)
 }

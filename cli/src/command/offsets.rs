@@ -24,34 +24,34 @@ pub(crate) fn run(command: OffsetsCommand, scope: &Scope) -> Result<ExitStatus, 
             let context = connect(args.endpoints)?;
             let topic = args.topic.map(|name| context.topic_named(&name));
             let selection = Selection { topic: topic.as_deref(), partitions: &args.partition };
-            let options = options(args.moving, &terminal);
-            let change = offsets::reset(&context, &args.service, selection, args.to, options)?;
-            print(&change, offset_change, args.moving.format, terminal);
+            let options = options(args.change, &terminal);
+            let report = offsets::reset(&context, &args.service, selection, args.to, options)?;
+            print(&report, offset_change, args.change.format, terminal);
         }
         OffsetsCommand::Skip(args) => {
             let flags = || Some(Place { topic: args.topic?, partition: args.partition?, offset: args.offset? });
             let missing = || Failure::usage("no record was specified").help("pass TOPIC:PARTITION:OFFSET");
-            let (record, options) = (args.record.or_else(flags).ok_or_else(missing)?, options(args.moving, &terminal));
+            let (record, options) = (args.record.or_else(flags).ok_or_else(missing)?, options(args.change, &terminal));
             let context = connect(args.endpoints)?;
             let record = Place { topic: context.topic_named(&record.topic), ..record };
-            let change = offsets::skip(&context, &args.service, &record, options)?;
-            print(&change, offset_change, args.moving.format, terminal);
+            let report = offsets::skip(&context, &args.service, &record, options)?;
+            print(&report, offset_change, args.change.format, terminal);
         }
         OffsetsCommand::Export(args) => {
             let backup = OffsetBackup::export(&connect(args.endpoints)?, args.service.as_deref())?;
             let text = json(&backup);
             match &args.file {
                 None => terminal.result(&text),
-                Some(file) => worktree::Files::NAMED
-                    .replace(file, text)
-                    .map_err(|error| Failure::world(format!("cannot write `{}`", file.display())).because(&error))?,
+                Some(file) => worktree::Files::NAMED.replace(file, text).map_err(|error| {
+                    Failure::environment(format!("cannot write `{}`", file.display())).because(&error)
+                })?,
             }
         }
         OffsetsCommand::Import(args) => {
             let (source, bytes) = read_input(args.file.as_deref())?;
-            let (backup, options) = (OffsetBackup::parse(&source, &bytes)?, options(args.moving, &terminal));
-            backup.import(&connect(args.endpoints)?, args.service.as_deref(), options, |change| {
-                print(&change, offset_change, args.moving.format, terminal);
+            let (backup, options) = (OffsetBackup::parse(&source, &bytes)?, options(args.change, &terminal));
+            backup.import(&connect(args.endpoints)?, args.service.as_deref(), options, |report| {
+                print(&report, offset_change, args.change.format, terminal);
             })?;
         }
     }

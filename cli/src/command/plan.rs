@@ -24,7 +24,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let show_findings = |_: &Failure| findings.show_without_plan(scope);
     let topology = project.compliant(scope.terminal).inspect_err(show_findings)?;
     if project.show_wrong_results(scope.terminal) {
-        scope.terminal.say("`apply` and `up` refuse this manifest until these findings are fixed or allowed");
+        scope.terminal.info("`apply` and `up` refuse this manifest until these findings are fixed or allowed");
     }
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) =
@@ -38,7 +38,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         planning::compare((topology, environment), desired, &connection),
     )
     .inspect_err(show_findings)?;
-    let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)
+    let plan = planning::finish(plan.throttled(args.throttle.rate()), &connection, &target, scope.terminal)
         .inspect_err(show_findings)?;
     findings.add_registered(&compared);
     findings.show_changes(scope.terminal);
@@ -62,9 +62,9 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     }
     if let Some(path) = &args.output {
         disk::replace(path, &plan.to_json()).map_err(|error| {
-            Failure::world(format!("the plan could not be written to `{}`", path.display())).because(&error)
+            Failure::environment(format!("the plan could not be written to `{}`", path.display())).because(&error)
         })?;
-        scope.terminal.say(&format!("saved: run `topology apply {}` to apply exactly this plan", path.display()));
+        scope.terminal.info(&format!("saved: run `topology apply {}` to apply exactly this plan", path.display()));
     }
     if plan.is_blocked() {
         return Err(planning::blocked(&plan));

@@ -61,26 +61,26 @@ fn reset(args: &ProcessorsResetArgs, scope: &Scope) -> Result<(), Failure> {
     let (session, name, terminal) = (Session::open(scope, &args.endpoints)?, &args.processor, scope.terminal);
     let (topology, service) = find(&session.context, name)?;
     let reset = ProcessorReset::new(&session.context, topology, service, args.to)?;
-    let options = reports::options(args.moving, &terminal);
+    let options = reports::options(args.change, &terminal);
     let mut report = reset.plan(options)?;
     if !options.dry_run {
         session.permit_deletion(terminal)?;
         let count = report.emptied.len();
         let question = format!("Delete the state of `{name}` ({count} topics)?");
         if count > 0 && !args.yes && !terminal.confirm(&question, "pass `--yes` to delete without a prompt")? {
-            terminal.say("nothing was changed");
+            terminal.info("nothing was changed");
             return Ok(());
         }
         report = reset.apply(options)?;
     }
-    reports::print(&report, reset_text, args.moving.format, terminal);
+    reports::print(&report, reset_text, args.change.format, terminal);
     Ok(())
 }
 
 fn repartition(args: &ProcessorsRepartitionArgs, scope: &Scope) -> Result<(), Failure> {
     let (session, terminal) = (Session::open(scope, &args.endpoints)?, scope.terminal);
     let (project, topology) = session.checked(terminal)?;
-    let (service, options) = (session::processor(topology, &args.processor)?, reports::options(args.moving, &terminal));
+    let (service, options) = (session::processor(topology, &args.processor)?, reports::options(args.change, &terminal));
     let repartition = Repartition::plan(&session.context, service, options)?;
     if !options.dry_run {
         session.permit_deletion(terminal)?;
@@ -88,7 +88,7 @@ fn repartition(args: &ProcessorsRepartitionArgs, scope: &Scope) -> Result<(), Fa
     // The build comes first, so that the instances are not down while it runs.
     let (executables, mut progress) = (Executables::build(project, &[service], scope)?, ProgressLine::new(terminal));
     let report = repartition.run(&executables.program(service)?, args.no_move, |current| progress.update(current))?;
-    reports::print(&report, repartition_text, args.moving.format, terminal);
+    reports::print(&report, repartition_text, args.change.format, terminal);
     Ok(())
 }
 
@@ -183,7 +183,7 @@ fn reset_text(ResetReport { change, emptied }: &ResetReport) -> String {
 
 fn repartition_text(RepartitionReport { processor, dry_run, topics, .. }: &RepartitionReport) -> String {
     if topics.is_empty() {
-        return format!("nothing to move: the state of {processor} has recorded no other partition count\n");
+        return format!("nothing to move: the state of {processor} already has the current partition count\n");
     }
     let mut table = Table::new(&["CHANGELOG", "PARTITIONS", "MOVED ENTRIES"]);
     for moved in topics {

@@ -31,7 +31,7 @@ pub(crate) fn run(args: &QueryArgs, scope: &Scope) -> Result<ExitStatus, Failure
     };
     reports::print(&report, text, args.format, scope.terminal);
     if args.format == Format::Human && report.is_truncated() {
-        scope.terminal.say("there are more keys: raise `--limit`, or narrow the query with `--prefix`");
+        scope.terminal.info("there are more keys: raise `--limit`, or narrow the query with `--prefix`");
     }
     Ok(ExitStatus::Clean)
 }
@@ -47,7 +47,7 @@ fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
             .help("only stateful stages, such as aggregations, tables and joins, can be queried"));
     }
     let state = running::state(&project)?.ok_or_else(|| {
-        Failure::world("no local environment is running")
+        Failure::environment("no local environment is running")
             .help("start it with `topology up`, or pass `--at` to query an instance elsewhere")
     })?;
     let help = if state.processes.values().any(|process| process.service.as_deref() == Some(name)) {
@@ -56,7 +56,7 @@ fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
         "run `topology up` to build and start the services that are new in the manifest".to_owned()
     };
     let address = local::addresses(&state, name).into_iter().next();
-    address.ok_or_else(|| Failure::world(format!("`{name}` is not running")).help(help))
+    address.ok_or_else(|| Failure::environment(format!("`{name}` is not running")).help(help))
 }
 
 fn stores(processor: &str, stores: &[StoreSummary<'_>]) -> String {

@@ -27,9 +27,9 @@ pub(crate) fn run(terminal: Terminal, command: RegistryCommand) -> Result<ExitSt
 fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
     let filter = EnvFilter::try_from_env("TOPOLOGY_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
     // At the level `trace`, the HTTP client logs the bytes of requests, including their credentials.
-    let filter = filter.add_directive("ureq_proto=off".parse().expect("it is a directive"));
+    let filter = filter.add_directive("ureq_proto=off".parse().expect("the directive is valid"));
     // The level of this target decides whether it logs the queries of URLs.
-    let filter = filter.add_directive("ureq::util=off".parse().expect("it is a directive"));
+    let filter = filter.add_directive("ureq::util=off".parse().expect("the directive is valid"));
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).with_ansi(false).init();
     let no_registry = crate::args::Endpoints { bootstrap_servers: None, registry_url: None };
     let connection =
@@ -63,7 +63,7 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
         };
         registry::serve_with_credentials(config, credentials, shutdown)
             .await
-            .map_err(|error| Failure::world("the schema registry stopped with an error").because(&error))
+            .map_err(|error| Failure::environment("the schema registry stopped with an error").because(&error))
     })?;
     Ok(ExitStatus::Clean)
 }
@@ -85,7 +85,7 @@ fn http(args: HttpArgs) -> HttpSettings {
 }
 
 fn user(terminal: Terminal, args: &UserArgs) -> Result<ExitStatus, Failure> {
-    let unread = |error: std::io::Error| Failure::world("the password could not be read").because(&error);
+    let unread = |error: std::io::Error| Failure::environment("the password could not be read").because(&error);
     let mut password = String::new();
     // The limit exceeds the longest valid password and its line break, so a longer password is still rejected.
     std::io::stdin().take(128).read_to_string(&mut password).map_err(unread)?;

@@ -20,7 +20,7 @@ pub(crate) fn run(args: &ReplayArgs, scope: &Scope) -> Result<ExitStatus, Failur
     let (context, name, terminal) = (&session.context, &args.service, scope.terminal);
     let topic = args.topic.as_ref().map(|name| context.topic_named(name));
     let selection = Selection { topic: topic.as_deref(), partitions: &args.partition };
-    let (options, format) = (options(args.moving, &terminal), args.moving.format);
+    let (options, format) = (options(args.change, &terminal), args.change.format);
     match (args.from, args.to) {
         (None, _) => rebuild(&session, args, scope)?,
         (Some(from), None) => {
@@ -34,11 +34,11 @@ pub(crate) fn run(args: &ReplayArgs, scope: &Scope) -> Result<ExitStatus, Failur
 }
 
 fn rebuild(session: &Session, args: &ReplayArgs, scope: &Scope) -> Result<(), Failure> {
-    let (terminal, options) = (scope.terminal, options(args.moving, &scope.terminal));
+    let (terminal, options) = (scope.terminal, options(args.change, &scope.terminal));
     let (project, topology) = session.checked(terminal)?;
     let rebuild = Rebuild::plan(&session.context, topology, &args.service)?;
     for warning in &rebuild.warnings {
-        terminal.say(&format!("warning: {warning}"));
+        terminal.info(&format!("warning: {warning}"));
     }
     if !options.dry_run {
         session.permit_deletion(terminal)?;
@@ -48,14 +48,14 @@ fn rebuild(session: &Session, args: &ReplayArgs, scope: &Scope) -> Result<(), Fa
             && !args.yes
             && !terminal.confirm(&question, "pass `--yes` to skip the prompt")?
         {
-            terminal.say("nothing was changed");
+            terminal.info("nothing was changed");
             return Ok(());
         }
     }
     let executables = Executables::build(project, &[rebuild.service], scope)?;
     let (program, mut progress) = (executables.program(rebuild.service)?, ProgressLine::new(terminal));
     let report = rebuild.run(&program, options, |current| progress.update(current))?;
-    print(&report, rebuild_text, args.moving.format, terminal);
+    print(&report, rebuild_text, args.change.format, terminal);
     Ok(())
 }
 

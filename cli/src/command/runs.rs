@@ -32,7 +32,7 @@ fn list(listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
     }
     if runs.runs.is_empty() && runs.unreadable.is_empty() {
         let reason = format!("nothing has been applied to it, or this principal cannot read topic {CLAIMS_TOPIC}");
-        scope.terminal.say(&format!("no runs are recorded on the cluster: {reason}"));
+        scope.terminal.info(&format!("no runs are recorded on the cluster: {reason}"));
     } else if !runs.runs.is_empty() {
         let mut table = Table::new(&["RUN", "STARTED", "MANIFEST", "COMMAND", "USER", "DONE", "STATE"]);
         runs.runs.iter().for_each(|run| table.row(row(run)));

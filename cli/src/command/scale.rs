@@ -24,12 +24,12 @@ use crate::project::Project;
 use crate::terminal::Terminal;
 
 /// How long new instances may take to become ready.
-const LIMIT: Duration = Duration::from_mins(1);
+const READY_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     running::check_environment(&project, &scope.global)?;
-    let nothing = || Failure::world("nothing is running").help("`topology up` starts the environment");
+    let nothing = || Failure::environment("nothing is running").help("`topology up` starts the environment");
     let cannot = |error: launch::Error| failed("not every instance is ready", &error);
     let state = running::state(&project)?.ok_or_else(nothing)?;
     let topology = project.topology.as_ref().map(|topology| topology.with_environment(Some(&state.environment)));
@@ -51,7 +51,7 @@ pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure
 }
 
 async fn reconcile(client: &Client, wanted: Vec<ProcessSpec>, terminal: Terminal) -> Result<Changes, launch::Error> {
-    client.reconcile(wanted, Others::StopSiblings, LIMIT, progress::notices(terminal)).await
+    client.reconcile(wanted, Others::StopSiblings, READY_TIMEOUT, progress::notices(terminal)).await
 }
 
 /// The `count` instances of a service: existing ones first, then copies.

@@ -6,7 +6,7 @@
 //! * [`format`]: formats files.
 //! * [`explain`]: explains a compatibility rule.
 
-mod text;
+mod source;
 mod check;
 pub(super) mod diff;
 mod print;

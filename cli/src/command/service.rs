@@ -16,30 +16,30 @@ use crate::project::Project;
 use crate::terminal::Terminal;
 
 /// How long started processes may take to become ready.
-const LIMIT: Duration = Duration::from_mins(1);
+const READY_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(crate) fn run(action: Action, args: &ServicesArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     running::check_environment(&project, &scope.global)?;
-    let nothing = || Failure::world("nothing is running").help("`topology up` starts the environment");
+    let nothing = || Failure::environment("nothing is running").help("`topology up` starts the environment");
     let state = running::state(&project)?.ok_or_else(nothing)?;
     let processes = names::running(&state);
     let mut wanted = Vec::new();
     for name in &args.names {
-        let mut meant = names::meant(&processes, name);
-        if meant.is_empty() {
+        let mut selected = names::resolve(&processes, name);
+        if selected.is_empty() {
             return Err(Failure::usage(format!("the running environment has no service `{name}`")).help(format!(
                 "available: {}; `topology up` starts services that were added to the manifest",
                 names::known(&processes)
             )));
         }
-        meant.retain(|process| !wanted.contains(process));
-        wanted.extend(meant);
+        selected.retain(|process| !wanted.contains(process));
+        wanted.extend(selected);
     }
     let changes = interrupt::block_on(async {
         let cannot = |error: launch::Error| failed(what_failed(action), &error);
         let client = control::connect(&running::folder(&project)).await.map_err(cannot)?.ok_or_else(nothing)?;
-        client.act(action, wanted, LIMIT, notices(scope.terminal)).await.map_err(cannot)
+        client.act(action, wanted, READY_TIMEOUT, notices(scope.terminal)).await.map_err(cannot)
     })?;
     report(action, &changes, scope.terminal);
     Ok(ExitStatus::Clean)
@@ -59,6 +59,6 @@ fn report(action: Action, changes: &Changes, terminal: Terminal) {
         terminal.step("Unchanged", &format!("{}, which {already}", changes.unchanged.join(", ")));
     }
     if !changes.stopped.is_empty() {
-        terminal.say("             `topology start` or another `topology up` starts it again");
+        terminal.info("             `topology start` or another `topology up` starts it again");
     }
 }

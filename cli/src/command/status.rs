@@ -1,6 +1,6 @@
 //! `status`: the state of each process, and the lag and status of each consumer group.
 
-mod verdicts;
+mod group_status;
 
 use launch::state::State;
 use launch::status::{ProcessStatus, Status};
@@ -17,7 +17,7 @@ use crate::interrupt;
 use crate::local::{Endpoints, running};
 use crate::project::Project;
 use crate::table::Table;
-use verdicts::Verdicts;
+use group_status::Verdicts;
 
 pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
@@ -36,7 +36,7 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         return Ok(ExitStatus::Clean);
     };
     let (status, groups) = interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
-    let verdicts = verdicts::of(&status).unwrap_or_default();
+    let verdicts = group_status::of(&status).unwrap_or_default();
     match args.format {
         Format::Human => scope.terminal.result(&text(&status, &groups, &verdicts)),
         Format::Json => scope.terminal.result(&format!("{:#}\n", document(&status, &groups, &verdicts)?)),
@@ -112,7 +112,7 @@ fn lag_table(groups: &[GroupStatus], verdicts: &Verdicts) -> Table {
     for group in groups {
         let head = |topic: String, committed: String, lag: Option<u64>| {
             let lag = or_dash(lag.map(|lag| lag.to_string()));
-            let verdict = || verdicts.get(&group.group).map(|told| told.words().to_owned());
+            let verdict = || verdicts.get(&group.group).map(|entry| entry.label().to_owned());
             let remark = group.problem.clone().or_else(verdict).unwrap_or_default();
             vec![group.group.clone(), group.state.clone(), group.members.to_string(), topic, committed, lag, remark]
         };
@@ -132,7 +132,7 @@ fn lag_table(groups: &[GroupStatus], verdicts: &Verdicts) -> Table {
 }
 
 fn document(status: &Status, groups: &Groups, verdicts: &Verdicts) -> Result<Value, Failure> {
-    let unwritable = |error| Failure::world("the status could not be written as JSON").because(&error);
+    let unwritable = |error| Failure::environment("the status could not be written as JSON").because(&error);
     let mut document = serde_json::to_value(status).map_err(unwritable)?;
     document["format_version"] = json!(1);
     document["running"] = json!(true);
@@ -141,9 +141,9 @@ fn document(status: &Status, groups: &Groups, verdicts: &Verdicts) -> Result<Val
         Err(reason) => document["groups_problem"] = json!(reason),
     }
     for group in document.get_mut("groups").and_then(Value::as_array_mut).into_iter().flatten() {
-        if let Some(told) = group["group"].as_str().and_then(|name| verdicts.get(name)) {
-            group["verdict"] = json!(told.verdict);
-            group["behind_ms"] = json!(told.behind_ms);
+        if let Some(entry) = group["group"].as_str().and_then(|name| verdicts.get(name)) {
+            group["verdict"] = json!(entry.verdict);
+            group["behind_ms"] = json!(entry.behind_ms);
         }
     }
     Ok(document)

@@ -29,7 +29,7 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let topology = &*project.checked(scope.terminal)?.with_environment(None);
     if args.allow_empty && topology.processors().all(|(_, processor)| processor.tests.is_empty()) {
         match args.format {
-            Format::Human => scope.terminal.say("the manifest has no tests"),
+            Format::Human => scope.terminal.info("the manifest has no tests"),
             Format::Json => scope.terminal.result(&reports::json(&TestReport::new(&[], &project.sources))),
         }
         return Ok(ExitStatus::Clean);
@@ -53,8 +53,8 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let report = TestReport::new(&results, &project.sources);
     let TestSummary { passed, failed } = report.summary;
     match args.format {
-        Format::Human if failed == 0 => scope.terminal.say(&format!("{passed} passed")),
-        Format::Human => scope.terminal.say(&format!("{passed} passed, {failed} failed")),
+        Format::Human if failed == 0 => scope.terminal.info(&format!("{passed} passed")),
+        Format::Human => scope.terminal.info(&format!("{passed} passed, {failed} failed")),
         Format::Json => scope.terminal.result(&reports::json(&report)),
     }
     Ok(if failed > 0 { ExitStatus::Findings } else { ExitStatus::Clean })

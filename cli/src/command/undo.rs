@@ -6,11 +6,11 @@ use provision::{Desired, Invocation, Purpose};
 use crate::args::UndoArgs;
 use crate::command::Scope;
 use crate::connect;
-use crate::execution::{self, Consent, Work};
+use crate::execution::{self, Confirmation, PlannedRun};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::invocation::invocation;
-use crate::planning::{self, Recipe};
+use crate::planning::{self, PlanInputs};
 use crate::project::{self, Project};
 use crate::unresponsive;
 
@@ -25,22 +25,23 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let desired =
         Desired { external, origin, environment, ..Desired::default() }.claimed_by(topology).deleting(accepted);
     let (plan, run) = unresponsive::block_on(&connection, scope.terminal, async {
-        let remembered = provision::runs(&connection).await?;
-        let run = planning::find_run(&remembered, &args.run)?;
+        let history = provision::runs(&connection).await?;
+        let run = planning::find_run(&history, &args.run)?;
         let manifest = &run.errand.manifest;
         if *manifest != topology.prefixed_name() {
             return Err(Failure::usage(format!("run {} belongs to manifest `{manifest}`, not to this one", run.id))
                 .help("run `topology undo` in the project of that manifest"));
         }
-        Ok((Box::pin(Recipe::Undo(&desired, run).plan(&connection)).await?, run.clone()))
+        Ok((Box::pin(PlanInputs::Undo(&desired, run).plan(&connection)).await?, run.clone()))
     })?;
-    let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
+    let plan = planning::finish(plan.throttled(args.throttle.rate()), &connection, &target, scope.terminal)?;
     let invocation = Invocation { undoes: plan.undoes.clone(), ..invocation(topology, Purpose::Undo) };
-    let work = Work { plan: &plan, connection: &connection, run: Some((invocation, Recipe::Undo(&desired, &run))) };
-    execution::carry_out(
+    let work =
+        PlannedRun { plan: &plan, connection: &connection, run: Some((invocation, PlanInputs::Undo(&desired, &run))) };
+    execution::confirm_and_apply(
         &work,
         &target,
-        Consent::Asked("Undo this run?", "topology undo"),
+        Confirmation::Prompt("Undo this run?", "topology undo"),
         &args.execution,
         scope.terminal,
     )

@@ -5,8 +5,8 @@
 //! builds, and has the first restart only the processes that changed. With `--detach`, the first runs in the
 //! background.
 
-mod host;
-mod join;
+mod supervise;
+mod update;
 mod detach;
 mod startup;
 
@@ -23,7 +23,7 @@ use topology::Topology;
 use topology::ir::{Cluster, Environment};
 
 use crate::args::UpArgs;
-use crate::cargo::{Built, Profile};
+use crate::cargo::{BuildOutput, Profile};
 use crate::command::Scope;
 use crate::connect;
 use crate::execution;
@@ -33,7 +33,7 @@ use crate::generation;
 use crate::interrupt::{self, Signals};
 use crate::invocation::invocation;
 use crate::local::cluster::Infrastructure;
-use crate::local::services::{self, Instance, Surroundings};
+use crate::local::services::{self, Instance, SharedInputs};
 use crate::local::{Endpoints, commands, console, failed, plan as ports, running, stand_ins};
 use crate::passwords;
 use crate::planning;
@@ -122,8 +122,8 @@ async fn bring_up(job: Job<'_>) -> Result<ExitStatus, Failure> {
     let client = job.supervisor().await?;
     job.generate()?;
     match client {
-        Some(client) => Box::pin(join::run(job, client, signals)).await,
-        None => Box::pin(host::run(job, &folder, signals)).await,
+        Some(client) => Box::pin(update::run(job, client, signals)).await,
+        None => Box::pin(supervise::run(job, &folder, signals)).await,
     }
 }
 
@@ -154,7 +154,7 @@ impl Job<'_> {
     /// The console's process, unless it is disabled.
     fn console(&self, infrastructure: &Infrastructure, ports: &PortPlan) -> Result<Option<ProcessSpec>, Failure> {
         let port = ports.get(console::PROCESS).filter(|_| self.has_console);
-        let wanted = port.map(|port| console::Wanted { port, allows_writes: self.console_writes });
+        let wanted = port.map(|port| console::Options { port, allows_writes: self.console_writes });
         wanted
             .map(|wanted| console::process(self.project, self.environment, wanted, &infrastructure.processes))
             .transpose()
@@ -173,7 +173,7 @@ impl Job<'_> {
         let passwords = match passwords::read(self.project, &plan) {
             // A local cluster does not need users, and a new developer has no passwords yet.
             Err(missing) if !is_external => {
-                self.terminal.say(&format!("     attention: no users are created: {}", missing.sentence()));
+                self.terminal.info(&format!("     attention: no users are created: {}", missing.sentence()));
                 desired = desired.without_users();
                 (plan, _) = planning::compare((self.topology, self.environment), desired.clone(), &connection).await?;
                 Passwords::default()
@@ -212,7 +212,7 @@ impl Job<'_> {
         // `up` stops its own instances and checks again, but cannot stop instances on an external cluster.
         let is_in_use = |notice: &&Notice| is_external && matches!(notice, Notice::AbandonedTopicInUse { .. });
         for notice in plan.notices.iter().filter(|notice| is_urgent(notice) || is_in_use(notice)) {
-            self.terminal.say(&format!("     attention: {notice}"));
+            self.terminal.info(&format!("     attention: {notice}"));
         }
         // `up` never changes an external cluster; that requires an explicit `apply`.
         if !plan.steps.is_empty() && is_external {
@@ -235,9 +235,9 @@ impl Job<'_> {
         }
         let run = Some((
             invocation(self.topology, Purpose::Apply),
-            planning::Recipe::Compare((self.topology, self.environment), desired),
+            planning::PlanInputs::Compare((self.topology, self.environment), desired),
         ));
-        let work = execution::Work { plan, connection, run };
+        let work = execution::PlannedRun { plan, connection, run };
         let report = execution::execute(&work, provision::Parallelism::default(), self.terminal).await?;
         execution::outcome(&report, self.terminal).map(|_| ())
     }
@@ -245,7 +245,7 @@ impl Job<'_> {
     /// The process specifications of the built services.
     fn services(
         &self,
-        built: &Built,
+        built: &BuildOutput,
         infrastructure: &Infrastructure,
         ports: &PortPlan,
     ) -> Result<Vec<ProcessSpec>, Failure> {
@@ -255,14 +255,14 @@ impl Job<'_> {
         for name in ["TOPOLOGY_STATE_DIR", "TOPOLOGY_STATE_FOLDER"] {
             environment.insert(name.to_owned(), state.to_string_lossy().into_owned());
         }
-        let surroundings = Surroundings {
+        let shared = SharedInputs {
             root: &self.project.root,
             built,
             environment,
             settings: self.settings,
             infrastructure: infrastructure.processes.iter().map(|process| process.name.clone()).collect(),
         };
-        services::specs(self.instances, &surroundings, |name| ports.get(name))
+        services::specs(self.instances, &shared, |name| ports.get(name))
     }
 
     /// The variables that tell a service how to reach the environment.

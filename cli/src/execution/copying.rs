@@ -15,12 +15,12 @@ const INTERVAL: Duration = Duration::from_secs(10);
 
 /// A rate-limited progress printer.
 #[derive(Debug)]
-pub(super) struct Copying {
+pub(super) struct CopyProgress {
     terminal: Terminal,
     printed: Mutex<Option<Instant>>,
 }
 
-impl Copying {
+impl CopyProgress {
     pub(super) fn new(terminal: Terminal) -> Self {
         Self { terminal, printed: Mutex::new(None) }
     }

@@ -14,7 +14,7 @@ use super::{check_revision, command, run};
 use crate::failure::Failure;
 
 /// The maximum number of symbolic links in one path, as on Linux.
-const MOST_LINKS: usize = 40;
+const MAX_LINKS: usize = 40;
 const LINK: &str = "120000";
 const SUBMODULE: &str = "160000";
 
@@ -50,9 +50,9 @@ impl Revision {
         let mut command = command(folder);
         command.args(["cat-file", "--batch"]);
         let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
-        let mut child = started.map_err(|error| Failure::world("`git` could not be started").because(&error))?;
-        let (Some(requests), Some(answers)) = (child.stdin.take(), child.stdout.take()) else {
-            return Err(Failure::world("the pipes to `git` could not be opened"));
+        let mut child = started.map_err(|error| Failure::environment("`git` could not be started").because(&error))?;
+        let (Some(requests), Some(responses)) = (child.stdin.take(), child.stdout.take()) else {
+            return Err(Failure::environment("the pipes to `git` could not be opened"));
         };
         let prefix = String::from_utf8_lossy(&prefix.stdout).trim_end_matches('\n').to_owned();
         Ok(Self {
@@ -62,7 +62,7 @@ impl Revision {
             objects: objects(&String::from_utf8_lossy(&listed.stdout)),
             submodules: RefCell::default(),
             child,
-            pipes: RefCell::new((requests, BufReader::new(answers))),
+            pipes: RefCell::new((requests, BufReader::new(responses))),
         })
     }
 
@@ -82,7 +82,7 @@ impl Revision {
                 Some((mode, id)) if mode == LINK => {
                     let target = String::from_utf8_lossy(&self.blob(id)?).into_owned();
                     links += 1;
-                    if links > MOST_LINKS || target.starts_with('/') {
+                    if links > MAX_LINKS || target.starts_with('/') {
                         return Err(outside());
                     }
                     done.pop();
@@ -118,16 +118,16 @@ impl Revision {
     }
 
     fn blob(&self, id: &str) -> io::Result<Vec<u8>> {
-        let (requests, answers) = &mut *self.pipes.borrow_mut();
+        let (requests, responses) = &mut *self.pipes.borrow_mut();
         writeln!(requests, "{id}")?;
         requests.flush()?;
         let mut head = String::new();
-        answers.read_line(&mut head)?;
+        responses.read_line(&mut head)?;
         // `<object> <type> <size>`, or the object and `missing`.
         let size = head.trim_end().rsplit(' ').next().and_then(|size| size.parse().ok());
         let mut bytes = vec![0; size.ok_or_else(|| io::Error::other(format!("git does not have object {id}")))?];
-        answers.read_exact(&mut bytes)?;
-        answers.read_exact(&mut [0])?;
+        responses.read_exact(&mut bytes)?;
+        responses.read_exact(&mut [0])?;
         Ok(bytes)
     }
 }

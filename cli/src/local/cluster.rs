@@ -20,8 +20,8 @@ use crate::local::{Endpoints, REGISTRY, embedded, failed};
 use crate::terminal::Terminal;
 
 /// How long running brokers may take to discover each other, and the interval between checks.
-const AGREEMENT_LIMIT: Duration = Duration::from_secs(30);
-const AGREEMENT_PAUSE: Duration = Duration::from_millis(100);
+const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The Apache Kafka cluster that `up` starts for an environment; `None` for any other provider.
 pub(crate) fn spec(environment: &Environment) -> Result<Option<ClusterSpec>, launch::Error> {
@@ -108,17 +108,17 @@ pub(crate) fn probe(addresses: &str) -> Probe {
 }
 
 /// Waits until every broker has discovered all the others, which happens shortly after each one is ready.
-pub(crate) async fn agrees(endpoints: &Endpoints) -> Result<(), Failure> {
+pub(crate) async fn wait_for_discovery(endpoints: &Endpoints) -> Result<(), Failure> {
     let connection = connect::local(endpoints);
-    let deadline = tokio::time::Instant::now() + AGREEMENT_LIMIT;
+    let deadline = tokio::time::Instant::now() + DISCOVERY_TIMEOUT;
     loop {
         match provision::probe(&connection, endpoints.bootstrap_servers.len()).await {
             Ok(()) => return Ok(()),
             Err(reason) if tokio::time::Instant::now() >= deadline => {
-                return Err(Failure::world(format!("the brokers do not form one cluster: {reason}"))
+                return Err(Failure::environment(format!("the brokers do not form one cluster: {reason}"))
                     .help("`topology logs` shows the broker logs"));
             }
-            Err(_) => tokio::time::sleep(AGREEMENT_PAUSE).await,
+            Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
 }
@@ -140,13 +140,13 @@ fn registry_url(environment: &Environment, ports: &PortPlan) -> Result<Option<St
 }
 
 /// The path of this executable, which also runs the registry and the embedded cluster.
-pub(crate) fn this_program() -> Result<std::path::PathBuf, Failure> {
+pub(crate) fn current_executable() -> Result<std::path::PathBuf, Failure> {
     std::env::current_exe()
-        .map_err(|error| Failure::world("the path of this executable could not be determined").because(&error))
+        .map_err(|error| Failure::environment("the path of this executable could not be determined").because(&error))
 }
 
 fn registry_process(servers: &[String], port: u16, depends_on: Vec<String>) -> Result<ProcessSpec, Failure> {
-    let program = this_program()?;
+    let program = current_executable()?;
     let listen = format!("127.0.0.1:{port}");
     let mut spec = ProcessSpec::new(REGISTRY, Kind::Registry, program);
     spec.args = ["registry", "serve", "--bootstrap-servers", &servers.join(","), "--listen", &listen]

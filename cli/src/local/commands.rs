@@ -32,7 +32,7 @@ pub(crate) fn check(project: &Project, topology: &Topology, terminal: Terminal) 
         return Ok(());
     }
     terminal.findings(&project.sources, &findings);
-    Err(Failure::world("not every service can be started; nothing was started or changed"))
+    Err(Failure::environment("not every service can be started; nothing was started or changed"))
 }
 
 /// The working directory of a command.

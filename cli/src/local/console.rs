@@ -8,7 +8,7 @@ use launch::{Kind, ProcessSpec};
 use topology::ir::Environment;
 
 use crate::failure::Failure;
-use crate::local::cluster::this_program;
+use crate::local::cluster::current_executable;
 use crate::project::Project;
 
 /// The name of the process. If a service has this name, `up` starts no console.
@@ -27,7 +27,7 @@ pub(crate) fn port_request() -> PortRequest {
 
 /// The options of the console.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct Options {
     pub(crate) port: u16,
     pub(crate) allows_writes: bool,
 }
@@ -36,11 +36,11 @@ pub(crate) struct Wanted {
 pub(crate) fn process(
     project: &Project,
     environment: &Environment,
-    Wanted { port, allows_writes }: Wanted,
+    Options { port, allows_writes }: Options,
     infrastructure: &[ProcessSpec],
 ) -> Result<ProcessSpec, Failure> {
     let manifest = project.root.join(&project.manifest).to_string_lossy().into_owned();
-    let mut spec = ProcessSpec::new(PROCESS, Kind::Console, this_program()?);
+    let mut spec = ProcessSpec::new(PROCESS, Kind::Console, current_executable()?);
     spec.args = ["console", "--port", &port.to_string(), "--manifest", &manifest, "--env", environment.name.as_str()]
         .map(str::to_owned)
         .to_vec();

@@ -10,7 +10,7 @@ use launch::{Kind, ProcessSpec};
 use topology::ir::EmbeddedCluster;
 
 use crate::failure::Failure;
-use crate::local::cluster::{probe, this_program};
+use crate::local::cluster::{current_executable, probe};
 
 /// The name of the process, which no service can have.
 pub(crate) const PROCESS: &str = "cluster";
@@ -36,7 +36,7 @@ pub(crate) fn process(
     let planned = planned(cluster, ports);
     let numbers: Vec<String> = planned.iter().map(|port| port.number.to_string()).collect();
     let data = folder.cluster().to_string_lossy().into_owned();
-    let mut spec = ProcessSpec::new(PROCESS, Kind::Broker, this_program()?);
+    let mut spec = ProcessSpec::new(PROCESS, Kind::Broker, current_executable()?);
     spec.args = ["cluster", "serve", "--ports", &numbers.join(","), "--data", &data].map(str::to_owned).to_vec();
     if cluster.ephemeral {
         spec.args.push("--ephemeral".to_owned());

@@ -15,7 +15,7 @@ const COLORS: [&str; 6] = ["\x1b[36m", "\x1b[35m", "\x1b[34m", "\x1b[32m", "\x1b
 
 /// Prints the events of a supervisor.
 #[derive(Clone, Debug)]
-pub(crate) struct Lines {
+pub(crate) struct EventPrinter {
     terminal: Terminal,
     /// The processes whose logs are printed. Brokers and ZooKeeper log much that matters only when they fail; `logs`
     /// and `--verbose` show it.
@@ -24,7 +24,7 @@ pub(crate) struct Lines {
     width: usize,
 }
 
-impl Lines {
+impl EventPrinter {
     /// Creates a printer for the logs of these processes.
     pub(crate) fn new(terminal: Terminal, shown: Vec<String>) -> Self {
         let width = shown.iter().map(String::len).max().unwrap_or(8);
@@ -108,11 +108,11 @@ impl Lines {
             }
             Phase::Ready if old != Phase::Ready => self.terminal.step("Ready", name),
             Phase::Waiting if old != Phase::Waiting => {
-                self.terminal.say(&format!("{name} will be restarted{detail}"));
+                self.terminal.info(&format!("{name} will be restarted{detail}"));
             }
-            Phase::Unready => self.terminal.say(&format!("{name} is no longer ready{detail}")),
+            Phase::Unready => self.terminal.info(&format!("{name} is no longer ready{detail}")),
             Phase::Exited | Phase::Stopped if old != Phase::Stopping => {
-                self.terminal.say(&format!("{name} exited{detail}"));
+                self.terminal.info(&format!("{name} exited{detail}"));
             }
             _ => {}
         }

@@ -28,9 +28,9 @@ pub(crate) fn declared(instances: &[Instance]) -> Vec<Process> {
 }
 
 /// The processes that a name selects; empty if it is unknown.
-pub(crate) fn meant(processes: &[Process], name: &str) -> Vec<String> {
-    let names = |is_meant: &dyn Fn(&Process) -> bool| -> Vec<String> {
-        processes.iter().filter(|process| is_meant(process)).map(|process| process.name.clone()).collect()
+pub(crate) fn resolve(processes: &[Process], name: &str) -> Vec<String> {
+    let names = |is_selected: &dyn Fn(&Process) -> bool| -> Vec<String> {
+        processes.iter().filter(|process| is_selected(process)).map(|process| process.name.clone()).collect()
     };
     let instances = names(&|process| process.service.as_deref() == Some(name));
     if instances.is_empty() { names(&|process| process.name == name) } else { instances }
@@ -54,17 +54,17 @@ mod tests {
     }
 
     #[test]
-    fn a_service_is_all_its_instances_and_an_instance_is_itself() {
+    fn a_name_selects_all_instances_of_a_service_or_one_process() {
         let processes = [
             process("billing-1", Some("billing")),
             process("billing-2", Some("billing")),
             process("registry", None),
             process("sms", Some("sms")),
         ];
-        assert_eq!(meant(&processes, "billing"), ["billing-1", "billing-2"]);
-        assert_eq!(meant(&processes, "billing-2"), ["billing-2"]);
-        assert_eq!(meant(&processes, "registry"), ["registry"]);
-        assert!(meant(&processes, "billing-3").is_empty());
+        assert_eq!(resolve(&processes, "billing"), ["billing-1", "billing-2"]);
+        assert_eq!(resolve(&processes, "billing-2"), ["billing-2"]);
+        assert_eq!(resolve(&processes, "registry"), ["registry"]);
+        assert!(resolve(&processes, "billing-3").is_empty());
         assert_eq!(known(&processes), "billing, registry, sms");
     }
 }

@@ -8,7 +8,7 @@ use crate::terminal::Terminal;
 pub(crate) fn notices(terminal: Terminal) -> impl FnMut(Event) {
     move |event| {
         if let Event::Notice { text } = event {
-            terminal.say(&text);
+            terminal.info(&text);
         }
     }
 }

@@ -13,7 +13,7 @@ use topology::Topology;
 use topology::ir::{Command, Environment, EnvironmentSetting, Service, ServiceKind};
 use topology::name::ServiceName;
 
-use crate::cargo::Built;
+use crate::cargo::BuildOutput;
 use crate::failure::Failure;
 use crate::local::commands;
 use crate::local::schemas::SchemaDigests;
@@ -88,9 +88,9 @@ fn of_service(service: &Service, program: Program, schemas: u64) -> impl Iterato
 
 /// The inputs that the specifications of all services share.
 #[derive(Clone)]
-pub(crate) struct Surroundings<'a> {
+pub(crate) struct SharedInputs<'a> {
     pub(crate) root: &'a Path,
-    pub(crate) built: &'a Built,
+    pub(crate) built: &'a BuildOutput,
     /// The variables with the addresses and credentials of the environment.
     pub(crate) environment: BTreeMap<String, String>,
     /// The variables of each service's own settings.
@@ -127,34 +127,34 @@ pub(crate) fn settings(
     }
     let unset = unset.join(", ");
     Err(Failure::usage(format!("service settings need environment variables that are not set: {unset}"))
-        .help("set them, and run this again"))
+        .help("set them, and run the command again"))
 }
 
 /// One specification for each instance. `port` returns the assigned port of a process.
 pub(crate) fn specs(
     instances: &[Instance],
-    surroundings: &Surroundings<'_>,
+    shared: &SharedInputs<'_>,
     port: impl Fn(&str) -> Option<u16>,
 ) -> Result<Vec<ProcessSpec>, Failure> {
     let readers: Vec<String> =
         instances.iter().filter(|instance| !instance.is_producer).map(|instance| instance.name.clone()).collect();
-    instances.iter().map(|instance| spec(instance, surroundings, &readers, port(&instance.name))).collect()
+    instances.iter().map(|instance| spec(instance, shared, &readers, port(&instance.name))).collect()
 }
 
 fn spec(
     instance: &Instance,
-    surroundings: &Surroundings<'_>,
+    shared: &SharedInputs<'_>,
     readers: &[String],
     port: Option<u16>,
 ) -> Result<ProcessSpec, Failure> {
-    let mut spec = invocation(instance, surroundings)?;
+    let mut spec = invocation(instance, shared)?;
     spec.service = Some(instance.service.to_string());
     // Only a producer can finish; a service that consumes runs indefinitely.
     spec.restart = if instance.is_producer { Restart::OnFailure } else { Restart::UnlessStopped };
-    spec.env = surroundings.environment.clone();
-    spec.env.extend(surroundings.settings.get(instance.service.as_str()).cloned().unwrap_or_default());
-    make_own(&mut spec, instance.number, port.zip(instance.ready_path()));
-    spec.depends_on.clone_from(&surroundings.infrastructure);
+    spec.env = shared.environment.clone();
+    spec.env.extend(shared.settings.get(instance.service.as_str()).cloned().unwrap_or_default());
+    set_identity(&mut spec, instance.number, port.zip(instance.ready_path()));
+    spec.depends_on.clone_from(&shared.infrastructure);
     if instance.is_producer {
         spec.depends_on.extend_from_slice(readers);
     }
@@ -166,8 +166,8 @@ fn spec(
 }
 
 /// A specification with the program, the arguments and the working directory of an instance.
-fn invocation(instance: &Instance, surroundings: &Surroundings<'_>) -> Result<ProcessSpec, Failure> {
-    let Surroundings { root, built, .. } = surroundings;
+fn invocation(instance: &Instance, shared: &SharedInputs<'_>) -> Result<ProcessSpec, Failure> {
+    let SharedInputs { root, built, .. } = shared;
     let new = |program: &PathBuf| ProcessSpec::new(&instance.name, Kind::Service, program);
     match &instance.program {
         Program::Built(name) => {
@@ -175,7 +175,8 @@ fn invocation(instance: &Instance, surroundings: &Surroundings<'_>) -> Result<Pr
             Ok(ProcessSpec { cwd: Some(root.to_path_buf()), ..new(program) })
         }
         Program::Command(command) => {
-            let removed = || Failure::world(format!("the program of `{}` is no longer installed", instance.service));
+            let removed =
+                || Failure::environment(format!("the program of `{}` is no longer installed", instance.service));
             Ok(ProcessSpec {
                 args: command.words.value.iter().skip(1).cloned().collect(),
                 cwd: Some(commands::directory(root, command)),
@@ -188,7 +189,7 @@ fn invocation(instance: &Instance, surroundings: &Surroundings<'_>) -> Result<Pr
 
 /// Sets what distinguishes an instance from the others of its service: its number, starting at 1, and its port with the
 /// readiness path.
-fn make_own(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
+fn set_identity(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
     spec.env.insert("TOPOLOGY_INSTANCE".to_owned(), (number - 1).to_string());
     if let Some((port, path)) = http {
         spec.env.insert("TOPOLOGY_HTTP_LISTEN".to_owned(), format!("127.0.0.1:{port}"));
@@ -200,7 +201,7 @@ fn make_own(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
 /// Copies the specification of a running instance for another instance of the same service.
 pub(crate) fn sibling(of: &ProcessSpec, name: String, number: u32, port: Option<u16>) -> Result<ProcessSpec, Failure> {
     let mut spec = ProcessSpec { name, ..of.clone() };
-    make_own(&mut spec, number, port.zip(probed_path(of)));
+    set_identity(&mut spec, number, port.zip(probed_path(of)));
     let schemas = of.fingerprint.find('-').map_or("", |start| &of.fingerprint[start..]);
     spec.fingerprint = fingerprint(&spec)? + schemas;
     Ok(spec)
@@ -217,7 +218,7 @@ fn probed_path(spec: &ProcessSpec) -> Option<&str> {
 fn fingerprint(spec: &ProcessSpec) -> Result<String, Failure> {
     let program = &spec.program;
     let lost = |error: std::io::Error| {
-        Failure::world(format!("executable `{}` could not be read", program.display())).because(&error)
+        Failure::environment(format!("executable `{}` could not be read", program.display())).because(&error)
     };
     let metadata = std::fs::metadata(program).map_err(lost)?;
     let modified = metadata.modified().map_err(lost)?.duration_since(UNIX_EPOCH).unwrap_or_default();

@@ -6,7 +6,7 @@ use provision::{Connection, Desired, Parallelism};
 use topology::Topology;
 use topology::ir::Topic;
 
-use crate::execution::{self, Work};
+use crate::execution::{self, PlannedRun};
 use crate::failure::Failure;
 use crate::terminal::Terminal;
 
@@ -39,6 +39,6 @@ pub(crate) async fn create(topology: &Topology, connection: &Connection, termina
         return Ok(());
     }
     terminal.step("Creating", "local stand-ins for the external topics");
-    let work = Work { plan: &plan, connection, run: None };
+    let work = PlannedRun { plan: &plan, connection, run: None };
     execution::outcome(&execution::execute(&work, Parallelism::default(), terminal).await?, terminal).map(drop)
 }

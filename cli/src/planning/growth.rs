@@ -9,7 +9,7 @@ use provision::{Connection, Observed, Plan};
 use topology::Topology;
 use topology::ir::{FlowTopic, Input, Part, Processor, Service};
 
-use super::{backlog, latest, read};
+use super::{backlog, read, sample};
 
 /// A sub-topology whose changelogs get more partitions.
 struct Growth<'t> {
@@ -93,7 +93,7 @@ impl Growth<'_> {
             return None;
         }
         let changelogs = self.changelogs.iter().map(|topic| topic.name.as_str());
-        if latest::lack_checkpoints(changelogs, observed, connection).await {
+        if sample::lack_checkpoints(changelogs, observed, connection).await {
             return Some(self.count_not_recorded());
         }
         // These partitions are not processed until the state has moved. A partition with an empty changelog may itself
@@ -118,7 +118,7 @@ impl Growth<'_> {
         self.problem(
             format!("the state of `{}` cannot move from {before} to {after} partitions", service.name),
             "State moves by splitting each partition, so the new count must be a multiple of the old one. Keys without their state \
-             would restart from nothing.",
+             would restart with empty state.",
             format!(
                 "declare `partitions: {}`; or first deploy a stage `key_by: key` between the source and the stateful stages, which \
                  keeps their partition count",
@@ -153,7 +153,7 @@ impl Growth<'_> {
         let name = &service.name;
         self.problem(
             format!("`{name}` has unread records (lag {lag}), and its state would go from {before} to {after} partitions"),
-            "They need the state of their keys where it is now, and would not be processed before it has moved.",
+            "They need the state in its current partitions, but would not be processed until the state has moved.",
             format!(
                 "let `{name}` catch up first. If it waits for the state of partitions that were added earlier, run `topology \
                  processors repartition {name}`"

@@ -13,7 +13,7 @@ use records::partitioner::partition_of;
 use topology::Topology;
 use topology::ir::{Input, Operation, Part, Processor, Service, Start, Topic};
 
-use super::{backlog, latest};
+use super::{backlog, sample};
 
 /// If this many keys match an earlier partition count, the chance of a coincidence is below one in a million.
 const MIN_KEYS: usize = 32;
@@ -27,7 +27,7 @@ pub(super) async fn problems(topology: &Topology, observed: &Observed, connectio
         for topic in new_sources(topology, (service, processor), observed) {
             let (name, Some(found)) = (topic.name.as_str(), observed.topics.get(topic.name.as_str())) else { continue };
             let count = i32::try_from(found.partitions.max(topic.partitions.value.get())).unwrap_or(i32::MAX);
-            let sample = latest::first_records(name, observed, connection).await;
+            let sample = sample::first_records(name, observed, connection).await;
             let Some(earlier) = earlier_count(&sample, count) else { continue };
             // If this principal cannot describe the group, the group may have committed offsets.
             let committed = backlog::committed(&processor.reading.group, connection).await;

@@ -44,7 +44,8 @@ fn mismatch(service: &Service, (wide, more): (&FlowTopic, u32), (narrow, fewer):
     Problem {
         about: format!("topic/{}", narrow.name),
         what: format!("topic `{}` of `{name}` has {more} partitions, but `{}` has {fewer}", wide.name, narrow.name),
-        why: "The same tasks use both topics, so the records of a key would not meet its state.".into(),
+        why: "The same tasks use both topics, so the records of a key and its state would be in different tasks."
+            .into(),
         help: format!(
             "revert the edit; or stop `{name}`, and run `topology processors reset {name}`, which recreates its internal topics and \
              reprocesses its sources"

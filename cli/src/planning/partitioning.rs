@@ -8,7 +8,7 @@ use records::partitioner::partition_of;
 use topology::Topology;
 use topology::ir::{Input, Part, Service};
 
-use super::latest::{self, Latest};
+use super::sample::{self, Sample};
 
 /// A notice for each input whose recent records do not follow the default partitioner while another input does.
 pub(super) async fn misplaced(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
@@ -18,7 +18,7 @@ pub(super) async fn misplaced(topology: &Topology, observed: &Observed, connecti
     });
     let parts: Vec<(&Service, Part)> = parts.collect();
     let topics: BTreeSet<&str> = parts.iter().flat_map(|(_, part)| declared(topology, part)).collect();
-    let (latest, denied) = latest::records(topics.into_iter(), observed, connection).await;
+    let (latest, denied) = sample::records(topics.into_iter(), observed, connection).await;
     let mut notices = Vec::from_iter(denied);
     for (service, part) in &parts {
         let follows = |topic: &str| follows_keys(topic, &latest, observed);
@@ -43,7 +43,7 @@ fn declared<'t>(topology: &'t Topology, part: &'t Part) -> impl Iterator<Item = 
 }
 
 /// Whether every sampled record is in the partition that murmur2 assigns to its key; `None` without keyed records.
-fn follows_keys(topic: &str, latest: &Latest, observed: &Observed) -> Option<bool> {
+fn follows_keys(topic: &str, latest: &Sample, observed: &Observed) -> Option<bool> {
     let count = i32::try_from(observed.topics.get(topic)?.partitions).ok()?;
     let records = latest.get(topic)?.values().flatten();
     let follows =

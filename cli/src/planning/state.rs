@@ -14,7 +14,7 @@ use topology::compatibility::{STATE_CHANGED, allows_state_change, allows_strande
 use topology::ir::Environment;
 
 pub(super) use self::pending::hidden_by_rename;
-use super::latest::{self, CHECKPOINT};
+use super::sample::{self, CHECKPOINT};
 use crate::failure::Failure;
 
 /// A notice for each stage whose state is converted or must be rebuilt.
@@ -25,7 +25,7 @@ pub(super) async fn outdated(
 ) -> Vec<Notice> {
     let stores = codegen::services::stores(topology);
     let (latest, denied) =
-        latest::records(stores.iter().map(|store| store.changelog.as_str()), observed, connection).await;
+        sample::records(stores.iter().map(|store| store.changelog.as_str()), observed, connection).await;
     let identities = identity::declared(topology, environment, &stores);
     let (recorded, mut notices) = (Box::pin(identity::recorded(&latest, observed, connection)).await, Vec::new());
     for store in &stores {
@@ -34,10 +34,10 @@ pub(super) async fn outdated(
             .zip(recorded.get(store.changelog.as_str()))
             .and_then(|(own, records)| identity::check(store, own, records));
         let partitions = latest.get(store.changelog.as_str()).into_iter().flat_map(|partitions| partitions.values());
-        let tails = partitions.map(|records| Tail::of(records));
+        let tails = partitions.map(|records| ChangelogTail::of(records));
         let mut values = tails.clone().filter_map(|tail| tail.value);
         let outdated = if let Some((rows, id)) = &store.rows {
-            let is_current = |tail: Tail<'_>| match tail.writer {
+            let is_current = |tail: ChangelogTail<'_>| match tail.writer {
                 Some(writer) => writer == id.to_be_bytes(),
                 None => tail.value.is_none_or(|value| store.can_read(value)),
             };
@@ -128,13 +128,13 @@ fn refuse_incompatible_schemas(topology: &Topology, plan: &Plan) -> Result<(), F
 }
 
 /// The end of a changelog partition.
-struct Tail<'r> {
+struct ChangelogTail<'r> {
     /// The id of the schemas of the last commit, if the writer recorded one.
     writer: Option<&'r [u8]>,
     value: Option<&'r [u8]>,
 }
 
-impl<'r> Tail<'r> {
+impl<'r> ChangelogTail<'r> {
     fn of(records: &'r [Record]) -> Self {
         let last = |is_chosen: fn(&[u8]) -> bool| {
             let mut chosen = records.iter().rev().filter(|record| is_chosen(record.key.as_deref().unwrap_or_default()));

@@ -9,7 +9,7 @@ use records::Record;
 use topology::Topology;
 use topology::ir::{Payload, Side, Topic};
 
-use super::latest;
+use super::sample;
 
 /// Adds a problem for each such key or value whose recent records all start with a schema id.
 pub(super) async fn check(topology: &Topology, observed: &Observed, connection: &Connection, plan: &mut Plan) {
@@ -20,7 +20,7 @@ pub(super) async fn check(topology: &Topology, observed: &Observed, connection: 
     let mut names: Vec<&str> = strings.iter().map(|(topic, _)| topic.name.as_str()).collect();
     names.dedup();
     // The principal of a plan can rarely read another team's records, so a denial gets no notice.
-    let (latest, _) = latest::records(names.into_iter(), observed, connection).await;
+    let (latest, _) = sample::records(names.into_iter(), observed, connection).await;
     for (topic, side) in strings {
         let records = latest.get(topic.name.as_str()).into_iter().flat_map(|partitions| partitions.values().flatten());
         let framed = records.filter_map(|record| bytes(record, side)).map(has_schema_id).reduce(|all, one| all && one);

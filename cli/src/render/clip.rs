@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 /// The maximum number of bytes that are shown of a line.
-const LONGEST: usize = 400;
+const MAX_LINE_BYTES: usize = 400;
 /// How many bytes of a shortened line are shown before its first label.
-const BEFORE: usize = 80;
-const GAP: &str = "…";
+const CONTEXT_BYTES: usize = 80;
+const ELLIPSIS: &str = "…";
 
 /// A text with shortened lines. It has as many lines as the original.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ struct Line {
     /// The range of the line in the original text.
     old: Range<usize>,
     /// The part of that range that is shown.
-    kept: Range<usize>,
+    visible: Range<usize>,
     /// The offset of that part in the clipped text.
     new: usize,
 }
@@ -38,31 +38,31 @@ impl Clipped {
     }
 
     fn push(&mut self, text: &str, old: Range<usize>, starts: &[usize]) {
-        let is_long = old.len() > LONGEST;
+        let is_long = old.len() > MAX_LINE_BYTES;
         let first = starts.iter().copied().filter(|start| old.contains(start)).min().unwrap_or(old.start);
-        let kept = if is_long {
-            let from = boundary(text, first.saturating_sub(BEFORE).max(old.start));
-            from..boundary(text, (from + LONGEST).min(old.end))
+        let visible = if is_long {
+            let from = boundary(text, first.saturating_sub(CONTEXT_BYTES).max(old.start));
+            from..boundary(text, (from + MAX_LINE_BYTES).min(old.end))
         } else {
             old.clone()
         };
-        if kept.start > old.start {
-            self.text.push_str(GAP);
+        if visible.start > old.start {
+            self.text.push_str(ELLIPSIS);
         }
         let new = self.text.len();
-        self.text.push_str(&text[kept.clone()]);
-        if kept.end < old.end {
-            self.text.push_str(GAP);
+        self.text.push_str(&text[visible.clone()]);
+        if visible.end < old.end {
+            self.text.push_str(ELLIPSIS);
             self.text.push_str(if text[old.clone()].ends_with('\n') { "\n" } else { "" });
         }
-        self.lines.push(Line { old, kept, new });
+        self.lines.push(Line { old, visible, new });
     }
 
     /// Maps an offset in the original text to the clipped text. A removed byte maps to the nearest byte that is shown.
     pub(super) fn locate(&self, byte: usize) -> usize {
         let line = self.lines.partition_point(|line| line.old.end <= byte);
         match self.lines.get(line) {
-            Some(line) => line.new + byte.clamp(line.kept.start, line.kept.end) - line.kept.start,
+            Some(line) => line.new + byte.clamp(line.visible.start, line.visible.end) - line.visible.start,
             None => self.text.len(),
         }
     }
@@ -70,7 +70,7 @@ impl Clipped {
     /// Whether the line of a byte was shortened, which changes its columns.
     pub(super) fn is_cut(&self, byte: usize) -> bool {
         let line = self.lines.partition_point(|line| line.old.end <= byte);
-        self.lines.get(line).is_some_and(|line| line.kept != line.old)
+        self.lines.get(line).is_some_and(|line| line.visible != line.old)
     }
 }
 
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_line_keeps_its_place() {
+    fn a_shortened_line_keeps_its_label() {
         let text = format!("first\n{}HERE{}\nlast", "é".repeat(100_000), "y".repeat(100_000));
         let here = text.find("HERE").unwrap();
         let clipped = Clipped::new(&text, &[here]);

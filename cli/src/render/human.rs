@@ -9,7 +9,7 @@ use topology::{Diagnostic, Severity};
 use super::clip::Clipped;
 
 /// The maximum number of findings to print; `--format json` has all of them.
-const SHOWN: usize = 100;
+const MAX_SHOWN: usize = 100;
 
 /// The options of the renderer.
 #[derive(Clone, Copy, Debug)]
@@ -22,16 +22,16 @@ pub(crate) struct Style {
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic], style: Style) -> String {
     let mut text = String::new();
     let mut shown: Vec<&Diagnostic> = diagnostics.iter().collect();
-    if shown.len() > SHOWN {
+    if shown.len() > MAX_SHOWN {
         // Warnings must not displace an error.
         shown.sort_by_key(|diagnostic| std::cmp::Reverse(diagnostic.severity));
     }
-    for diagnostic in shown.into_iter().take(SHOWN) {
+    for diagnostic in shown.into_iter().take(MAX_SHOWN) {
         text += &render_one(sources, diagnostic, style);
         text.push('\n');
     }
-    if diagnostics.len() > SHOWN {
-        let hidden = diagnostics.len() - SHOWN;
+    if diagnostics.len() > MAX_SHOWN {
+        let hidden = diagnostics.len() - MAX_SHOWN;
         text += &format!("... and {hidden} more; `--format json` lists all of them\n\n");
     }
     text

@@ -23,13 +23,13 @@ pub enum FailureKind {
     Findings,
     /// See [`Failure::usage`].
     Usage,
-    /// See [`Failure::world`].
+    /// See [`Failure::environment`].
     Environment,
 }
 
 impl Failure {
     /// An environment error: the network, the disk, or a program that is missing or crashed.
-    pub fn world(message: impl Into<String>) -> Self {
+    pub fn environment(message: impl Into<String>) -> Self {
         Self {
             kind: FailureKind::Environment,
             message: message.into(),
@@ -41,17 +41,17 @@ impl Failure {
 
     /// A usage error: the request names something that does not exist or is not allowed.
     pub fn usage(message: impl Into<String>) -> Self {
-        Self { kind: FailureKind::Usage, ..Self::world(message) }
+        Self { kind: FailureKind::Usage, ..Self::environment(message) }
     }
 
     /// The project has errors that the user must fix.
     pub fn findings(message: impl Into<String>) -> Self {
-        Self { kind: FailureKind::Findings, ..Self::world(message) }
+        Self { kind: FailureKind::Findings, ..Self::environment(message) }
     }
 
     /// The named signal interrupted the operation.
     pub fn interrupt(signal: &str) -> Self {
-        Self { is_interrupt: true, ..Self::world(format!("stopped by {signal}")) }
+        Self { is_interrupt: true, ..Self::environment(format!("stopped by {signal}")) }
     }
 
     /// The category.
@@ -112,11 +112,11 @@ impl Failure {
         let mut text = format!("{red}error{plain}: {}\n", self.message);
         for cause in &self.causes {
             let indented = cause.trim_end().replace('\n', "\n    ");
-            writeln!(text, "  because: {indented}").expect("a String takes every write");
+            writeln!(text, "  because: {indented}").expect("writing to a `String` cannot fail");
         }
         if let Some(help) = &self.help {
             let indented = help.trim_end().replace('\n', "\n    ");
-            writeln!(text, "  {cyan}help{plain}: {indented}").expect("a String takes every write");
+            writeln!(text, "  {cyan}help{plain}: {indented}").expect("writing to a `String` cannot fail");
         }
         text
     }
@@ -124,7 +124,7 @@ impl Failure {
 
 impl From<provision::Error> for Failure {
     fn from(error: provision::Error) -> Self {
-        let failure = Self::world(error.to_string()).help(error.help());
+        let failure = Self::environment(error.to_string()).help(error.help());
         match error.source() {
             Some(source) => failure.because(source),
             None => failure,
@@ -134,7 +134,7 @@ impl From<provision::Error> for Failure {
 
 impl From<records::Error> for Failure {
     fn from(error: records::Error) -> Self {
-        Self::world(error.to_string())
+        Self::environment(error.to_string())
             .because(error.source().unwrap_or(&error))
             .help("check the cluster, and run the command again")
     }

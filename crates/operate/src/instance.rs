@@ -112,7 +112,7 @@ pub(crate) fn query_with(agent: &Agent, address: &str, query: StateQuery<'_>) ->
     match response.status().as_u16() {
         200 => Ok(body),
         status @ (400 | 404) => Err(error_response(Failure::usage, address, status, &body)),
-        status => Err(error_response(Failure::world, address, status, &body)),
+        status => Err(error_response(Failure::environment, address, status, &body)),
     }
 }
 
@@ -132,7 +132,7 @@ pub fn authorized<B>(request: RequestBuilder<B>) -> RequestBuilder<B> {
 
 /// The failure for an instance that does not respond.
 pub fn unreachable(address: &str, error: &ureq::Error) -> Failure {
-    Failure::world(format!("cannot reach an instance at {address}"))
+    Failure::environment(format!("cannot reach an instance at {address}"))
         .because(error)
         .help("`topology status` lists the running instances and their addresses")
 }

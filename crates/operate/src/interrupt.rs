@@ -50,7 +50,7 @@ pub fn orderly<T: Send>(
                     }
                     name = signals.next() => {
                         if received.is_some() {
-                            end_at_once();
+                            exit_immediately();
                         }
                         received = Some(name);
                         stop.store(true, Ordering::Relaxed);
@@ -63,13 +63,14 @@ pub fn orderly<T: Send>(
 }
 
 #[expect(clippy::exit, reason = "a second signal means that the user does not want to wait")]
-fn end_at_once() -> ! {
+fn exit_immediately() -> ! {
     std::process::exit(130)
 }
 
 /// Creates a runtime for one operation.
 pub fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
-    tokio::runtime::Runtime::new().map_err(|error| Failure::world("cannot start the async runtime").because(&error))
+    tokio::runtime::Runtime::new()
+        .map_err(|error| Failure::environment("cannot start the async runtime").because(&error))
 }
 
 /// The signals that ask a process to exit.
@@ -84,7 +85,7 @@ impl Signals {
     /// Installs handlers, replacing the default action of exiting immediately.
     pub fn listen() -> Result<Self, Failure> {
         let listen =
-            |kind| signal(kind).map_err(|error| Failure::world("cannot install signal handlers").because(&error));
+            |kind| signal(kind).map_err(|error| Failure::environment("cannot install signal handlers").because(&error));
         Ok(Self {
             interrupt: listen(SignalKind::interrupt())?,
             terminate: listen(SignalKind::terminate())?,

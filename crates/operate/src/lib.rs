@@ -36,6 +36,7 @@ pub mod testing;
 pub mod monitor;
 pub mod schema_diff;
 pub mod text;
+mod aliases;
 
 /// The `format_version` of every JSON report.
 const FORMAT_VERSION: u32 = 1;

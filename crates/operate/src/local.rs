@@ -40,7 +40,8 @@ pub fn control(
     processes: &[String],
     observer: &dyn Observer,
 ) -> Result<Changes, Failure> {
-    let exited = || Failure::world("`topology up` is no longer running").help("run `topology up` to start it again");
+    let exited =
+        || Failure::environment("`topology up` is no longer running").help("run `topology up` to start it again");
     let cannot = |error: launch::Error| failed("cannot restart the service", &error);
     let forward = |event| {
         if let supervisor::Event::Notice { text } = event {
@@ -94,7 +95,7 @@ pub fn prefix_variables(topology: &Topology) -> BTreeMap<String, String> {
 
 /// Converts an error of `launch`. `message` names the operation that failed.
 pub fn failed(message: &str, error: &launch::Error) -> Failure {
-    let failure = Failure::world(message).because(error);
+    let failure = Failure::environment(message).because(error);
     match error.help() {
         Some(help) => failure.help(help),
         None => failure,

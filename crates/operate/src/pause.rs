@@ -145,7 +145,7 @@ fn wait_until_empty(context: &ClusterContext, group: &Group) -> Result<(), Failu
         }
         if Instant::now() > deadline {
             let message = format!("group `{}` still has members: {}", group.id(), describe_members(&members));
-            return Err(Failure::world(message).help("stop them first; nothing was changed"));
+            return Err(Failure::environment(message).help("stop them first; nothing was changed"));
         }
         thread::sleep(Duration::from_millis(100));
     }
@@ -153,7 +153,8 @@ fn wait_until_empty(context: &ClusterContext, group: &Group) -> Result<(), Failu
 
 fn active(group: &Group, external: &[GroupMember]) -> Failure {
     let (name, id, members) = (group.name(), group.id(), describe_members(&group.status.consumers));
-    let failure = Failure::world(format!("cannot change `{name}` while group `{id}` has active members: {members}"));
+    let failure =
+        Failure::environment(format!("cannot change `{name}` while group `{id}` has active members: {members}"));
     if external.is_empty() {
         return failure.help("pass `--restart` to stop the service and start it again afterwards; nothing was changed");
     }

@@ -80,7 +80,8 @@ impl ServiceProgram<'_> {
             _ => output.push(stream, line),
         });
         let name = &self.service.name;
-        let ended = ended.await.map_err(|error| Failure::world(format!("cannot start `{name}`")).because(&error))?;
+        let ended =
+            ended.await.map_err(|error| Failure::environment(format!("cannot start `{name}`")).because(&error))?;
         if ended.status.success() {
             return Ok(());
         }

@@ -119,5 +119,9 @@ pub fn apply(connection: &Connection, plan: &Plan) -> Result<Report, Failure> {
     if incomplete.is_empty() {
         return Ok(report);
     }
-    Err(Failure::world(format!("only {} of {} steps completed:\n{incomplete}", report.done(), report.steps.len())))
+    Err(Failure::environment(format!(
+        "only {} of {} steps completed:\n{incomplete}",
+        report.done(),
+        report.steps.len()
+    )))
 }

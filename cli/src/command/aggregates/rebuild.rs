@@ -27,6 +27,6 @@ pub(crate) fn run(args: &AggregatesRebuildArgs, scope: &Scope) -> Result<ExitSta
         |current| progress.update(current),
     )?;
     let (aggregates, events) = (counted(totals.aggregates, "aggregate"), counted(totals.events, "event"));
-    scope.terminal.say(&format!("rebuilt {aggregates} from {events}"));
+    scope.terminal.info(&format!("rebuilt {aggregates} from {events}"));
     Ok(ExitStatus::Clean)
 }

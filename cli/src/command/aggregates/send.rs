@@ -27,7 +27,7 @@ pub(crate) fn run(args: &AggregatesSendArgs, scope: &Scope) -> Result<ExitStatus
         (Some(true), _) => {
             let id = harmless(&args.id);
             // Without `--command-id`, a duplicate can only be a retry of this same request.
-            scope.terminal.say(&match &args.command_id {
+            scope.terminal.info(&match &args.command_id {
                 Some(command) if body["repeated"] == true => format!(
                     "already accepted: command `{}` brought `{id}` to version {version}; this duplicate has no effect",
                     harmless(command)
@@ -43,7 +43,7 @@ pub(crate) fn run(args: &AggregatesSendArgs, scope: &Scope) -> Result<ExitStatus
         (Some(false), Some(reason)) => Err(Failure::findings(format!("rejected: {}", harmless(reason)))
             .help(format!("the aggregate is at version {version}"))),
         _ if status < 500 => Err(instance::error_response(Failure::usage, &address, status, &body)),
-        _ => Err(instance::error_response(Failure::world, &address, status, &body)),
+        _ => Err(instance::error_response(Failure::environment, &address, status, &body)),
     }
 }
 
@@ -56,7 +56,7 @@ fn supervised(args: &AggregatesSendArgs, scope: &Scope) -> Result<String, Failur
     }
     let state = running::state(&project)?;
     state.and_then(|state| local::addresses(&state, &args.aggregate).into_iter().next()).ok_or_else(|| {
-        Failure::world(format!("`{}` is not running", args.aggregate))
+        Failure::environment(format!("`{}` is not running", args.aggregate))
             .help("start it with `topology up`, or pass `--at` to use an instance elsewhere")
     })
 }

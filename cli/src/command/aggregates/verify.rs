@@ -26,16 +26,16 @@ pub(crate) fn run(args: &AggregatesVerifyArgs, scope: &Scope) -> Result<ExitStat
     let report = aggregates::verify(&session.context, &program, |current| progress.update(current))?;
     let (ReplayTotals { events, aggregates }, count) = (report.totals, report.differences.len());
     if args.format == Format::Human && count == 0 {
-        terminal.say(&format!("the state of all {aggregates} aggregates matches their {events} events"));
+        terminal.info(&format!("the state of all {aggregates} aggregates matches their {events} events"));
     } else {
         print(&report, table, args.format, terminal);
     }
     if args.format == Format::Human && count > 0 {
         let problems = report.differences.iter().filter_map(|it| Some((&it.diff.key, it.diff.problem.as_ref()?)));
         for (id, problem) in problems.take(MAX_SHOWN) {
-            terminal.say(&format!("`{}`: {}", text(id), harmless(problem)));
+            terminal.info(&format!("`{}`: {}", text(id), harmless(problem)));
         }
-        terminal.say(&format!("the state of {count} of {aggregates} aggregates does not match their events"));
+        terminal.info(&format!("the state of {count} of {aggregates} aggregates does not match their events"));
     }
     Ok(if count == 0 { ExitStatus::Clean } else { ExitStatus::Findings })
 }

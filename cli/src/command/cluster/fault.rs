@@ -3,7 +3,7 @@
 use broker::remote::{Client, ClientError};
 use broker::{Action, Coordinator, Fault, FaultInForce, Mishap, RequestFault};
 
-use super::place;
+use super::data_dir;
 use crate::args::{ClusterFaultArgs, CoordinatorKind, FaultCommand, Format, RequestArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
@@ -12,43 +12,43 @@ use crate::table::Table;
 
 pub(super) fn run(args: &ClusterFaultArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let mut client = client(args, scope)?;
-    let order = match &args.command {
+    let request = match &args.command {
         FaultCommand::List { format } => {
-            let faults = client.faults().map_err(|error| cannot(&error))?;
+            let faults = client.faults().map_err(|error| command_failed(&error))?;
             scope.terminal.result(&match format {
                 Format::Human => text(&faults),
                 Format::Json => document(&faults)?,
             });
             return Ok(ExitStatus::Clean);
         }
-        command => Order::of(command),
+        command => ControlRequest::of(command),
     };
-    let said = order.give(&mut client).map_err(|error| cannot(&error))?;
-    scope.terminal.step("Done", &said);
+    let description = request.send(&mut client).map_err(|error| command_failed(&error))?;
+    scope.terminal.step("Done", &description);
     Ok(ExitStatus::Clean)
 }
 
 fn client(args: &ClusterFaultArgs, scope: &Scope) -> Result<Client, Failure> {
-    let folder = place::of_running(&args.folder, scope)?;
-    let Some(record) = place::record(&folder)? else {
-        return Err(Failure::world("no cluster is running").help(
+    let folder = data_dir::of_running(&args.folder, scope)?;
+    let Some(record) = data_dir::record(&folder)? else {
+        return Err(Failure::environment("no cluster is running").help(
             "start one with `topology cluster up --detach`, or `topology up` on an environment with `provider: \
              embedded`; `--data DIR` selects a cluster in another directory",
         ));
     };
-    Client::connect(&record.control).map_err(|error| cannot(&error))
+    Client::connect(&record.control).map_err(|error| command_failed(&error))
 }
 
 /// A request to the cluster's control port.
 #[derive(Debug)]
-enum Order {
+enum ControlRequest {
     Inject(Fault),
     Lift(Fault),
     Perform(Action),
     Clear(Option<u32>),
 }
 
-impl Order {
+impl ControlRequest {
     fn of(command: &FaultCommand) -> Self {
         match command {
             FaultCommand::Stop(on) => Self::Inject(Fault::BrokerStopped { broker: on.broker }),
@@ -82,20 +82,20 @@ impl Order {
     }
 
     /// Sends the request and describes the result.
-    fn give(self, client: &mut Client) -> Result<String, ClientError> {
+    fn send(self, client: &mut Client) -> Result<String, ClientError> {
         Ok(match self {
             Self::Inject(fault) => {
-                let text = in_words(&fault);
+                let text = describe(&fault);
                 let id = client.inject(fault)?;
                 format!("{text}; `topology cluster fault clear {id}` clears it")
             }
             Self::Lift(fault) => {
-                let text = in_words(&fault);
+                let text = describe(&fault);
                 client.lift(fault)?;
                 format!("cleared: {text}")
             }
             Self::Perform(action) => {
-                let text = done_in_words(&action);
+                let text = describe_action(&action);
                 client.perform(action)?;
                 text
             }
@@ -124,8 +124,8 @@ fn coordinator(kind: CoordinatorKind) -> Coordinator {
     }
 }
 
-fn cannot(error: &ClientError) -> Failure {
-    let failure = Failure::world("the fault command failed").because(error);
+fn command_failed(error: &ClientError) -> Failure {
+    let failure = Failure::environment("the fault command failed").because(error);
     match error {
         ClientError::Refused(reason) => match reason {
             broker::FaultError::UnknownBroker { .. } => failure.help("`topology cluster status` shows the brokers"),
@@ -146,19 +146,19 @@ fn cannot(error: &ClientError) -> Failure {
 }
 
 /// Describes an active fault.
-pub(super) fn in_words(fault: &Fault) -> String {
+pub(super) fn describe(fault: &Fault) -> String {
     match fault {
         Fault::BrokerStopped { broker } => format!("broker {broker} is stopped"),
         Fault::BrokerFrozen { broker } => format!("broker {broker} is frozen"),
         Fault::BrokerIsolated { broker } => format!("broker {broker} is isolated from the others"),
         Fault::DiskFull { broker: Some(broker) } => format!("the disk of broker {broker} is full"),
         Fault::DiskFull { broker: None } => "every disk is full".to_owned(),
-        Fault::Requests(requests) => requests_in_words(requests),
+        Fault::Requests(requests) => describe_requests(requests),
         other => format!("{other:?}"),
     }
 }
 
-fn requests_in_words(requests: &RequestFault) -> String {
+fn describe_requests(requests: &RequestFault) -> String {
     let mut text = match (&requests.times, &requests.api) {
         (Some(times), Some(api)) => format!("the next {times} {api} requests"),
         (Some(times), None) => format!("the next {times} requests"),
@@ -180,7 +180,7 @@ fn requests_in_words(requests: &RequestFault) -> String {
     }
 }
 
-fn done_in_words(action: &Action) -> String {
+fn describe_action(action: &Action) -> String {
     match action {
         Action::MoveLeader { topic, partition, to: Some(to) } => format!("broker {to} leads {topic}-{partition}"),
         Action::MoveLeader { topic, partition, to: None } => format!("another broker leads {topic}-{partition}"),
@@ -198,7 +198,7 @@ fn text(faults: &[FaultInForce]) -> String {
     }
     let mut table = Table::new(&["ID", "HITS", "FAULT"]);
     for fault in faults {
-        table.row(vec![fault.id.to_string(), fault.hits.to_string(), in_words(&fault.fault)]);
+        table.row(vec![fault.id.to_string(), fault.hits.to_string(), describe(&fault.fault)]);
     }
     table.to_string()
 }
@@ -207,5 +207,5 @@ fn document(faults: &[FaultInForce]) -> Result<String, Failure> {
     let document = serde_json::json!({ "format_version": 1, "faults": faults });
     serde_json::to_string_pretty(&document)
         .map(|text| text + "\n")
-        .map_err(|error| Failure::world("the faults could not be written as JSON").because(&error))
+        .map_err(|error| Failure::environment("the faults could not be written as JSON").because(&error))
 }

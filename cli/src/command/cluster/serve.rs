@@ -9,8 +9,8 @@ use launch::background::Record;
 use launch::ports;
 use tracing_subscriber::EnvFilter;
 
-use super::place;
-use crate::args::{ClusterServeArgs, ClusterShape};
+use super::data_dir;
+use crate::args::{BrokerOptions, ClusterServeArgs};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt::{self, Signals};
@@ -18,19 +18,19 @@ use crate::local::failed;
 
 /// The configuration of a cluster process.
 #[derive(Clone, Debug)]
-pub(super) struct Service {
+pub(super) struct ClusterServer {
     pub(super) folder: PathBuf,
     /// The port of each broker; 0 picks a free port.
     pub(super) ports: Vec<u16>,
-    pub(super) shape: ClusterShape,
+    pub(super) options: BrokerOptions,
 }
 
 /// Runs the hidden `serve` command, which reports through its log.
 pub(super) fn run(args: ClusterServeArgs) -> Result<ExitStatus, Failure> {
     log_to_stderr("info");
-    let service = Service { folder: args.data, ports: args.ports, shape: args.shape };
-    service.check()?;
-    let reason = service.run(|record, _| {
+    let server = ClusterServer { folder: args.data, ports: args.ports, options: args.options };
+    server.check()?;
+    let reason = server.run(|record, _| {
         for note in &record.notes {
             tracing::warn!("{note}");
         }
@@ -65,20 +65,19 @@ pub(super) fn log_to_stderr(level: &str) {
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr).with_ansi(false).init();
 }
 
-impl Service {
+impl ClusterServer {
     /// Fails if the data directory is in use or does not belong to a cluster, or if a port is taken.
     pub(super) fn check(&self) -> Result<(), Failure> {
-        if let Some(record) = place::record(&self.folder)? {
+        if let Some(record) = data_dir::record(&self.folder)? {
             let pid = record.identity.pid;
-            return Err(Failure::world(format!("process {pid} already serves `{}`", self.folder.display())).help(
-                format!(
+            return Err(Failure::environment(format!("process {pid} already serves `{}`", self.folder.display()))
+                .help(format!(
                     "it is at {}; `topology cluster down` stops it, `--data DIR` starts another one",
                     record.addresses.join(",")
-                ),
-            ));
+                )));
         }
-        place::is_for_clusters(&self.folder)?;
-        self.has_every_broker()?;
+        data_dir::require_cluster_data(&self.folder)?;
+        self.require_all_brokers()?;
         let labels = (1..).map(|number| format!("broker-{number}"));
         let ports: Vec<(String, u16)> = labels.zip(self.ports.iter().copied()).filter(|(_, port)| *port > 0).collect();
         let taken = ports::taken(&ports);
@@ -86,20 +85,20 @@ impl Service {
             return Ok(());
         }
         let lines: Vec<String> = taken.iter().map(ToString::to_string).collect();
-        Err(Failure::world(lines.join("\n")).help(
+        Err(Failure::environment(lines.join("\n")).help(
             "stop the process that uses the port, choose another first port with `--port NUMBER`, or pick free \
                  ports with `--port 0`",
         ))
     }
 
     /// Fails if the data is spread over more brokers than were requested, because some replicas would have no broker.
-    fn has_every_broker(&self) -> Result<(), Failure> {
-        let (wanted, known) = (self.ports.len(), place::brokers(&self.folder)?.map_or(0, usize::from));
-        if self.shape.ephemeral || wanted >= known {
+    fn require_all_brokers(&self) -> Result<(), Failure> {
+        let (wanted, known) = (self.ports.len(), data_dir::brokers(&self.folder)?.map_or(0, usize::from));
+        if self.options.ephemeral || wanted >= known {
             return Ok(());
         }
         let folder = self.folder.display();
-        Err(Failure::world(format!("the data in `{folder}` is spread over {known} brokers, not {wanted}"))
+        Err(Failure::environment(format!("the data in `{folder}` is spread over {known} brokers, not {wanted}"))
             .help(format!("start it with {known} brokers or more, or remove the data with `down --purge` first")))
     }
 
@@ -130,7 +129,7 @@ impl Service {
         let cannot = |error: launch::Error| failed("the cluster's process could not be recorded", &error);
         let addresses = found.addresses.values().cloned().collect();
         let control = found.control.clone().unwrap_or_default();
-        let mut record = Record::of_this_process(addresses, control, self.shape.ephemeral).map_err(cannot)?;
+        let mut record = Record::of_this_process(addresses, control, self.options.ephemeral).map_err(cannot)?;
         record.notes = recovery_notes(&found.recovery);
         record.write(&self.folder).map_err(cannot)?;
         Ok(record)
@@ -138,22 +137,22 @@ impl Service {
 
     fn builder(&self) -> Builder {
         let mut builder = Cluster::builder().ports(self.ports.iter().copied());
-        if !self.shape.ephemeral {
+        if !self.options.ephemeral {
             builder = builder.folder(&self.folder);
         }
-        if !self.shape.config.iter().any(|(key, _)| key == "authorizer.class.name") {
+        if !self.options.config.iter().any(|(key, _)| key == "authorizer.class.name") {
             // The authorizer stores ACLs. Local clients are anonymous, and are super users.
             let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
             builder = builder.config("authorizer.class.name", class).config("super.users", "User:ANONYMOUS");
         }
-        for (key, value) in &self.shape.config {
+        for (key, value) in &self.options.config {
             builder = builder.config(key, value);
         }
         builder
     }
 
     fn cannot_start(&self, error: &broker::Error) -> Failure {
-        let failure = Failure::world("the cluster could not be started").because(error);
+        let failure = Failure::environment("the cluster could not be started").because(error);
         let folder = self.folder.display();
         match error {
             broker::Error::Port { .. } => {

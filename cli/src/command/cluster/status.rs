@@ -7,7 +7,7 @@ use broker::{BrokerState, Status};
 use launch::background::Record;
 use serde_json::json;
 
-use super::{fault, place};
+use super::{data_dir, fault};
 use crate::args::{ClusterStatusArgs, Format};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
@@ -17,8 +17,8 @@ use crate::plural::counted;
 use crate::table::Table;
 
 pub(super) fn run(args: &ClusterStatusArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let folder = place::of_running(&args.folder, scope)?;
-    let Some(record) = place::record(&folder)? else {
+    let folder = data_dir::of_running(&args.folder, scope)?;
+    let Some(record) = data_dir::record(&folder)? else {
         match args.format {
             Format::Human => scope.terminal.result("no cluster is running; `topology cluster up` starts one\n"),
             Format::Json => scope.terminal.result("{\n  \"format_version\": 1,\n  \"running\": false\n}\n"),
@@ -27,7 +27,7 @@ pub(super) fn run(args: &ClusterStatusArgs, scope: &Scope) -> Result<ExitStatus,
     };
     let status = Client::connect(&record.control).and_then(|mut client| client.status());
     let status = status.map_err(|error| {
-        Failure::world(format!("the cluster of process {} did not report its status", record.identity.pid))
+        Failure::environment(format!("the cluster of process {} did not report its status", record.identity.pid))
             .because(&error)
             .help("`topology cluster down` stops it")
     })?;
@@ -54,7 +54,7 @@ fn text(record: &Record, folder: &Path, status: &Status) -> String {
     }
     text += &format!("\n{}\n{}", brokers(status), counts(status));
     for found in &status.faults {
-        text += &format!("fault {}: {}\n", found.id, fault::in_words(&found.fault));
+        text += &format!("fault {}: {}\n", found.id, fault::describe(&found.fault));
     }
     text
 }

@@ -8,31 +8,31 @@ use std::time::{Duration, Instant};
 use launch::background::{self, Record};
 use provision::Connection;
 
-use super::place;
-use super::serve::{self, Service};
+use super::data_dir;
+use super::serve::{self, ClusterServer};
 use crate::args::ClusterUpArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::local::cluster::this_program;
+use crate::local::cluster::current_executable;
 use crate::local::failed;
 use crate::local::lines::seconds;
 use crate::terminal::{Terminal, Verbosity};
 
 /// How long the brokers may take to become ready, which includes loading their data.
-const LIMIT: Duration = Duration::from_mins(2);
-const PAUSE: Duration = Duration::from_millis(10);
+const READY_TIMEOUT: Duration = Duration::from_mins(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 pub(super) fn run(args: &ClusterUpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let folder = place::of_new(args.data.as_deref())?;
+    let folder = data_dir::of_new(args.data.as_deref())?;
     let brokers = match args.brokers {
         Some(brokers) => brokers,
-        None => place::brokers(&folder)?.unwrap_or(3),
+        None => data_dir::brokers(&folder)?.unwrap_or(3),
     };
-    let service = Service { folder, ports: ports(args.port, brokers)?, shape: args.shape.clone() };
-    service.check()?;
-    if args.detach { detached(&service, scope.terminal) } else { foreground(&service, scope.terminal) }
+    let server = ClusterServer { folder, ports: ports(args.port, brokers)?, options: args.options.clone() };
+    server.check()?;
+    if args.detach { detached(&server, scope.terminal) } else { foreground(&server, scope.terminal) }
 }
 
 fn ports(first: u16, brokers: u16) -> Result<Vec<u16>, Failure> {
@@ -46,13 +46,13 @@ fn ports(first: u16, brokers: u16) -> Result<Vec<u16>, Failure> {
     Ok((first..=last).collect())
 }
 
-fn foreground(service: &Service, terminal: Terminal) -> Result<ExitStatus, Failure> {
+fn foreground(server: &ClusterServer, terminal: Terminal) -> Result<ExitStatus, Failure> {
     serve::log_to_stderr(if terminal.verbosity == Verbosity::Verbose { "info" } else { "warn" });
-    let name = service.run(|record, found| {
-        announce(record, &service.folder, found.took, terminal);
-        terminal.say("             Ctrl-C stops it; `topology cluster status` in another terminal shows it\n");
+    let name = server.run(|record, found| {
+        announce(record, &server.folder, found.took, terminal);
+        terminal.info("             Ctrl-C stops it; `topology cluster status` in another terminal shows it\n");
     })?;
-    let data = if service.shape.ephemeral { "its in-memory data is discarded" } else { "the data is preserved" };
+    let data = if server.options.ephemeral { "its in-memory data is discarded" } else { "the data is preserved" };
     terminal.step("Stopped", &format!("the cluster ({name}); {data}"));
     Ok(ExitStatus::Clean)
 }
@@ -62,38 +62,38 @@ fn announce(record: &Record, folder: &Path, took: Duration, terminal: Terminal) 
     let count = record.addresses.len();
     let brokers = if count == 1 { "1 broker".to_owned() } else { format!("{count} brokers") };
     terminal.step("Started", &format!("{brokers} in one process after {}", seconds(took)));
-    terminal.say("             for development and tests, never for production: nothing is replicated");
+    terminal.info("             for development and tests, never for production: nothing is replicated");
     for (number, address) in (1..).zip(&record.addresses) {
-        terminal.say(&format!("{:>12} {address} PLAINTEXT, rack az-{number}", format!("broker {number}")));
+        terminal.info(&format!("{:>12} {address} PLAINTEXT, rack az-{number}", format!("broker {number}")));
     }
     let data = if record.ephemeral { "in memory".to_owned() } else { folder.display().to_string() };
-    terminal.say(&format!("{:>12} {data}", "data"));
+    terminal.info(&format!("{:>12} {data}", "data"));
     for note in &record.notes {
         terminal.report(&format!("{:>12} {note}", "at start"));
     }
     // The label introduces the next line of stdout, so it would dangle if stdout were redirected.
     if std::io::stdout().is_terminal() {
-        terminal.say(&format!("{:>12} bootstrap servers:", "for clients"));
+        terminal.info(&format!("{:>12} bootstrap servers:", "for clients"));
     }
     terminal.result(&format!("{}\n", record.addresses.join(",")));
 }
 
-fn detached(service: &Service, terminal: Terminal) -> Result<ExitStatus, Failure> {
+fn detached(server: &ClusterServer, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let began = Instant::now();
-    let log = place::log(&service.folder);
-    let child = background::start(&this_program()?, &arguments(service), &log).map_err(|error| {
+    let log = data_dir::log(&server.folder);
+    let child = background::start(&current_executable()?, &arguments(server), &log).map_err(|error| {
         failed("the cluster could not be started", &error).help("choose another directory with `--data DIR`")
     })?;
     let pid = child.id();
-    match interrupt::block_on(ready(child, service)) {
+    match interrupt::block_on(ready(child, server)) {
         Ok(record) => {
-            announce(&record, &service.folder, began.elapsed(), terminal);
-            terminal.say("             `topology cluster status` shows it, `topology cluster down` stops it");
+            announce(&record, &server.folder, began.elapsed(), terminal);
+            terminal.info("             `topology cluster status` shows it, `topology cluster down` stops it");
             Ok(ExitStatus::Clean)
         }
         Err(failure) => {
             // A cluster that did not become ready must not be left running.
-            if let Some(record) = place::record(&service.folder)?.filter(|record| record.identity.pid == pid) {
+            if let Some(record) = data_dir::record(&server.folder)?.filter(|record| record.identity.pid == pid) {
                 interrupt::runtime()?.block_on(record.stop(Duration::from_secs(5)));
             }
             Err(failure)
@@ -101,48 +101,48 @@ fn detached(service: &Service, terminal: Terminal) -> Result<ExitStatus, Failure
     }
 }
 
-fn arguments(service: &Service) -> Vec<String> {
-    let ports: Vec<String> = service.ports.iter().map(u16::to_string).collect();
-    let data = service.folder.to_string_lossy().into_owned();
+fn arguments(server: &ClusterServer) -> Vec<String> {
+    let ports: Vec<String> = server.ports.iter().map(u16::to_string).collect();
+    let data = server.folder.to_string_lossy().into_owned();
     let mut words = ["cluster", "serve", "--ports", &ports.join(","), "--data", &data].map(str::to_owned).to_vec();
-    if service.shape.ephemeral {
+    if server.options.ephemeral {
         words.push("--ephemeral".to_owned());
     }
-    for (key, value) in &service.shape.config {
+    for (key, value) in &server.options.config {
         words.extend(["--config".to_owned(), format!("{key}={value}")]);
     }
     words
 }
 
 /// Waits until every broker responds.
-async fn ready(mut child: Child, service: &Service) -> Result<Record, Failure> {
-    let deadline = Instant::now() + LIMIT;
+async fn ready(mut child: Child, server: &ClusterServer) -> Result<Record, Failure> {
+    let deadline = Instant::now() + READY_TIMEOUT;
     let mut reason = "it is not listening yet".to_owned();
     while Instant::now() < deadline {
         let ended = child
             .try_wait()
-            .map_err(|error| Failure::world("the cluster process could not be monitored").because(&error))?;
+            .map_err(|error| Failure::environment("the cluster process could not be monitored").because(&error))?;
         if ended.is_some() {
-            return Err(ended_early(&place::log(&service.folder)));
+            return Err(exited_early(&data_dir::log(&server.folder)));
         }
-        if let Some(record) = place::record(&service.folder)? {
+        if let Some(record) = data_dir::record(&server.folder)? {
             let connection = Connection::local(record.addresses.clone(), None);
             match provision::probe(&connection, record.addresses.len()).await {
                 Ok(()) => return Ok(record),
                 Err(why) => reason = why,
             }
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
-    Err(Failure::world(format!("the cluster is not ready after {}: {reason}", seconds(LIMIT)))
-        .help(format!("its log is `{}`", place::log(&service.folder).display())))
+    Err(Failure::environment(format!("the cluster is not ready after {}: {reason}", seconds(READY_TIMEOUT)))
+        .help(format!("its log is `{}`", data_dir::log(&server.folder).display())))
 }
 
 /// The error of a cluster that exited during startup, with the end of its log.
-fn ended_early(log: &Path) -> Failure {
+fn exited_early(log: &Path) -> Failure {
     let text = worktree::Files::TRUSTED.read_text(log).unwrap_or_default();
     let lines: Vec<&str> = text.lines().collect();
     let last = &lines[lines.len().saturating_sub(10)..];
-    let failure = Failure::world("the cluster exited before it was ready");
+    let failure = Failure::environment("the cluster exited before it was ready");
     if last.is_empty() { failure } else { failure.help(format!("the end of its log:\n{}", last.join("\n"))) }
 }

@@ -140,8 +140,8 @@ impl Backend {
 
     fn restart(&self, name: &str, mode: Mode, transcript: &Transcript) -> Result<String, Failure> {
         let running = self.state().zip(self.loaded().session.context.folder.clone());
-        let (state, folder) = running.ok_or_else(|| Failure::world(UP_EXITED))?;
-        let processes = names::meant(&names::running(&state), name);
+        let (state, folder) = running.ok_or_else(|| Failure::environment(UP_EXITED))?;
+        let processes = names::resolve(&names::running(&state), name);
         if processes.is_empty() {
             return Err(Failure::usage(format!("`topology up` runs no process named `{name}`")));
         }

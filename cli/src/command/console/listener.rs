@@ -25,7 +25,7 @@ pub(super) fn access(args: &ConsoleArgs) -> Result<Access, Failure> {
     }
     if token.is_none() && !args.listen.is_loopback() {
         return Err(Failure::usage(format!(
-            "listening on {} admits other machines, so it requires a token",
+            "listening on {} accepts connections from other machines, so it requires a token",
             args.listen
         ))
         .help(help()));
@@ -51,7 +51,7 @@ pub(super) async fn listen(address: IpAddr, port: Option<u16>) -> Result<TcpList
     };
     listener.map_err(|error| {
         let port = port.unwrap_or(PORT);
-        Failure::world(format!("cannot listen on port {port} of {address}"))
+        Failure::environment(format!("cannot listen on port {port} of {address}"))
             .because(&error)
             .help("omit `--port` to use a free port")
     })

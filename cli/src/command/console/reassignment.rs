@@ -44,7 +44,7 @@ mod tests {
         let (sender, result) = mpsc::channel();
         let mut reassignment = Reassignment::Running(result);
         assert_eq!(reassignment.failure(), None);
-        sender.send(Err(Failure::world("broker 2 is down").help("start it"))).unwrap();
+        sender.send(Err(Failure::environment("broker 2 is down").help("start it"))).unwrap();
         let expected = Some("the partition reassignment failed: broker 2 is down; start it".to_owned());
         assert_eq!((reassignment.failure(), reassignment.failure()), (expected.clone(), expected));
     }

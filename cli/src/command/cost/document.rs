@@ -5,14 +5,15 @@ use topology::Topology;
 use topology::cost::load::Assumption;
 use topology::cost::{Amount, Change, Estimate, Line, Load, Part};
 
-use super::{Answer, Question, text};
+use super::{CostReport, Estimator, text};
 
-pub(super) fn of(topology: &Topology, question: &Question, answer: &Answer) -> Value {
-    let load = &question.load;
-    let earlier = answer.earlier.as_ref().map(|earlier| {
-        let names = answer.estimates.iter().map(|estimate| estimate.provider.as_str().to_owned());
-        let totals: Map<String, Value> = names.zip(earlier.estimates.iter().map(|then| amount(then.total()))).collect();
-        json!({ "revision": earlier.revision, "totals": totals })
+pub(super) fn of(topology: &Topology, estimator: &Estimator, report: &CostReport) -> Value {
+    let load = &estimator.load;
+    let baseline = report.baseline.as_ref().map(|baseline| {
+        let names = report.estimates.iter().map(|estimate| estimate.provider.as_str().to_owned());
+        let totals: Map<String, Value> =
+            names.zip(baseline.estimates.iter().map(|then| amount(then.total()))).collect();
+        json!({ "revision": baseline.revision, "totals": totals })
     });
     json!({
         "format_version": 1,
@@ -27,8 +28,8 @@ pub(super) fn of(topology: &Topology, question: &Question, answer: &Answer) -> V
             "replicated_gib": load.replicated(),
             "topics": topics(load),
         },
-        "estimates": answer.estimates.iter().map(|estimate| one(question, estimate)).collect::<Vec<_>>(),
-        "earlier": earlier,
+        "estimates": report.estimates.iter().map(|estimate| one(estimator, estimate)).collect::<Vec<_>>(),
+        "earlier": baseline,
     })
 }
 
@@ -49,7 +50,7 @@ fn topics(load: &Load) -> Vec<Value> {
     load.topics.iter().map(topic).collect()
 }
 
-fn one(question: &Question, estimate: &Estimate) -> Value {
+fn one(estimator: &Estimator, estimate: &Estimate) -> Value {
     let parts = [
         ("compute", Part::Compute),
         ("storage", Part::Storage),
@@ -58,11 +59,11 @@ fn one(question: &Question, estimate: &Estimate) -> Value {
     ];
     let parts: Map<String, Value> =
         parts.into_iter().map(|(name, part)| (name.to_owned(), amount(estimate.part(part)))).collect();
-    let names = question.load.topics.iter().map(|topic| topic.name.clone());
+    let names = estimator.load.topics.iter().map(|topic| topic.name.clone());
     let by_topic: Map<String, Value> =
-        names.zip(estimate.by_topic(&question.load).into_iter().map(Value::from)).collect();
+        names.zip(estimate.by_topic(&estimator.load).into_iter().map(Value::from)).collect();
     let owners =
-        estimate.by_owner(&question.load).into_iter().map(|(owner, cost)| json!({ "owner": owner, "least": cost }));
+        estimate.by_owner(&estimator.load).into_iter().map(|(owner, cost)| json!({ "owner": owner, "least": cost }));
     let brokers = estimate.brokers.map(|brokers| {
         json!({
             "count": brokers.count,
@@ -82,7 +83,7 @@ fn one(question: &Question, estimate: &Estimate) -> Value {
         "lines": estimate.lines.iter().map(line).collect::<Vec<_>>(),
         "topics": by_topic,
         "owners": owners.collect::<Vec<_>>(),
-        "changes": changes(question, estimate),
+        "changes": changes(estimator, estimate),
         "remarks": estimate.remarks,
     })
 }
@@ -108,9 +109,9 @@ fn line(line: &Line) -> Value {
     })
 }
 
-fn changes(question: &Question, estimate: &Estimate) -> Map<String, Value> {
+fn changes(estimator: &Estimator, estimate: &Estimate) -> Map<String, Value> {
     let changed = |change: Change| {
-        let then = question.of(estimate.provider, &change.apply(&question.load))?;
+        let then = estimator.of(estimate.provider, &change.apply(&estimator.load))?;
         Some((change.as_str().to_owned(), Value::from(estimate.difference(&then))))
     };
     Change::ALL.into_iter().filter_map(changed).collect()

@@ -17,7 +17,7 @@ use crate::project::{self, Project};
 /// The load with the measured throughput instead of the declared one.
 pub(super) fn load(
     load: Load,
-    pause: Duration,
+    period: Duration,
     project: &Project,
     args: &CostArgs,
     scope: &Scope,
@@ -26,12 +26,12 @@ pub(super) fn load(
     let environment = project::environment(topology, &scope.global)?;
     let connection = connect::connection(project, environment, &args.endpoints)?;
     let names: BTreeSet<&str> = load.topics.iter().map(|topic| topic.name.as_str()).collect();
-    scope.terminal.say(&format!("measuring for {} s", pause.as_secs_f64()));
+    scope.terminal.info(&format!("measuring for {} s", period.as_secs_f64()));
     let written = interrupt::block_on(async {
-        let look = || async { provision::logs(&connection, &names).await.map_err(Failure::from) };
-        let (first, begin) = (look().await?, Instant::now());
-        sleep(pause).await;
-        let (second, seconds) = (look().await?, begin.elapsed().as_secs_f64());
+        let sample = || async { provision::logs(&connection, &names).await.map_err(Failure::from) };
+        let (first, begin) = (sample().await?, Instant::now());
+        sleep(period).await;
+        let (second, seconds) = (sample().await?, begin.elapsed().as_secs_f64());
         Ok(written(&first, &second, seconds))
     })?;
     if written.values().all(|bytes| *bytes <= 0.0) {
@@ -65,7 +65,7 @@ fn added(before: &TopicLog, now: &TopicLog) -> f64 {
     count(records) * size(before).max(size(now))
 }
 
-#[expect(clippy::cast_precision_loss, reason = "an estimate does not need the last records of a quadrillion")]
+#[expect(clippy::cast_precision_loss, reason = "an estimate does not need exact counts")]
 fn count(number: u64) -> f64 {
     number as f64
 }
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_records_count_with_their_own_size_whatever_became_of_old_ones() {
+    fn new_records_are_measured_despite_compaction_and_expiry() {
         let before = TopicLog { written: 1_000_000, kept: 1_000_000, bytes: 5_000 };
         let compacted = TopicLog { written: 1_000_010, kept: 1_000_010, bytes: 6_000 };
         assert_eq!(added(&before, &compacted).to_string(), "1000");

@@ -7,25 +7,25 @@ use topology::cost::load::Assumption;
 use topology::cost::price::ITEMS;
 use topology::cost::{Amount, Bottleneck, Change, Estimate, Limit, Line, Load, Part, Prices};
 
-use super::{Answer, Earlier, Question};
+use super::{Baseline, CostReport, Estimator};
 use crate::humanize::grouped;
 use crate::plural::counted;
 use crate::table::Table;
 
 /// The maximum number of topics that are listed individually.
-const SHOWN: usize = 15;
+const MAX_SHOWN: usize = 15;
 
-pub(super) fn report(topology: &Topology, question: &Question, answer: &Answer, explain: bool) -> String {
-    let Answer { estimates: answer, earlier } = answer;
-    let load = &question.load;
-    let mut text = format!("{}\n\n{}", heading(topology, load), overview(answer));
-    text += &remarks(answer, load);
+pub(super) fn report(topology: &Topology, estimator: &Estimator, report: &CostReport, explain: bool) -> String {
+    let CostReport { estimates, baseline } = report;
+    let load = &estimator.load;
+    let mut text = format!("{}\n\n{}", heading(topology, load), overview(estimates));
+    text += &remarks(estimates, load);
     if explain {
-        text += &answer.iter().map(formulas).collect::<String>();
+        text += &estimates.iter().map(formulas).collect::<String>();
     }
-    text += &topics(load, reference(answer));
-    text += &changes(question, answer);
-    text + &earlier.as_ref().map(|earlier| since(earlier, answer)).unwrap_or_default()
+    text += &topics(load, reference(estimates));
+    text += &changes(estimator, estimates);
+    text + &baseline.as_ref().map(|baseline| since(baseline, estimates)).unwrap_or_default()
 }
 
 fn heading(topology: &Topology, load: &Load) -> String {
@@ -38,7 +38,7 @@ fn heading(topology: &Topology, load: &Load) -> String {
     )
 }
 
-fn overview(answer: &[Estimate]) -> String {
+fn overview(estimates: &[Estimate]) -> String {
     let header = [
         "PROVIDER",
         "RUNS ON",
@@ -51,7 +51,7 @@ fn overview(answer: &[Estimate]) -> String {
         "PRICES AS OF",
     ];
     let mut table = Table::new(&header);
-    for estimate in answer {
+    for estimate in estimates {
         let part = |part| dollars(estimate.part(part));
         table.row(vec![
             estimate.provider.as_str().to_owned(),
@@ -79,9 +79,9 @@ pub(super) fn limit(limit: Limit) -> &'static str {
     }
 }
 
-fn remarks(answer: &[Estimate], load: &Load) -> String {
+fn remarks(estimates: &[Estimate], load: &Load) -> String {
     let mut lines: Vec<String> = Vec::new();
-    for estimate in answer {
+    for estimate in estimates {
         lines.extend(estimate.remarks.iter().map(|remark| format!("{}: {remark}", estimate.provider.as_str())));
     }
     for (assumption, names) in assumptions(load) {
@@ -108,8 +108,8 @@ fn assumptions(load: &Load) -> BTreeMap<Assumption, Vec<&str>> {
             found.entry(assumption).or_default().push(&topic.name);
         }
     }
-    for names in found.values_mut().filter(|names| names.len() > SHOWN) {
-        names.truncate(SHOWN);
+    for names in found.values_mut().filter(|names| names.len() > MAX_SHOWN) {
+        names.truncate(MAX_SHOWN);
         names.push("...");
     }
     found
@@ -119,7 +119,7 @@ fn assumptions(load: &Load) -> BTreeMap<Assumption, Vec<&str>> {
 fn formulas(estimate: &Estimate) -> String {
     let mut text = format!("\n{} in {}\n", estimate.provider.as_str(), estimate.region);
     if let Some(brokers) = &estimate.brokers {
-        text += &format!("  {}\n", because(brokers.count, &brokers.bottleneck));
+        text += &format!("  {}\n", sizing_reason(brokers.count, &brokers.bottleneck));
     }
     for line in &estimate.lines {
         text += &format!("  {}: {}\n", line.what, formula(line));
@@ -127,7 +127,7 @@ fn formulas(estimate: &Estimate) -> String {
     text + &format!("  total {}\n", dollars(estimate.total()))
 }
 
-fn because(count: u32, bottleneck: &Bottleneck) -> String {
+fn sizing_reason(count: u32, bottleneck: &Bottleneck) -> String {
     let Bottleneck { limit, demand, capacity } = bottleneck;
     let (demand, capacity) = (number(*demand), number(*capacity));
     match limit {
@@ -154,10 +154,10 @@ fn formula(line: &Line) -> String {
 }
 
 /// The estimate that the costs per topic are shown for: the cheapest one whose prices are all known.
-fn reference(answer: &[Estimate]) -> &Estimate {
-    let known = answer.iter().filter(|estimate| estimate.total().most.is_some());
+fn reference(estimates: &[Estimate]) -> &Estimate {
+    let known = estimates.iter().filter(|estimate| estimate.total().most.is_some());
     let cheapest = known.min_by(|one, other| one.total().least.total_cmp(&other.total().least));
-    cheapest.unwrap_or(&answer[0])
+    cheapest.unwrap_or(&estimates[0])
 }
 
 fn topics(load: &Load, estimate: &Estimate) -> String {
@@ -167,7 +167,7 @@ fn topics(load: &Load, estimate: &Estimate) -> String {
     costs.sort_by(|(_, one), (_, other)| other.total_cmp(one));
     let title = format!("{} PER MONTH", estimate.provider.as_str());
     let mut table = Table::new(&["TOPIC", "OWNER", "MiB/s", "GROUPS", "GiB", &title]);
-    for (topic, cost) in costs.iter().take(SHOWN) {
+    for (topic, cost) in costs.iter().take(MAX_SHOWN) {
         table.row(vec![
             topic.name.clone(),
             topic.owner.clone().unwrap_or_else(|| "-".to_owned()),
@@ -177,11 +177,11 @@ fn topics(load: &Load, estimate: &Estimate) -> String {
             dollars(known(*cost)),
         ]);
     }
-    if costs.len() > SHOWN {
-        let rest: f64 = costs.iter().skip(SHOWN).map(|(_, cost)| cost).sum();
+    if costs.len() > MAX_SHOWN {
+        let rest: f64 = costs.iter().skip(MAX_SHOWN).map(|(_, cost)| cost).sum();
         let dash = || "-".to_owned();
         table.row(vec![
-            format!("{} others", costs.len() - SHOWN),
+            format!("{} others", costs.len() - MAX_SHOWN),
             dash(),
             dash(),
             dash(),
@@ -195,12 +195,12 @@ fn topics(load: &Load, estimate: &Estimate) -> String {
 }
 
 /// The effect of single changes on the cost.
-fn changes(question: &Question, answer: &[Estimate]) -> String {
+fn changes(estimator: &Estimator, estimates: &[Estimate]) -> String {
     let header = ["WHAT IF", "+1 DAY RETENTION", "ONE MORE GROUP", "2 REPLICAS", "READS ACROSS ZONES"];
     let mut table = Table::new(&header);
-    let loads = Change::ALL.map(|change| change.apply(&question.load));
-    for now in answer {
-        let changed = loads.iter().filter_map(|load| question.of(now.provider, load));
+    let loads = Change::ALL.map(|change| change.apply(&estimator.load));
+    for now in estimates {
+        let changed = loads.iter().filter_map(|load| estimator.of(now.provider, load));
         let cells = changed.map(|then| difference(now, &then));
         table.row([now.provider.as_str().to_owned()].into_iter().chain(cells).collect());
     }
@@ -208,9 +208,9 @@ fn changes(question: &Question, answer: &[Estimate]) -> String {
 }
 
 /// Compares the costs with those of the manifest at another revision.
-fn since(earlier: &Earlier, answer: &[Estimate]) -> String {
-    let mut table = Table::new(&["PROVIDER", &earlier.revision, "NOW", "DIFFERENCE"]);
-    for (now, then) in answer.iter().zip(&earlier.estimates) {
+fn since(baseline: &Baseline, estimates: &[Estimate]) -> String {
+    let mut table = Table::new(&["PROVIDER", &baseline.revision, "NOW", "DIFFERENCE"]);
+    for (now, then) in estimates.iter().zip(&baseline.estimates) {
         let provider = now.provider.as_str().to_owned();
         table.row(vec![provider, dollars(then.total()), dollars(now.total()), difference(then, now)]);
     }

@@ -41,7 +41,7 @@ pub(super) fn directory(folder: &Path, is_selected: fn(&str) -> bool) -> Result<
     }
     let entries = Files::NAMED
         .list(folder)
-        .map_err(|error| Failure::world(format!("`{}` could not be read", folder.display())).because(&error))?;
+        .map_err(|error| Failure::environment(format!("`{}` could not be read", folder.display())).because(&error))?;
     let mut files = Vec::new();
     for Entry { name, .. } in entries {
         let (path, name) = (folder.join(&name), name.to_string_lossy().into_owned());

@@ -31,9 +31,9 @@ pub(super) fn keep_existing(exported: &mut Exported, output: &ExportOutput) -> R
 /// Deletes the kustomizations that [`keep_existing`] has returned.
 pub(super) fn remove(paths: &[PathBuf], scope: &Scope) -> Result<(), Failure> {
     for path in paths {
-        Files::NAMED
-            .remove_file(path)
-            .map_err(|error| Failure::world(format!("`{}` could not be deleted", path.display())).because(&error))?;
+        Files::NAMED.remove_file(path).map_err(|error| {
+            Failure::environment(format!("`{}` could not be deleted", path.display())).because(&error)
+        })?;
         scope.terminal.step("Removed", &path.display().to_string());
     }
     Ok(())

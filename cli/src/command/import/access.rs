@@ -17,19 +17,20 @@ pub(super) fn found(
         Some(ObservedAccess::Withheld(why)) => withheld("ACLs", &why, terminal),
         None => Vec::new(),
     };
-    let (users, quotas) = (told(clients.users, "users", terminal), told(clients.quotas, "quotas", terminal));
+    let (users, quotas) =
+        (or_skipped(clients.users, "users", terminal), or_skipped(clients.quotas, "quotas", terminal));
     (FoundAccess { users, quotas, ..FoundAccess::default() }, acls)
 }
 
-fn told<T: Default>(reply: Reply<T>, things: &str, terminal: Terminal) -> T {
+fn or_skipped<T: Default>(reply: Reply<T>, kind: &str, terminal: Terminal) -> T {
     match reply {
-        Reply::Told(told) => told,
-        Reply::Withheld(why) => withheld(things, &why, terminal),
+        Reply::Told(value) => value,
+        Reply::Withheld(why) => withheld(kind, &why, terminal),
         Reply::Unasked => T::default(),
     }
 }
 
-fn withheld<T: Default>(things: &str, why: &str, terminal: Terminal) -> T {
-    terminal.say(&format!("skipped: all {things}, because {why}"));
+fn withheld<T: Default>(kind: &str, why: &str, terminal: Terminal) -> T {
+    terminal.info(&format!("skipped: all {kind}, because {why}"));
     T::default()
 }

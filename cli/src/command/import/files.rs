@@ -40,10 +40,10 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     let written = if is_empty {
         Err(Failure::findings("these files declare no topics, ACLs, users or quotas; nothing was written"))
     } else {
-        check_free(&folder, &converted)
+        refuse_overwrite(&folder, &converted)
     };
     match args.format {
-        Format::Human => tell(left_out, terminal),
+        Format::Human => report_skipped(left_out, terminal),
         Format::Json => {
             let files: Vec<&String> = converted.files.keys().filter(|_| written.is_ok()).collect();
             terminal.result(&format!("{:#}\n", document(&converted, &files)));
@@ -67,7 +67,7 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
 /// A topology name derived from the current directory.
 fn name_of_this_folder() -> Result<TopologyName, Failure> {
     let folder = std::env::current_dir()
-        .map_err(|error| Failure::world("the current directory is not accessible").because(&error))?;
+        .map_err(|error| Failure::environment("the current directory is not accessible").because(&error))?;
     let last = folder.file_name().map(|name| name.to_string_lossy().to_ascii_lowercase()).unwrap_or_default();
     let joined = last.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
     joined.trim_matches('-').parse().map_err(|_| {
@@ -97,7 +97,7 @@ fn read_referenced(named: &[PathBuf], path: &str) -> std::io::Result<Vec<u8>> {
 }
 
 /// Fails if an existing file would be overwritten.
-fn check_free(folder: &Path, converted: &Converted) -> Result<(), Failure> {
+fn refuse_overwrite(folder: &Path, converted: &Converted) -> Result<(), Failure> {
     for (path, text) in &converted.files {
         let Some(known) = disk::read(&folder.join(path))? else { continue };
         if path == MANIFEST || !is_same(&known, text) {
@@ -127,18 +127,18 @@ fn check(converted: &Converted, terminal: Terminal) -> bool {
 }
 
 /// Reports the skipped items. Identical items in the same file share a line.
-fn tell(left_out: &[LeftOut], terminal: Terminal) {
-    let mut told: Vec<(&LeftOut, Vec<usize>)> = Vec::new();
+fn report_skipped(left_out: &[LeftOut], terminal: Terminal) {
+    let mut groups: Vec<(&LeftOut, Vec<usize>)> = Vec::new();
     for one in left_out {
         let same = |known: &&mut (&LeftOut, _)| {
             (&known.0.file, &known.0.what, &known.0.why) == (&one.file, &one.what, &one.why)
         };
-        match told.iter_mut().find(same) {
+        match groups.iter_mut().find(same) {
             Some((_, lines)) => lines.push(one.line),
-            None => told.push((one, vec![one.line])),
+            None => groups.push((one, vec![one.line])),
         }
     }
-    for (LeftOut { file, what, of, why, .. }, mut lines) in told {
+    for (LeftOut { file, what, of, why, .. }, mut lines) in groups {
         let of = match lines.len() {
             1 if !of.is_empty() => format!(" of {of}"),
             _ => String::new(),

@@ -23,7 +23,7 @@ pub(super) fn line(topology: &Topology, observed: &Observed) -> Option<String> {
         let known = all.filter(|estimate| estimate.total().most.is_some());
         known.min_by(|one, other| one.total().least.total_cmp(&other.total().least))?
     };
-    let now = as_it_is(topology, observed);
+    let now = current_load(topology, observed);
     let before = estimate(after.provider, &now).filter(|_| !now.is_idle());
     let change = match before.and_then(|before| before.difference(&after)) {
         None => String::new(),
@@ -47,7 +47,7 @@ fn total(amount: Amount) -> String {
 }
 
 /// The declared traffic with the topic configs that the cluster has now.
-fn as_it_is(topology: &Topology, observed: &Observed) -> Load {
+fn current_load(topology: &Topology, observed: &Observed) -> Load {
     let mut topology = topology.clone();
     for topic in &mut topology.topics {
         let Some(found) = observed.topics.get(topic.name.as_str()) else { continue };

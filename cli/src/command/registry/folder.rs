@@ -22,10 +22,10 @@ use crate::project::read_file;
 /// Incremented when older releases can no longer read an export.
 const FORMAT_VERSION: u32 = 1;
 
-const HEAD: &str = "registry.json";
+const REGISTRY_FILE: &str = "registry.json";
 
 #[derive(Serialize, Deserialize)]
-struct Head {
+struct RegistryFile {
     format_version: u32,
     #[serde(default)]
     global: Settings,
@@ -34,7 +34,7 @@ struct Head {
 }
 
 #[derive(Serialize, Deserialize)]
-struct SubjectHead {
+struct SubjectFile {
     subject: String,
     #[serde(flatten)]
     settings: Settings,
@@ -43,20 +43,20 @@ struct SubjectHead {
 /// Writes an archive to a temporary sibling directory, which then replaces `folder`.
 pub(super) fn write(folder: &Path, archive: &Archive) -> Result<(), Failure> {
     disk::check_paths(Files::NAMED, [folder])?;
-    may_replace(folder)?;
-    let beside = beside(folder, "partial");
-    let written = write_files(&beside, archive).and_then(|()| swap(folder, &beside));
+    require_replaceable(folder)?;
+    let sibling = sibling(folder, "partial");
+    let written = write_files(&sibling, archive).and_then(|()| swap(folder, &sibling));
     written.map_err(|error| {
         // The write error is the one to report, and it names any files that the cleanup leaves behind.
-        drop(Files::NAMED.remove_tree(&beside));
-        Failure::world(format!("the export could not be written to `{}`", folder.display())).because(&error)
+        drop(Files::NAMED.remove_tree(&sibling));
+        Failure::environment(format!("the export could not be written to `{}`", folder.display())).because(&error)
     })
 }
 
 /// Fails unless the directory is missing, empty or an earlier export.
-fn may_replace(folder: &Path) -> Result<(), Failure> {
+fn require_replaceable(folder: &Path) -> Result<(), Failure> {
     let is_free = match Files::NAMED.list(folder) {
-        Ok(entries) => entries.is_empty() || folder.join(HEAD).is_file(),
+        Ok(entries) => entries.is_empty() || folder.join(REGISTRY_FILE).is_file(),
         Err(error) => error.kind() == io::ErrorKind::NotFound,
     };
     if is_free {
@@ -66,14 +66,14 @@ fn may_replace(folder: &Path) -> Result<(), Failure> {
         .help("choose a directory that does not exist yet"))
 }
 
-fn beside(folder: &Path, word: &str) -> PathBuf {
+fn sibling(folder: &Path, word: &str) -> PathBuf {
     let mut name = folder.file_name().unwrap_or_default().to_owned();
     name.push(format!(".{word}.{}", std::process::id()));
     folder.with_file_name(name)
 }
 
 fn swap(folder: &Path, fresh: &Path) -> io::Result<()> {
-    let old = beside(folder, "old");
+    let old = sibling(folder, "old");
     let had = folder.exists();
     if had {
         Files::NAMED.rename(folder, &old)?;
@@ -89,13 +89,16 @@ fn swap(folder: &Path, fresh: &Path) -> io::Result<()> {
 
 fn write_files(folder: &Path, archive: &Archive) -> io::Result<()> {
     Files::NAMED.create_directory(folder.join("subjects"))?;
-    let head =
-        Head { format_version: FORMAT_VERSION, global: archive.global.clone(), contexts: archive.contexts.clone() };
-    write_json(&folder.join(HEAD), &head)?;
+    let head = RegistryFile {
+        format_version: FORMAT_VERSION,
+        global: archive.global.clone(),
+        contexts: archive.contexts.clone(),
+    };
+    write_json(&folder.join(REGISTRY_FILE), &head)?;
     for (name, subject) in &archive.subjects {
         let folder = folder.join("subjects").join(file_name(name));
         Files::NAMED.create_directory(&folder)?;
-        let head = SubjectHead { subject: name.clone(), settings: subject.settings.clone() };
+        let head = SubjectFile { subject: name.clone(), settings: subject.settings.clone() };
         write_json(&folder.join("subject.json"), &head)?;
         for (number, version) in &subject.versions {
             Files::NAMED.replace(folder.join(format!("{number}.{}", extension(version))), &version.schema)?;
@@ -127,7 +130,7 @@ fn extension(version: &SchemaVersion) -> &'static str {
 /// The directory name for a subject. Characters that a file system may reject are percent-encoded. So are upper-case
 /// letters, because some file systems are case-insensitive.
 fn file_name(subject: &str) -> String {
-    const LONGEST: usize = 200;
+    const MAX_NAME_LENGTH: usize = 200;
     let mut name = String::new();
     for (position, byte) in subject.bytes().enumerate() {
         match byte {
@@ -139,10 +142,10 @@ fn file_name(subject: &str) -> String {
     if name.is_empty() {
         return "%".to_owned();
     }
-    if name.len() > LONGEST {
+    if name.len() > MAX_NAME_LENGTH {
         // Too long for a file name: keep a readable prefix, and append a hash for uniqueness.
         let hash = schema::identity::Identity::of(subject, [], None, None);
-        let mut front: String = name.chars().take(LONGEST - 40).collect();
+        let mut front: String = name.chars().take(MAX_NAME_LENGTH - 40).collect();
         front.push_str(&format!("%%{hash}"));
         return front;
     }
@@ -151,14 +154,14 @@ fn file_name(subject: &str) -> String {
 
 /// Reads an archive that [`write()`] has written.
 pub(super) fn read(folder: &Path) -> Result<Archive, Failure> {
-    let head: Head = read_json(&folder.join(HEAD))?;
+    let head: RegistryFile = read_json(&folder.join(REGISTRY_FILE))?;
     if head.format_version != FORMAT_VERSION {
         let message = format!("`{}` has the format version {}", folder.display(), head.format_version);
         return Err(Failure::usage(message).help(format!("this program reads version {FORMAT_VERSION}")));
     }
     let mut archive = Archive { global: head.global, contexts: head.contexts, ..Archive::default() };
     for folder in entries(&folder.join("subjects"))? {
-        let head: SubjectHead = read_json(&folder.join("subject.json"))?;
+        let head: SubjectFile = read_json(&folder.join("subject.json"))?;
         let versions = versions(&folder, &head.subject)?;
         let twice =
             archive.subjects.insert(head.subject.clone(), ArchivedSubject { settings: head.settings, versions });
@@ -238,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_is_written_can_be_read() {
+    fn an_archive_survives_a_round_trip() {
         let home = tempfile::tempdir().unwrap();
         let folder = home.path().join("backup");
         for _ in 0..2 {
@@ -250,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_of_something_else_is_not_replaced() {
+    fn an_unrelated_directory_is_not_replaced() {
         let home = tempfile::tempdir().unwrap();
         fs::write(home.path().join("mine.txt"), "x").unwrap();
         assert!(write(home.path(), &archive()).is_err());
@@ -258,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_moved_by_hand_is_noticed() {
+    fn a_renamed_version_file_is_rejected() {
         let home = tempfile::tempdir().unwrap();
         let folder = home.path().join("backup");
         write(&folder, &archive()).unwrap();

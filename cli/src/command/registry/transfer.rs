@@ -107,7 +107,7 @@ fn show(plan: &ImportPlan, client: &Client, args: &ImportArgs, terminal: Termina
             }
             lines += &plan.conflicts.iter().map(|conflict| format!("! {conflict}\n")).collect::<String>();
             terminal.result(&lines);
-            terminal.say(&format!("{} versions already exist", plan.present));
+            terminal.info(&format!("{} versions already exist", plan.present));
         }
     }
 }

@@ -14,7 +14,7 @@ use topology::compatibility::{
 use topology::source::Sources;
 use topology::{Diagnostic, POLICY_VIOLATION, Severity};
 
-use super::text::{self, Text};
+use super::source::{self, LoadedSchema};
 use crate::args::{CheckAgainst, LintFormat, SchemaCheckArgs};
 use crate::baseline;
 use crate::command::Scope;
@@ -24,7 +24,7 @@ use crate::project::Project;
 use crate::render::{Summary, github, json as json_render, sarif};
 
 /// The findings of a check, and the compatibility level if all schemas have the same one.
-struct Checked {
+struct CheckResult {
     sources: Sources,
     diagnostics: Vec<Diagnostic>,
     level: Option<Level>,
@@ -52,8 +52,8 @@ pub(crate) fn run(args: &SchemaCheckArgs, scope: &Scope) -> Result<ExitStatus, F
     Ok(show(&checked, args.format, scope))
 }
 
-fn show(checked: &Checked, format: LintFormat, scope: &Scope) -> ExitStatus {
-    let Checked { sources, diagnostics, level } = checked;
+fn show(checked: &CheckResult, format: LintFormat, scope: &Scope) -> ExitStatus {
+    let CheckResult { sources, diagnostics, level } = checked;
     let is_compatible = diagnostics.iter().all(|found| found.severity < Severity::Error);
     let terminal = scope.terminal;
     match format {
@@ -61,7 +61,7 @@ fn show(checked: &Checked, format: LintFormat, scope: &Scope) -> ExitStatus {
             terminal.findings(sources, diagnostics);
             let verdict = if is_compatible { "compatible" } else { "not compatible" };
             let level = level.map(|level| format!("{level}: ")).unwrap_or_default();
-            terminal.say(&format!("{level}{verdict}; {}", Summary::of(diagnostics)));
+            terminal.info(&format!("{level}{verdict}; {}", Summary::of(diagnostics)));
         }
         LintFormat::Json => {
             let mut document = json_render::render(sources, diagnostics);
@@ -77,19 +77,24 @@ fn show(checked: &Checked, format: LintFormat, scope: &Scope) -> ExitStatus {
     if is_compatible { ExitStatus::Clean } else { ExitStatus::Findings }
 }
 
-fn files(old: &str, new: &str, args: &SchemaCheckArgs) -> Result<Checked, Failure> {
+fn files(old: &str, new: &str, args: &SchemaCheckArgs) -> Result<CheckResult, Failure> {
     let mut sources = Sources::default();
-    let old = text::read(old, &args.text, Strictness::Lenient, &mut sources)?;
-    let new = text::read(new, &args.text, Strictness::Strict, &mut sources)?;
+    let old = source::read(old, &args.text, Strictness::Lenient, &mut sources)?;
+    let new = source::read(new, &args.text, Strictness::Strict, &mut sources)?;
     let mut diagnostics: Vec<Diagnostic> = old.diagnostics.iter().chain(&new.diagnostics).cloned().collect();
     let level = args.level.map_or(Level::Backward, Level::from);
     if let (Some(old_document), Some(document)) = (&old.document, &new.document) {
         diagnostics.extend(compared(args, level, (&old, old_document), (&new, document)));
     }
-    Ok(Checked { sources, diagnostics, level: Some(level) })
+    Ok(CheckResult { sources, diagnostics, level: Some(level) })
 }
 
-fn compared(args: &SchemaCheckArgs, level: Level, old: (&Text, &Document), new: (&Text, &Document)) -> Vec<Diagnostic> {
+fn compared(
+    args: &SchemaCheckArgs,
+    level: Level,
+    old: (&LoadedSchema, &Document),
+    new: (&LoadedSchema, &Document),
+) -> Vec<Diagnostic> {
     let older = [Older { version: 0, document: old.1 }];
     let report = check(new.1, &older, level, args.policy.map(Policy::from).unwrap_or_default());
     let texts = Texts { new: &new.0.files, old: &[(0, old.0.files.clone())] };
@@ -98,12 +103,12 @@ fn compared(args: &SchemaCheckArgs, level: Level, old: (&Text, &Document), new: 
 
 /// Checks every schema of the manifest against a revision. The project's other findings are left to `lint`, except for
 /// errors.
-fn project_against(revision: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, Failure> {
+fn project_against(revision: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResult, Failure> {
     let mut project = Project::load(&scope.global)?;
     project.diagnostics.retain(|found| found.severity == Severity::Error && found.code != POLICY_VIOLATION);
     let promise = Promise { level: args.level.map(Level::from), policy: args.policy.map(Policy::from) };
     baseline::add_findings(&mut project, revision, promise)?;
     let of_topics = [FEWER_PARTITIONS, SHORTER_RETENTION, RENAMED_WITHOUT_WAS, PREFIX_CHANGED, NO_LONGER_DEPLOYED];
     project.diagnostics.retain(|found| !of_topics.contains(&found.code));
-    Ok(Checked { sources: project.sources, diagnostics: project.diagnostics, level: None })
+    Ok(CheckResult { sources: project.sources, diagnostics: project.diagnostics, level: None })
 }

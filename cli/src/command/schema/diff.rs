@@ -4,7 +4,7 @@ use operate::schema_diff::SchemaDiff;
 use schema::Strictness;
 use topology::source::Sources;
 
-use super::text::{self, Text};
+use super::source::{self, LoadedSchema};
 use crate::args::SchemaDiffArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
@@ -13,8 +13,8 @@ use crate::reports;
 
 pub(crate) fn run(args: &SchemaDiffArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let mut sources = Sources::default();
-    let old = text::read(&args.old, &args.text, Strictness::Lenient, &mut sources)?;
-    let new = text::read(&args.new, &args.text, Strictness::Lenient, &mut sources)?;
+    let old = source::read(&args.old, &args.text, Strictness::Lenient, &mut sources)?;
+    let new = source::read(&args.new, &args.text, Strictness::Lenient, &mut sources)?;
     let (Some(old_document), Some(document)) = (&old.document, &new.document) else {
         return Err(unreadable(&sources, scope, &[&old, &new]));
     };
@@ -23,7 +23,7 @@ pub(crate) fn run(args: &SchemaDiffArgs, scope: &Scope) -> Result<ExitStatus, Fa
     Ok(ExitStatus::Clean)
 }
 
-pub(super) fn unreadable(sources: &Sources, scope: &Scope, texts: &[&Text]) -> Failure {
+pub(super) fn unreadable(sources: &Sources, scope: &Scope, texts: &[&LoadedSchema]) -> Failure {
     let found: Vec<_> = texts.iter().flat_map(|text| text.diagnostics.clone()).collect();
     scope.terminal.findings(sources, &found);
     Failure::findings("the schema cannot be read")
@@ -41,7 +41,7 @@ fn page(SchemaDiff { differences: rows, levels, .. }: &SchemaDiff) -> String {
         page += &format!("{backward:<16} {forward:<16} {}\n", row.what);
         page += &format!("{:<33} {} at {}\n", "", row.rule, if row.path.is_empty() { "/" } else { &row.path });
     }
-    let kept: Vec<String> =
-        levels.iter().map(|(level, kept)| format!("{level} {}", if *kept { "yes" } else { "no" })).collect();
-    page + &format!("\n{}\n", kept.join(" · "))
+    let holds: Vec<String> =
+        levels.iter().map(|(level, holds)| format!("{level} {}", if *holds { "yes" } else { "no" })).collect();
+    page + &format!("\n{}\n", holds.join(" · "))
 }

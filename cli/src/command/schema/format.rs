@@ -17,9 +17,9 @@ pub(crate) fn run(args: &SchemaFmtArgs, terminal: Terminal) -> Result<ExitStatus
     let mut changed = Vec::new();
     for path in &args.files {
         let text = read(path)?;
-        let laid_out = laid_out(path, &text)?;
-        if laid_out != text {
-            changed.push((path, laid_out));
+        let formatted = formatted(path, &text)?;
+        if formatted != text {
+            changed.push((path, formatted));
         }
     }
     for (path, text) in &changed {
@@ -27,7 +27,7 @@ pub(crate) fn run(args: &SchemaFmtArgs, terminal: Terminal) -> Result<ExitStatus
             terminal.result(&format!("{}\n", path.display()));
         } else {
             disk::rewrite(path, text).map_err(|error| {
-                Failure::world(format!("`{}` could not be written", path.display())).because(&error)
+                Failure::environment(format!("`{}` could not be written", path.display())).because(&error)
             })?;
             terminal.step("Formatted", &path.display().to_string());
         }
@@ -42,7 +42,7 @@ fn read(path: &Path) -> Result<String, Failure> {
     String::from_utf8(bytes).map_err(|error| Failure::usage(unreadable()).because(&error.utf8_error()))
 }
 
-fn laid_out(path: &Path, text: &str) -> Result<String, Failure> {
+fn formatted(path: &Path, text: &str) -> Result<String, Failure> {
     match path.extension().and_then(|extension| extension.to_str()).map(str::to_ascii_lowercase).as_deref() {
         Some("proto" | "avdl") => Ok(layout::braces(text)),
         Some("avsc" | "avpr") => layout::avro(text).map_err(|error| not_json(path, &error)),

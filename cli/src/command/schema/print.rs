@@ -4,7 +4,7 @@ use schema::identity::Identity;
 use schema::{Document, Strictness};
 use topology::source::Sources;
 
-use super::{diff, text};
+use super::{diff, source};
 use crate::args::{CanonicalForm, Format, SchemaCanonicalArgs, SchemaFingerprintArgs, SchemaTextArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
@@ -44,7 +44,7 @@ pub(crate) fn fingerprint(args: &SchemaFingerprintArgs, scope: &Scope) -> Result
 
 fn document(place: &str, args: &SchemaTextArgs, scope: &Scope) -> Result<Document, Failure> {
     let mut sources = Sources::default();
-    let read = text::read(place, args, Strictness::Lenient, &mut sources)?;
+    let read = source::read(place, args, Strictness::Lenient, &mut sources)?;
     match read.document {
         Some(document) => Ok(document),
         None => Err(diff::unreadable(&sources, scope, &[&read])),

@@ -30,10 +30,10 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
         })?;
     }
     if records.is_empty() {
-        terminal.say("warning: the input has no records; nothing was written");
+        terminal.info("warning: the input has no records; nothing was written");
     }
     for warning in producer.warnings(&records) {
-        terminal.say(&format!("warning: {warning}"));
+        terminal.info(&format!("warning: {warning}"));
     }
     if args.dry_run {
         for (_, draft) in &drafts {

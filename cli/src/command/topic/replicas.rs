@@ -3,9 +3,9 @@
 use operate::replicas::{self, ReplicaOperation};
 use provision::render::ids;
 
-use crate::args::{ElectArgs, Execution, Format, ReassignArgs, ReassignmentsArgs};
+use crate::args::{ElectArgs, ExecutionArgs, Format, ReassignArgs, ReassignmentsArgs};
 use crate::command::Scope;
-use crate::execution::{self, Consent, Work};
+use crate::execution::{self, Confirmation, PlannedRun};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::session::Session;
@@ -18,8 +18,8 @@ pub(super) fn elect(args: ElectArgs, scope: &Scope) -> Result<ExitStatus, Failur
 }
 
 pub(super) fn reassign(args: ReassignArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let ReassignArgs { topics, brokers, pace, dry_run, execution } = args;
-    let operation = ReplicaOperation::Reassign { brokers: brokers.into_iter().collect(), throttle: pace.rate() };
+    let ReassignArgs { topics, brokers, throttle, dry_run, execution } = args;
+    let operation = ReplicaOperation::Reassign { brokers: brokers.into_iter().collect(), throttle: throttle.rate() };
     Request { operation, topics, dry_run, execution }.run(scope)
 }
 
@@ -34,7 +34,7 @@ pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<Ex
     if execution.format == Format::Json {
         scope.terminal.result(&reports::json(&listing));
     } else if listing.reassignments.is_empty() {
-        scope.terminal.say(ReplicaOperation::Cancel.nothing_to_do());
+        scope.terminal.info(ReplicaOperation::Cancel.nothing_to_do());
     } else {
         let mut table = Table::new(&["TOPIC", "PARTITION", "FROM BROKERS", "TO BROKERS"]);
         for row in listing.reassignments {
@@ -50,7 +50,7 @@ struct Request {
     operation: ReplicaOperation,
     topics: Vec<String>,
     dry_run: bool,
-    execution: Execution,
+    execution: ExecutionArgs,
 }
 
 impl Request {
@@ -63,7 +63,7 @@ impl Request {
             for notice in &plan.notices {
                 scope.terminal.result(&format!("{notice}\n"));
             }
-            scope.terminal.say(operation.nothing_to_do());
+            scope.terminal.info(operation.nothing_to_do());
             return Ok(ExitStatus::Clean);
         }
         let plan = planning::finish(plan, &context.connection, &target, scope.terminal)?;
@@ -76,7 +76,13 @@ impl Request {
             ReplicaOperation::Reassign { .. } => ("Reassign these partitions?", "topology topic reassign"),
             ReplicaOperation::Cancel => ("Cancel these reassignments?", "topology topic reassignments --cancel"),
         };
-        let work = Work { plan: &plan, connection: &context.connection, run: None };
-        execution::carry_out(&work, &target, Consent::Asked(question, command), &execution, scope.terminal)
+        let work = PlannedRun { plan: &plan, connection: &context.connection, run: None };
+        execution::confirm_and_apply(
+            &work,
+            &target,
+            Confirmation::Prompt(question, command),
+            &execution,
+            scope.terminal,
+        )
     }
 }

@@ -29,13 +29,13 @@ pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure>
             Format::Json => format!("{document}\n"),
             Format::Human => record::line(found, decoded, scope.terminal.color_stdout),
         });
-        if terminal::is_unread() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        if terminal::is_stdout_closed() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
     match summary {
         Ok(ScanSummary { read, matched: 0, missing_fields }) if args.filter.is_some() => {
             let fields: String = missing_fields.iter().map(|field| format!("; no record has `{field}`")).collect();
             let records = counted(read, "record");
-            scope.terminal.say(&format!("no record matches the filter ({records} read){fields}"));
+            scope.terminal.info(&format!("no record matches the filter ({records} read){fields}"));
         }
         // Ctrl-C is the normal way to stop.
         Err(failure) if !failure.is_interrupt() => return Err(failure),

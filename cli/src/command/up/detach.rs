@@ -14,12 +14,12 @@ use launch::ports::Mode;
 use launch::state::{Phase, ProcessRecord};
 
 use super::startup::Startup;
-use super::{Job, join};
+use super::{Job, update};
 use crate::cargo::Profile;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt::Signals;
-use crate::local::cluster::this_program;
+use crate::local::cluster::current_executable;
 use crate::local::lines::seconds;
 use crate::local::{failed, running};
 use crate::terminal::{Terminal, Verbosity};
@@ -50,7 +50,7 @@ async fn start_or_update(job: Job<'_>, wait: Option<Duration>) -> Result<ExitSta
     while let Some(client) = job.supervisor().await? {
         if Startup::read(&folder)? != Startup::InProgress {
             job.generate()?;
-            return Box::pin(join::reconcile(job, client)).await;
+            return Box::pin(update::reconcile(job, client)).await;
         }
         if !std::mem::replace(&mut is_reported, true) {
             job.terminal.step("Waiting for", "the running `up` to finish its startup");
@@ -70,7 +70,9 @@ async fn start_or_update(job: Job<'_>, wait: Option<Duration>) -> Result<ExitSta
             }
             (None, Some(Startup::Ready)) => return Ok(ExitStatus::Clean),
             (None, Some(Startup::Unready)) => {
-                return Err(Failure::world("the environment is not ready; the reason is above").help(STILL_RUNNING));
+                return Err(
+                    Failure::environment("the environment is not ready; the reason is above").help(STILL_RUNNING)
+                );
             }
             (None, Some(Startup::InProgress) | None) => tokio::time::sleep(POLL_INTERVAL).await,
         }
@@ -91,18 +93,20 @@ impl Background {
         let folder = running::folder(job.project);
         folder.create().map_err(cannot)?;
         let path = folder.supervisor_log();
-        let child = background::start(&this_program()?, &arguments(job), &path).map_err(cannot)?;
+        let child = background::start(&current_executable()?, &arguments(job), &path).map_err(cannot)?;
         let log = folder
             .files()
             .open(&path)
-            .map_err(|error| Failure::world(format!("`{}` could not be read", path.display())).because(&error))?;
+            .map_err(|error| Failure::environment(format!("`{}` could not be read", path.display())).because(&error))?;
         Ok(Self { child, log: BufReader::new(log), line: Vec::new() })
     }
 
     /// Its exit code, or -1 after a signal; `None` while it runs.
     fn exit_code(&mut self) -> Result<Option<i32>, Failure> {
         let status = self.child.try_wait();
-        let status = status.map_err(|error| Failure::world("the background process was lost").because(&error))?;
+        let status = status.map_err(|error| {
+            Failure::environment("the status of the background process could not be read").because(&error)
+        })?;
         Ok(status.map(|status| status.code().unwrap_or(-1)))
     }
 
@@ -146,11 +150,13 @@ fn arguments(job: Job<'_>) -> Vec<String> {
 fn exited(code: i32) -> Failure {
     let message = "the environment did not start; the reason is above";
     match code {
-        0 => Failure::world("the environment was stopped before it was ready"),
+        0 => Failure::environment("the environment was stopped before it was ready"),
         1 => Failure::findings(message),
         2 => Failure::usage(message),
-        3 => Failure::world(message),
-        _ => Failure::world("the background process was killed").help("`topology down` stops what it left running"),
+        3 => Failure::environment(message),
+        _ => {
+            Failure::environment("the background process was killed").help("`topology down` stops what it left running")
+        }
     }
 }
 
@@ -165,5 +171,6 @@ fn timed_out(job: Job<'_>, timeout: Duration) -> Failure {
     };
     let pending: Vec<String> = records.map(describe).collect();
     let reason = if pending.is_empty() { "the startup has not finished".to_owned() } else { pending.join("; ") };
-    Failure::world(format!("the environment is not ready after {}: {reason}", seconds(timeout))).help(STILL_RUNNING)
+    Failure::environment(format!("the environment is not ready after {}: {reason}", seconds(timeout)))
+        .help(STILL_RUNNING)
 }

@@ -28,7 +28,7 @@ impl Startup {
     pub(super) fn record(self, folder: &StateFolder) -> Result<(), Failure> {
         let path = folder.startup_file();
         disk::replace(&path, self.as_str())
-            .map_err(|error| Failure::world(format!("`{}` could not be written", path.display())).because(&error))
+            .map_err(|error| Failure::environment(format!("`{}` could not be written", path.display())).because(&error))
     }
 
     fn as_str(self) -> &'static str {

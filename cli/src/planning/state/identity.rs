@@ -11,7 +11,7 @@ use topology::Topology;
 use topology::compatibility::StateIdentities;
 use topology::ir::Environment;
 
-use crate::planning::latest::{self, CHECKPOINT, Latest};
+use crate::planning::sample::{self, CHECKPOINT, Sample};
 
 /// The key of the checkpoint that a store's own task writes with every commit.
 const STORE_CHECKPOINT: &[u8] = b"\xff\xfftopology-offsets";
@@ -35,7 +35,7 @@ pub(super) fn declared<'s>(
 /// The last identity record in each sampled partition, by changelog. A service repeats that record often enough for the
 /// sample to have it, unless only other tasks write to the changelog; then the first partition is searched.
 pub(super) async fn recorded(
-    latest: &Latest,
+    latest: &Sample,
     observed: &Observed,
     connection: &Connection,
 ) -> BTreeMap<String, Vec<Vec<u8>>> {
@@ -45,8 +45,8 @@ pub(super) async fn recorded(
             partitions.values().filter_map(|tail| tail.iter().rfind(|record| record.key.as_deref() == Some(KEY)));
         all.insert(topic.clone(), last.filter_map(|record| record.value.clone()).collect::<Vec<_>>());
     }
-    let unknown = latest.iter().filter(|(topic, partitions)| all[*topic].is_empty() && latest::is_partial(partitions));
-    let found = latest::search(KEY, unknown.map(|(topic, _)| topic.as_str()).collect(), observed, connection).await;
+    let unknown = latest.iter().filter(|(topic, partitions)| all[*topic].is_empty() && sample::is_partial(partitions));
+    let found = sample::search(KEY, unknown.map(|(topic, _)| topic.as_str()).collect(), observed, connection).await;
     all.extend(found.into_iter().map(|(topic, value)| (topic, vec![value])));
     all
 }

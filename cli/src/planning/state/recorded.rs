@@ -18,15 +18,15 @@ use topology::Topology;
 use topology::compatibility::{RowSchemas, Unreadable};
 use topology::ir::StoredRows;
 
-use crate::planning::latest::CHECKPOINT;
 use crate::planning::read;
+use crate::planning::sample::CHECKPOINT;
 
 /// The time limit for one changelog.
 const READ_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// What remains of a changelog partition after compaction.
 #[derive(Default)]
-struct Content {
+struct PartitionContent {
     /// The recorded schemas, by record key.
     schemas: BTreeMap<Vec<u8>, StateSchema>,
     /// The fingerprint of each value that differs from the store's current fingerprint, by a hash of the value's key.
@@ -49,7 +49,7 @@ pub(super) async fn check(
         return Some(Notice::StateSchemaNotChecked { topic });
     };
     // The functions of an aggregation are compared in the order of the manifest.
-    for Content { schemas, identity: recorded, .. } in contents.values_mut() {
+    for PartitionContent { schemas, identity: recorded, .. } in contents.values_mut() {
         let order = recorded.as_ref().zip(identity).and_then(|(recorded, own)| recorded.order_of(own));
         for schema in schemas.values_mut() {
             schema.reorder(order.as_deref().unwrap_or_default());
@@ -96,16 +96,16 @@ async fn contents(
     store: &Store<'_>,
     partitions: &[PartitionId],
     connection: &Connection,
-) -> Result<BTreeMap<i32, Content>, records::Error> {
+) -> Result<BTreeMap<i32, PartitionContent>, records::Error> {
     let mut reader = read::open(partitions, connection, |_, bounds| bounds.first)?;
-    let mut contents = BTreeMap::<i32, Content>::new();
+    let mut contents = BTreeMap::<i32, PartitionContent>::new();
     while let Some(record) = reader.next().await? {
         contents.entry(record.place.partition).or_default().add(record, store);
     }
     Ok(contents)
 }
 
-impl Content {
+impl PartitionContent {
     fn add(&mut self, Record { key, value, .. }: Record, store: &Store<'_>) {
         let key = key.unwrap_or_default();
         if key.starts_with(SCHEMA_KEY) {

@@ -174,8 +174,8 @@ impl Encoders {
     }
 
     /// Generates a sample value.
-    pub fn sample(&self, name: &str, dice: &mut Dice) -> Result<Value, ValidationError> {
-        dice.one_of(&self.choices).encoder.sample(name, dice)
+    pub fn sample(&self, name: &str, rng: &mut Dice) -> Result<Value, ValidationError> {
+        rng.one_of(&self.choices).encoder.sample(name, rng)
     }
 
     /// Whether the type is a plain string.

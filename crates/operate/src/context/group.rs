@@ -170,7 +170,7 @@ impl ClusterContext {
     /// Fetches the state and the members of a group.
     pub fn group_status(&self, group: &GroupId) -> Result<GroupStatus, Failure> {
         let status = self.group_statuses(std::slice::from_ref(group))?.pop();
-        status.ok_or_else(|| Failure::world(format!("the cluster returned no description of group `{group}`")))
+        status.ok_or_else(|| Failure::environment(format!("the cluster returned no description of group `{group}`")))
     }
 
     /// Fetches the state and the members of several groups, in the given order.
@@ -179,7 +179,7 @@ impl ClusterContext {
         match statuses.iter().find_map(|status| Some((&status.group, status.problem.as_ref()?))) {
             None => Ok(statuses),
             Some((group, problem)) => {
-                Err(Failure::world(format!("cannot fetch the offsets of group `{group}`: {problem}")))
+                Err(Failure::environment(format!("cannot fetch the offsets of group `{group}`: {problem}")))
             }
         }
     }

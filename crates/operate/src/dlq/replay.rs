@@ -77,7 +77,7 @@ impl DeadLetterQueue<'_> {
         if replayed > 0 && !options.dry_run {
             let sent = interrupt::block_on(self.send(options))?;
             if sent < replayed {
-                return Err(Failure::world(format!(
+                return Err(Failure::environment(format!(
                     "replayed only {sent} of {replayed} dead letters of `{name}`: the offset metadata that tracks \
                      individually replayed records is full, so the others could be replayed twice"
                 ))

@@ -64,14 +64,17 @@ impl Entity<'_> {
     /// Replays the events with the code of a running instance.
     fn replay(&self, state: Option<&State>) -> Result<EntityHistory, Failure> {
         let Self { context, topology, service, .. } = *self;
-        let absent =
-            || Failure::world("only the service's code can compute them, and it does not run under `topology up` here");
+        let absent = || {
+            Failure::environment(
+                "only the service's code can compute them, and it does not run under `topology up` here",
+            )
+        };
         let state = state.ok_or_else(absent)?;
         let pid = running_instance(state, service).ok_or_else(absent)?;
         let executable = &host::current().running_executable(pid).ok_or_else(absent)?;
         let environment = topology.environments.iter().find(|known| known.name.as_str() == state.environment);
         let root = &host::current().working_directory(pid).ok_or_else(absent)?;
-        let run = &RunId::new().map_err(|error| Failure::world("cannot start a replay").because(&error))?;
+        let run = &RunId::new().map_err(|error| Failure::environment("cannot start a replay").because(&error))?;
         let program =
             ServiceProgram { executable, root, topology, service, environment: environment.ok_or_else(absent)?, run };
         program.require_settings()?;
@@ -85,7 +88,7 @@ impl Entity<'_> {
             Reply::Output(_) | Reply::Progress(_) => {}
         });
         let outcome = interrupt::runtime()?.block_on(async { timeout(READ_TIMEOUT, replay).await });
-        let slow = || Failure::world(format!("the replay took more than {} s", READ_TIMEOUT.as_secs()));
+        let slow = || Failure::environment(format!("the replay took more than {} s", READ_TIMEOUT.as_secs()));
         match outcome.unwrap_or_else(|_| Err(slow())) {
             Err(failure) if history.events.is_empty() => Err(failure),
             outcome => Ok(EntityHistory { events_problem: outcome.err().map(|failure| failure.problem()), ..history }),

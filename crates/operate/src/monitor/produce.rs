@@ -32,7 +32,7 @@ pub fn produce_record(context: &ClusterContext, request: &ProduceRequest) -> Res
     let (producer, record) = encode(context, request)?;
     let mut place = None;
     producer.write(&[record], |acknowledgement| place = Some(acknowledgement.0))?;
-    let place = place.ok_or_else(|| Failure::world("the brokers did not acknowledge the record"))?;
+    let place = place.ok_or_else(|| Failure::environment("the brokers did not acknowledge the record"))?;
     Ok((place.partition, place.offset))
 }
 

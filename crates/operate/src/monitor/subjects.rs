@@ -67,7 +67,7 @@ pub fn versions(
     let (old, new) = (old.map(read).transpose()?, read(new)?);
     let config = client.effective_config(subject).map_err(refused)?;
     let differences = old.as_ref().map(|old| {
-        let read = |version| document(&client, version).map_err(refused)?.map_err(Failure::world);
+        let read = |version| document(&client, version).map_err(refused)?.map_err(Failure::environment);
         SchemaDiff::between(&read(old)?, &read(&new)?, config.policy.unwrap_or_default()).map(|diff| json!(diff))
     });
     let (differences, problem) = match differences {
@@ -97,7 +97,7 @@ pub fn schema_fields(connection: &Connection, subject: &str, version: u32) -> Re
     let refused = |refusal: Refusal| Failure::from(client.error(&format!("return subject `{subject}`"), refusal));
     let found = client.version(subject, version, false).map_err(refused)?;
     let found = found.ok_or_else(|| Failure::usage(format!("`{subject}` has no version {version}")))?;
-    Ok(fields::of(&document(&client, &found).map_err(refused)?.map_err(Failure::world)?))
+    Ok(fields::of(&document(&client, &found).map_err(refused)?.map_err(Failure::environment)?))
 }
 
 fn client(connection: &Connection) -> Result<Client, Failure> {

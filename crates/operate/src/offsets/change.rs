@@ -120,8 +120,10 @@ fn commit_with(
     }
     match Partitions::connect(&context.cluster, Some(group.id()))?.commit_replacing_metadata(offsets, metadata)? {
         Commit::Done => Ok(()),
-        Commit::Refused => Err(Failure::world(format!("a consumer joined group `{}` before the commit", group.id()))
-            .help("stop it and run the command again; nothing was changed")),
+        Commit::Refused => {
+            Err(Failure::environment(format!("a consumer joined group `{}` before the commit", group.id()))
+                .help("stop it and run the command again; nothing was changed"))
+        }
     }
 }
 

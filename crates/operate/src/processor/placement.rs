@@ -18,7 +18,7 @@ use crate::interrupt;
 use crate::offsets::Offsets;
 
 /// How many offsets of a partition are read. Records from before the partition count was raised come first.
-const SAMPLE: i64 = 100_000;
+const SAMPLE_OFFSETS: i64 = 100_000;
 
 /// Fails if a stateful stage would read such a record from these offsets.
 pub(super) fn check(
@@ -39,7 +39,7 @@ pub(super) fn check(
             let count = i32::try_from(partitions.clone().count()).unwrap_or(i32::MAX);
             let ranges = partitions.filter_map(|(partition, position)| {
                 let from = *offsets.get(partition)?;
-                Some((partition.clone(), Range { from, to: Some(position.bounds.end.min(from + SAMPLE)) }))
+                Some((partition.clone(), Range { from, to: Some(position.bounds.end.min(from + SAMPLE_OFFSETS)) }))
             });
             let is_misplaced = |record: &Record| {
                 let own = record.key.as_ref().and_then(|key| partition_of(key, count));
@@ -96,7 +96,7 @@ fn find(
 
 fn refusal(record: &Record) -> Failure {
     let place = &record.place;
-    Failure::world(format!(
+    Failure::environment(format!(
         "the record at offset {} of partition {} of `{}` is from before the topic got more partitions: reading it again would split \
          the state of its key",
         place.offset, place.partition, place.topic

@@ -123,10 +123,10 @@ pub fn event_time_progress(
                 waits.extend(waiting.into_iter().map(|it| Wait { instance: address.clone(), ..it }));
             }
             (Err(_), Instances::Supervised(_)) => {
-                notice(&format!("the instance at {address} does not answer, so its watermarks are missing"));
+                notice(&format!("the instance at {address} does not respond, so its watermarks are missing"));
             }
             (Err(error), Instances::Named(_)) => {
-                return Err(Failure::world(format!("no instance of `{}` answers at {address}", service.name))
+                return Err(Failure::environment(format!("no instance of `{}` responds at {address}", service.name))
                     .because(&error)
                     .help("pass the address that the instance has in TOPOLOGY_HTTP_LISTEN"));
             }

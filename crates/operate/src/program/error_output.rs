@@ -35,9 +35,9 @@ impl ErrorOutput {
     pub(super) fn into_failure(mut self, crashed: &str) -> Failure {
         let reply = self.reply.take().or_else(|| self.take_printed_error());
         let (failure, cause) = match reply {
-            Some(ErrorReply { error, help: Some(help) }) => (Failure::world(error).help(help), self.other),
-            Some(ErrorReply { error, help: None }) => (Failure::world(error), self.other),
-            None => (Failure::world(crashed), [self.logged_errors, self.other].concat()),
+            Some(ErrorReply { error, help: Some(help) }) => (Failure::environment(error).help(help), self.other),
+            Some(ErrorReply { error, help: None }) => (Failure::environment(error), self.other),
+            None => (Failure::environment(crashed), [self.logged_errors, self.other].concat()),
         };
         match cause.join("\n").trim() {
             "" => failure,

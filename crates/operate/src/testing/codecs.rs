@@ -135,7 +135,7 @@ impl TopicCodecs {
     }
 
     /// Normalises a value by encoding and decoding it.
-    pub(super) fn as_read(&mut self, topic: TopicId, side: Side, value: &Value) -> Value {
+    pub(super) fn normalize(&mut self, topic: TopicId, side: Side, value: &Value) -> Value {
         let bytes = self.write(topic, side, value).unwrap_or_default();
         self.read(topic, side, bytes.as_deref())
     }

@@ -166,7 +166,7 @@ fn table(
     let mut diffs = Vec::new();
     for (name, value) in values {
         let key = codecs.key(topic, &name.value).unwrap_or_default();
-        let key = codecs.as_read(topic, Side::Key, &key);
+        let key = codecs.normalize(topic, Side::Key, &key);
         let last = actual.iter().rev().find(|record| record.key == key).filter(|record| !record.value.is_null());
         let expectation = Expectation {
             location: name.location,
@@ -296,16 +296,16 @@ fn diff(
 }
 
 /// Visits every leaf of nested objects.
-fn leaves<'v>(value: &'v Value, path: &mut Vec<&'v str>, see: &mut dyn FnMut(&[&'v str], &Value)) {
+fn leaves<'v>(value: &'v Value, path: &mut Vec<&'v str>, visit: &mut dyn FnMut(&[&'v str], &Value)) {
     match value {
         Value::Object(fields) if !fields.is_empty() => {
             for (name, value) in fields {
                 path.push(name);
-                leaves(value, path, see);
+                leaves(value, path, visit);
                 path.pop();
             }
         }
-        _ => see(path, value),
+        _ => visit(path, value),
     }
 }
 
@@ -362,7 +362,7 @@ impl<'t> Expectation<'t> {
         let key = record.key.as_ref().map_or(Value::Null, |key| codecs.value(topic, Side::Key, key));
         Self {
             location: record.location,
-            key: codecs.as_read(topic, Side::Key, &key),
+            key: codecs.normalize(topic, Side::Key, &key),
             value: record.value.as_ref(),
             at: record.at.as_ref().map(|at| at.value),
             error: None,

@@ -118,7 +118,7 @@ impl ServiceProgram<'_> {
             Failure::findings(format!("`{name}` did not finish the test within {} s", PROCESS_TIMEOUT.as_secs()))
                 .help("look for an expression that does not terminate")
         })?;
-        let ended = ended.map_err(|error| Failure::world(format!("cannot start `{name}`")).because(&error))?;
+        let ended = ended.map_err(|error| Failure::environment(format!("cannot start `{name}`")).because(&error))?;
         let has_stopped = matches!(output.failures.last(), Some((_, RecordFailure::Stopped(_))));
         if ended.status.success() && (acknowledged == lines.len() || has_stopped) {
             return Ok(state);

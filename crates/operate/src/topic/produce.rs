@@ -113,13 +113,13 @@ impl<'a> TopicProducer<'a> {
 
     /// Generates sample records. A string key is the id field of the value, if it has one.
     pub fn samples(&self, count: u32, seed: u64) -> Result<Vec<Draft>, Failure> {
-        let mut dice = Dice::new(seed);
+        let mut rng = Dice::new(seed);
         let sample = |_| {
-            let value = self.values.sample("value", &mut dice)?;
+            let value = self.values.sample("value", &mut rng)?;
             let key = match (self.options.key, id_of(&value)) {
                 (Some(key), _) => self.keys.parse(key)?,
                 (None, Some(id)) if self.keys.is_text() => id.clone(),
-                _ => self.keys.sample("key_id", &mut dice)?,
+                _ => self.keys.sample("key_id", &mut rng)?,
             };
             Ok(Draft { key, value, ..Draft::default() })
         };
@@ -186,7 +186,8 @@ impl<'a> TopicProducer<'a> {
         let written = interrupt::block_on(async { Ok(writer.write(records, acknowledged).await) })?;
         written.map_err(|error| {
             let total = records.len();
-            let failure = Failure::world(format!("{count} of {total} records were written; the next one was rejected"));
+            let failure =
+                Failure::environment(format!("{count} of {total} records were written; the next one was rejected"));
             let is_compacted = self.context.declared(self.options.topic).is_some_and(|topic| topic.tombstones);
             let lacks_key = records.get(count).is_some_and(|record| record.key.is_none());
             failure.because(&error).help(if error.is_invalid_record() && is_compacted && lacks_key {

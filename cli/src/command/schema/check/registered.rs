@@ -8,17 +8,17 @@ use schema::{Document, Referenced, Source, Strictness};
 use topology::compatibility::{Audience, Texts, findings, version_not_compared};
 use topology::source::{FileId, Sources};
 
-use super::Checked;
+use super::CheckResult;
 use crate::args::SchemaCheckArgs;
 use crate::command::Scope;
-use crate::command::schema::text;
+use crate::command::schema::source;
 use crate::connect;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::project::{self, Project};
 
 /// Checks every schema of the manifest against the versions of its subject.
-pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, Failure> {
+pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResult, Failure> {
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
@@ -45,16 +45,16 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, 
     }
     let mut sources = project.sources.clone();
     let diagnostics = provision::contracts::diagnostics(topology, &mut sources, &desired, &registry);
-    Ok(Checked { sources, diagnostics, level: None })
+    Ok(CheckResult { sources, diagnostics, level: None })
 }
 
 /// Checks a file against the versions of a subject, by default at the subject's compatibility level.
-pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, Failure> {
+pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResult, Failure> {
     let Some(subject) = &args.subject else {
         return Err(Failure::usage("the subject is missing").help("name it with `--subject`, such as orders-value"));
     };
     let mut sources = Sources::default();
-    let new = text::read(file, &args.text, Strictness::Strict, &mut sources)?;
+    let new = source::read(file, &args.text, Strictness::Strict, &mut sources)?;
     let client = if let Some(url) = &args.registry_url {
         connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default())?
     } else {
@@ -64,16 +64,16 @@ pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<
     };
     let refused = |refusal| Failure::from(client.error(&format!("describe subject `{subject}`"), refusal));
     let mut diagnostics = new.diagnostics;
-    let held = client.effective_config(subject).map_err(refused)?;
-    let level = args.level.map(Level::from).or(held.compatibility).unwrap_or(Level::Backward);
-    let policy = args.policy.map(Policy::from).or(held.policy).unwrap_or_default();
+    let config = client.effective_config(subject).map_err(refused)?;
+    let level = args.level.map(Level::from).or(config.compatibility).unwrap_or(Level::Backward);
+    let policy = args.policy.map(Policy::from).or(config.policy).unwrap_or_default();
     if let Some(document) = &new.document {
-        let question = Question { subject, level, group: held.group.as_deref() };
-        let older = versions(&client, &question, &mut sources).map_err(refused)?;
+        let query = VersionQuery { subject, level, group: config.group.as_deref() };
+        let older = versions(&client, &query, &mut sources).map_err(refused)?;
         if older.is_empty() && level != Level::None {
             scope
                 .terminal
-                .say(&format!("subject `{subject}` has no versions at {}: nothing to compare with", client.url()));
+                .info(&format!("subject `{subject}` has no versions at {}: nothing to compare with", client.url()));
         }
         let mut versions = Vec::new();
         for Version { number, read, .. } in &older {
@@ -87,11 +87,11 @@ pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<
         let audience = Audience { subject: format!("subject `{subject}`"), ..Audience::default() };
         diagnostics.extend(findings(&report, Texts { new: &new.files, old: &old }, &audience));
     }
-    Ok(Checked { sources, diagnostics, level: Some(level) })
+    Ok(CheckResult { sources, diagnostics, level: Some(level) })
 }
 
 /// Selects the versions of a subject to compare with.
-struct Question<'a> {
+struct VersionQuery<'a> {
     subject: &'a str,
     level: Level,
     /// The compatibility group: only versions with the latest version's value of this metadata property are compared.
@@ -107,8 +107,8 @@ struct Version {
 }
 
 /// The versions that the compatibility level covers, without soft-deleted ones, oldest first.
-fn versions(client: &Client, question: &Question<'_>, sources: &mut Sources) -> Result<Vec<Version>, Refusal> {
-    let Question { subject, level, group } = *question;
+fn versions(client: &Client, query: &VersionQuery<'_>, sources: &mut Sources) -> Result<Vec<Version>, Refusal> {
+    let VersionQuery { subject, level, group } = *query;
     let property = |version: &SchemaVersion| {
         let properties = version.metadata.as_ref()?.get("properties")?;
         properties.get(group?)?.as_str().map(str::to_owned)

@@ -74,16 +74,16 @@ impl Matcher {
     }
 }
 
-fn test_key(typed: &str, record: &Record, decoder: &mut RecordDecoder<'_>) -> Result<Match, Failure> {
+fn test_key(input: &str, record: &Record, decoder: &mut RecordDecoder<'_>) -> Result<Match, Failure> {
     let Some(bytes) = record.key.as_deref() else { return Ok(Match::No) };
-    if bytes == typed.as_bytes() {
+    if bytes == input.as_bytes() {
         return Ok(Match::Yes);
     }
     let is_untyped = !decoder.knows_key_type(record);
     Ok(match decoder.key(record)? {
-        Part::Value { value, .. } if is_key(&value, typed) => Match::Yes,
+        Part::Value { value, .. } if is_key(&value, input) => Match::Yes,
         Part::Unreadable { .. } => Match::Undecodable,
-        Part::Value { schema: None, .. } if is_untyped && is_integer(bytes, typed) => Match::Yes,
+        Part::Value { schema: None, .. } if is_untyped && is_integer(bytes, input) => Match::Yes,
         // A key of unknown type falls back to plain bytes if its schema is unavailable.
         Part::Value { schema: None, .. }
             if is_untyped && Frame::of(bytes).is_some() && decoder.registry_problem().is_some() =>
@@ -95,7 +95,7 @@ fn test_key(typed: &str, record: &Record, decoder: &mut RecordDecoder<'_>) -> Re
 }
 
 /// Whether the bytes are the typed number, as Kafka's `IntegerSerializer` or `LongSerializer` writes it.
-fn is_integer(bytes: &[u8], typed: &str) -> bool {
-    typed.parse::<i32>().is_ok_and(|number| bytes == number.to_be_bytes())
-        || typed.parse::<i64>().is_ok_and(|number| bytes == number.to_be_bytes())
+fn is_integer(bytes: &[u8], input: &str) -> bool {
+    input.parse::<i32>().is_ok_and(|number| bytes == number.to_be_bytes())
+        || input.parse::<i64>().is_ok_and(|number| bytes == number.to_be_bytes())
 }

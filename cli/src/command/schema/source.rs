@@ -25,7 +25,7 @@ const MAX_REFERENCES: usize = 1_000;
 
 /// A schema that was read.
 #[derive(Debug)]
-pub(crate) struct Text {
+pub(crate) struct LoadedSchema {
     /// The files of the document in the sources. The first is the schema itself.
     pub(crate) files: Vec<FileId>,
     /// `None` if one of the diagnostics is an error.
@@ -63,10 +63,10 @@ impl Origin {
         let bytes = match self {
             Self::Stdin => {
                 let mut bytes = Vec::new();
-                let most = u64::try_from(schema::document::MAX_BYTES).unwrap_or(u64::MAX);
-                let read = std::io::stdin().lock().take(most + 1).read_to_end(&mut bytes);
+                let max_bytes = u64::try_from(schema::document::MAX_BYTES).unwrap_or(u64::MAX);
+                let read = std::io::stdin().lock().take(max_bytes + 1).read_to_end(&mut bytes);
                 read.map(|_| bytes)
-                    .map_err(|error| Failure::world("standard input could not be read").because(&error))?
+                    .map_err(|error| Failure::environment("standard input could not be read").because(&error))?
             }
             Self::Disk(path) => crate::project::read_file(path).map_err(|error| {
                 Failure::usage(format!("the schema `{}` could not be read", path.display())).because(&error)
@@ -137,7 +137,7 @@ pub(crate) fn read(
     args: &SchemaTextArgs,
     strictness: Strictness,
     sources: &mut Sources,
-) -> Result<Text, Failure> {
+) -> Result<LoadedSchema, Failure> {
     let place = Origin::parse(place)?;
     let format = format(&place, args)?;
     let text = place.read()?;
@@ -148,7 +148,7 @@ pub(crate) fn read(
         (name.clone(), then.unwrap_or_else(|| Origin::Disk(path.clone())))
     });
     let given: Vec<_> = given.collect();
-    let mut finder = Finder {
+    let mut finder = ReferenceFinder {
         place: &place,
         format,
         sources,
@@ -168,7 +168,7 @@ pub(crate) fn read(
     let parsed = Document::parse_notations(&source, &notations, strictness);
     let findings = parsed.findings.into_iter().map(|finding| diagnostic(finding, &files));
     let diagnostics = findings.map(|finding| with_reference(finding, format)).collect();
-    Ok(Text { files, document: parsed.document, diagnostics })
+    Ok(LoadedSchema { files, document: parsed.document, diagnostics })
 }
 
 fn format(place: &Origin, args: &SchemaTextArgs) -> Result<Format, Failure> {
@@ -186,7 +186,7 @@ fn format(place: &Origin, args: &SchemaTextArgs) -> Result<Format, Failure> {
 }
 
 /// Collects the references of a schema, each after its own references.
-struct Finder<'a> {
+struct ReferenceFinder<'a> {
     place: &'a Origin,
     format: Format,
     sources: &'a mut Sources,
@@ -197,7 +197,7 @@ struct Finder<'a> {
     notations: Vec<Notation>,
 }
 
-impl Finder<'_> {
+impl ReferenceFinder<'_> {
     fn follow(&mut self, text: &str, notation: Notation) -> Result<(), Failure> {
         let is_idl = self.format == Format::Avro && notation == Notation::Idl;
         let imports = if is_idl { imports::of_idl(text) } else { imports::of(self.format, text) };

@@ -10,7 +10,7 @@ use topology::ir::Environment;
 
 /// The inputs of a plan.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Recipe<'a> {
+pub(crate) enum PlanInputs<'a> {
     /// `apply`, `destroy` and `up`.
     Compare((&'a Topology, &'a Environment), &'a Desired),
     Adopt(&'a Desired, &'a Adoption),
@@ -19,7 +19,7 @@ pub(crate) enum Recipe<'a> {
     Undo(&'a Desired, &'a Run),
 }
 
-impl Recipe<'_> {
+impl PlanInputs<'_> {
     /// Observes the cluster and plans.
     pub(crate) async fn plan(self, connection: &Connection) -> Result<Plan, Error> {
         match self {

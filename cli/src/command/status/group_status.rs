@@ -27,7 +27,7 @@ pub(super) struct GroupVerdict {
 
 impl GroupVerdict {
     /// The status as the console displays it.
-    pub(super) fn words(&self) -> &str {
+    pub(super) fn label(&self) -> &str {
         match self.verdict.as_str() {
             "keeps-up" => "healthy",
             "falls-behind" => "falling behind",
@@ -50,5 +50,5 @@ pub(super) fn of(status: &Status) -> Option<Verdicts> {
         request = request.header("Authorization", format!("Bearer {token}"));
     }
     let document: Document = request.call().ok()?.body_mut().read_json().ok()?;
-    Some(document.groups.into_iter().map(|told| (told.group.clone(), told)).collect())
+    Some(document.groups.into_iter().map(|status| (status.group.clone(), status)).collect())
 }

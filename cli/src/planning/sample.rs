@@ -15,23 +15,23 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How many offsets of a partition are read, and how many partitions of a topic.
 /// In a changelog, a checkpoint and a transaction marker follow every commit, even one without state changes.
-const OFFSETS: i64 = 200;
-const PARTITIONS: usize = 8;
+const SAMPLE_OFFSETS: i64 = 200;
+const SAMPLE_PARTITIONS: usize = 8;
 
 /// The prefix of the keys under which the runtime stores checkpoints in a changelog. Their values are not part of the
 /// stage's state.
 pub(super) const CHECKPOINT: &[u8] = b"\xff\xfftopology-";
 
 /// Records by topic and partition, in offset order.
-pub(super) type Latest = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
+pub(super) type Sample = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
 
 /// Recent records of each existing topic. A plan does not require the Read ACL; without it, there is a notice.
 pub(super) async fn records<'t>(
     topics: impl Iterator<Item = &'t str>,
     observed: &Observed,
     connection: &Connection,
-) -> (Latest, Option<Notice>) {
-    let (partitions, mut latest) = (read::partitions(topics, observed, PARTITIONS), Latest::new());
+) -> (Sample, Option<Notice>) {
+    let (partitions, mut latest) = (read::partitions(topics, observed, SAMPLE_PARTITIONS), Sample::new());
     if partitions.is_empty() {
         return (latest, None);
     }
@@ -75,9 +75,9 @@ pub(super) async fn first_records(
     connection: &Connection,
 ) -> BTreeMap<i32, Vec<Record>> {
     let (partitions, mut first) =
-        (read::partitions([topic].into_iter(), observed, PARTITIONS), BTreeMap::<_, Vec<_>>::new());
+        (read::partitions([topic].into_iter(), observed, SAMPLE_PARTITIONS), BTreeMap::<_, Vec<_>>::new());
     let search = async {
-        let range = |_: &PartitionId, bounds: Bounds| bounds.first..bounds.end.min(bounds.first + OFFSETS);
+        let range = |_: &PartitionId, bounds: Bounds| bounds.first..bounds.end.min(bounds.first + SAMPLE_OFFSETS);
         let mut reader = read::open_ranges(&partitions, connection, range)?;
         while let Some(record) = reader.next().await? {
             first.entry(record.place.partition).or_default().push(record);
@@ -95,7 +95,7 @@ pub(super) async fn lack_checkpoints<'t>(
     observed: &Observed,
     connection: &Connection,
 ) -> bool {
-    let partitions = read::partitions(changelogs, observed, PARTITIONS);
+    let partitions = read::partitions(changelogs, observed, SAMPLE_PARTITIONS);
     let search = async {
         let (mut reader, mut has_records) = (open(&partitions, connection)?, false);
         while let Some(record) = reader.next().await? {
@@ -110,13 +110,13 @@ pub(super) async fn lack_checkpoints<'t>(
 }
 
 fn open(partitions: &[PartitionId], connection: &Connection) -> Result<Reader, records::Error> {
-    read::open(partitions, connection, |_, bounds| bounds.first.max(bounds.end - OFFSETS))
+    read::open(partitions, connection, |_, bounds| bounds.first.max(bounds.end - SAMPLE_OFFSETS))
 }
 
 async fn sample(
     partitions: &[PartitionId],
     connection: &Connection,
-    latest: &mut Latest,
+    latest: &mut Sample,
 ) -> Result<(), records::Error> {
     let mut reader = open(partitions, connection)?;
     while let Some(record) = reader.next().await? {

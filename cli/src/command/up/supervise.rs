@@ -14,16 +14,16 @@ use crate::cargo;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt::Signals;
-use crate::local::lines::{Lines, seconds};
+use crate::local::lines::{EventPrinter, seconds};
 use crate::local::{Endpoints, REGISTRY, cluster, console, failed};
 
 /// How long the cluster may take to become ready.
-const CLUSTER_LIMIT: Duration = Duration::from_mins(2);
+const CLUSTER_READY_TIMEOUT: Duration = Duration::from_mins(2);
 
 pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals) -> Result<ExitStatus, Failure> {
     let terminal = job.terminal;
     let cannot = |error: launch::Error| failed("the environment could not be started", &error);
-    let progress = |line: &str| terminal.say(line);
+    let progress = |line: &str| terminal.info(line);
     let begin = Run::begin(folder, job.environment.name.as_str(), &progress);
     let (run, orphans) = tokio::select! {
         begun = begin => begun.map_err(cannot)?,
@@ -36,7 +36,7 @@ pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals
     let shown = job.instances.iter().map(|instance| instance.name.clone()).chain([REGISTRY.to_owned()]);
     // The output of a detached supervisor is a file that is not rotated, so it omits the logs of the processes.
     let shown = shown.filter(|_| !job.is_detached);
-    let lines = tokio::spawn(Lines::new(terminal, shown.collect()).follow(supervisor.events()));
+    let lines = tokio::spawn(EventPrinter::new(terminal, shown.collect()).follow(supervisor.events()));
     Startup::InProgress.record(folder)?;
 
     // The control socket stays open until the last process exits, so that `down` can report progress.
@@ -70,7 +70,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     let folder = supervisor.folder().clone();
     let ports = job.ports(&[]).map_err(cannot)?;
     for moved in ports.moved() {
-        terminal.say(&format!("     port changed: {moved}"));
+        terminal.info(&format!("     port changed: {moved}"));
     }
     // The cluster starts while Cargo builds; the first failure cancels both.
     let start = async {
@@ -78,9 +78,9 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
             cluster::prepare((job.topology, job.environment), &folder, supervisor.run_id(), &ports, terminal).await?;
         supervisor.set_endpoints(infrastructure.endpoints.to_record()).map_err(cannot)?;
         let changes = supervisor.reconcile(infrastructure.processes.clone(), Others::Keep).await.map_err(cannot)?;
-        supervisor.wait_ready(&changes.started, CLUSTER_LIMIT).await.map_err(cannot)?;
+        supervisor.wait_ready(&changes.started, CLUSTER_READY_TIMEOUT).await.map_err(cannot)?;
         if matches!(job.environment.cluster, Cluster::Kafka(_)) {
-            cluster::agrees(&infrastructure.endpoints).await?;
+            cluster::wait_for_discovery(&infrastructure.endpoints).await?;
         }
         terminal.step("Cluster", &format!("ready after {}", seconds(began.elapsed())));
         let console = job.console(&infrastructure, &ports)?;
@@ -139,23 +139,23 @@ fn announce(
     let terminal = job.terminal;
     terminal
         .step("Up", &format!("{} in environment {} after {}", job.topology.name, job.environment.name, seconds(took)));
-    terminal.say(&format!("{:>12} {}", "brokers", endpoints.bootstrap_servers.join(",")));
+    terminal.info(&format!("{:>12} {}", "brokers", endpoints.bootstrap_servers.join(",")));
     if let Some(url) = &endpoints.registry_url {
-        terminal.say(&format!("{:>12} {url}", "registry"));
+        terminal.info(&format!("{:>12} {url}", "registry"));
     }
     if let Some(port) = console {
-        terminal.say(&format!("{:>12} http://127.0.0.1:{port}", "console"));
+        terminal.info(&format!("{:>12} http://127.0.0.1:{port}", "console"));
     }
     for (service, instance) in services.iter().zip(job.instances) {
         let path = if instance.has_metrics() { "/metrics" } else { instance.ready_path().unwrap_or_default() };
         for port in &service.ports {
-            terminal.say(&format!("{:>12} http://127.0.0.1:{}{path}", service.name, port.number));
+            terminal.info(&format!("{:>12} http://127.0.0.1:{}{path}", service.name, port.number));
         }
     }
     if job.is_detached {
-        terminal.say("             `topology status` shows more; `topology down` stops");
+        terminal.info("             `topology status` shows more; `topology down` stops");
     } else {
-        terminal.say("             `topology status` in another terminal shows more; Ctrl-C stops\n");
+        terminal.info("             `topology status` in another terminal shows more; Ctrl-C stops\n");
     }
 }
 

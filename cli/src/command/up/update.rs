@@ -22,7 +22,7 @@ use crate::local::{Endpoints, cluster, failed, running};
 use crate::terminal::Terminal;
 
 /// How long a processor may take to stop, or the cluster to restart.
-const LIMIT: Duration = Duration::from_mins(1);
+const ACTION_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(super) async fn run(job: Job<'_>, client: Client, mut signals: Signals) -> Result<ExitStatus, Failure> {
     tokio::select! {
@@ -42,7 +42,9 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
             .help("stop it with `topology down` first: one project runs one environment at a time"));
     }
     let Some(endpoints) = Endpoints::from_record(&status.endpoints) else {
-        return Err(Failure::world("the running `up` is still starting").help("run the command again once it is up"));
+        return Err(
+            Failure::environment("the running `up` is still starting").help("run the command again once it is up")
+        );
     };
     let run = RunId::new().map_err(cannot)?;
     start_cluster(&client, &status, terminal).await?;
@@ -51,8 +53,9 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     refuse_unreadable_state(&planned.plan)?;
     let planned = if stop_outgoing_flows(&client, &status, &planned.plan, terminal).await? {
         let planned = Box::pin(job.plan(&endpoints)).await;
-        planned
-            .inspect_err(|_| terminal.say("     attention: the processor stays stopped until `topology up` succeeds"))?
+        planned.inspect_err(|_| {
+            terminal.info("     attention: the processor stays stopped until `topology up` succeeds")
+        })?
     } else {
         planned
     };
@@ -123,7 +126,7 @@ async fn stop_outgoing_flows(
         return Ok(false);
     }
     let cannot = |error: launch::Error| failed("the processor could not be stopped", &error);
-    let changes = client.act(Action::Stop, names, LIMIT, progress::notices(terminal)).await.map_err(cannot)?;
+    let changes = client.act(Action::Stop, names, ACTION_TIMEOUT, progress::notices(terminal)).await.map_err(cannot)?;
     progress::report_changes(&changes, terminal);
     Ok(true)
 }
@@ -131,14 +134,14 @@ async fn stop_outgoing_flows(
 /// Restarts the brokers and the registry if they have exited, because the plan needs them.
 async fn start_cluster(client: &Client, status: &Status, terminal: Terminal) -> Result<(), Failure> {
     let records = status.processes.iter().map(|process| &process.record);
-    let is_asked = |kind: Kind| !matches!(kind, Kind::Service | Kind::Console);
-    let is_down = |record: &&ProcessRecord| is_asked(record.kind) && record.phase.is_over();
+    let is_infrastructure = |kind: Kind| !matches!(kind, Kind::Service | Kind::Console);
+    let is_down = |record: &&ProcessRecord| is_infrastructure(record.kind) && record.phase.is_over();
     let down: Vec<String> = records.filter(is_down).map(|record| record.name.clone()).collect();
     if down.is_empty() {
         return Ok(());
     }
     let cannot = |error: launch::Error| failed("the cluster could not be started again", &error);
-    let changes = client.act(Action::Start, down, LIMIT, progress::notices(terminal)).await.map_err(cannot)?;
+    let changes = client.act(Action::Start, down, ACTION_TIMEOUT, progress::notices(terminal)).await.map_err(cannot)?;
     progress::report_changes(&changes, terminal);
     Ok(())
 }

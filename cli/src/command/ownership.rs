@@ -5,28 +5,28 @@ use std::collections::BTreeSet;
 use provision::Purpose;
 use provision::plan::Adoption;
 
-use crate::args::{AdoptArgs, Execution, ReleaseArgs};
+use crate::args::{AdoptArgs, ExecutionArgs, ReleaseArgs};
 use crate::command::Scope;
 use crate::connect;
-use crate::execution::{self, Consent, Work};
+use crate::execution::{self, Confirmation, PlannedRun};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::invocation::invocation;
-use crate::planning::{self, Recipe};
+use crate::planning::{self, PlanInputs};
 use crate::project::{self, Project};
 use crate::unresponsive;
 
 pub(crate) fn adopt(args: AdoptArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let AdoptArgs { names, from, execution } = args;
     let adoption = Adoption { names: names.into_iter().collect(), from };
-    let consent = Consent::Asked("Adopt these resources?", "topology adopt");
-    hand_over(&execution, (Purpose::Adopt, consent), scope, &Request::Adopt(adoption))
+    let confirmation = Confirmation::Prompt("Adopt these resources?", "topology adopt");
+    hand_over(&execution, (Purpose::Adopt, confirmation), scope, &Request::Adopt(adoption))
 }
 
 pub(crate) fn release(args: ReleaseArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let names = args.names.into_iter().collect();
-    let consent = Consent::Asked("Release these resources?", "topology release");
-    hand_over(&args.execution, (Purpose::Release, consent), scope, &Request::Release(names, args.declared_by))
+    let confirmation = Confirmation::Prompt("Release these resources?", "topology release");
+    hand_over(&args.execution, (Purpose::Release, confirmation), scope, &Request::Release(names, args.declared_by))
 }
 
 enum Request {
@@ -35,8 +35,8 @@ enum Request {
 }
 
 fn hand_over(
-    execution: &Execution,
-    (purpose, consent): (Purpose, Consent),
+    execution: &ExecutionArgs,
+    (purpose, confirmation): (Purpose, Confirmation),
     scope: &Scope,
     request: &Request,
 ) -> Result<ExitStatus, Failure> {
@@ -45,12 +45,12 @@ fn hand_over(
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &execution.endpoints, scope)?;
     let desired = planning::goal(&project, topology, environment, None);
-    let recipe = match request {
-        Request::Adopt(adoption) => Recipe::Adopt(&desired, adoption),
-        Request::Release(names, declared_by) => Recipe::Release(&desired, names, declared_by.as_deref()),
+    let inputs = match request {
+        Request::Adopt(adoption) => PlanInputs::Adopt(&desired, adoption),
+        Request::Release(names, declared_by) => PlanInputs::Release(&desired, names, declared_by.as_deref()),
     };
-    let planning = async { Ok(Box::pin(recipe.plan(&connection)).await?) };
+    let planning = async { Ok(Box::pin(inputs.plan(&connection)).await?) };
     let plan = target.label(unresponsive::block_on(&connection, scope.terminal, planning)?);
-    let work = Work { plan: &plan, connection: &connection, run: Some((invocation(topology, purpose), recipe)) };
-    execution::carry_out(&work, &target, consent, execution, scope.terminal)
+    let work = PlannedRun { plan: &plan, connection: &connection, run: Some((invocation(topology, purpose), inputs)) };
+    execution::confirm_and_apply(&work, &target, confirmation, execution, scope.terminal)
 }

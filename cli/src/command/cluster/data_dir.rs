@@ -10,7 +10,7 @@ use launch::folder::Project as StateFolder;
 use launch::state::State;
 use worktree::Files;
 
-use crate::args::ClusterFolder;
+use crate::args::DataDirArgs;
 use crate::command::Scope;
 use crate::failure::Failure;
 use crate::local::failed;
@@ -18,7 +18,7 @@ use crate::project;
 
 /// The data directory of a running cluster: that of `--data`, else that of the project's running `up`, else the user's
 /// default.
-pub(super) fn of_running(folder: &ClusterFolder, scope: &Scope) -> Result<PathBuf, Failure> {
+pub(super) fn of_running(folder: &DataDirArgs, scope: &Scope) -> Result<PathBuf, Failure> {
     match &folder.data {
         Some(path) => named(path),
         None => of_project(scope).map_or_else(of_user, Ok),
@@ -41,7 +41,7 @@ fn of_user() -> Result<PathBuf, Failure> {
     let state = std::env::var_os("XDG_STATE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
     let state = state.or_else(|| Some(std::env::home_dir()?.join(".local/state")));
     let state = state.ok_or_else(|| {
-        Failure::world("this user has no home directory, where cluster data is stored by default")
+        Failure::environment("this user has no home directory, where cluster data is stored by default")
             .help("choose a directory with `--data DIR`")
     })?;
     Ok(state.join("topology/cluster"))
@@ -54,7 +54,7 @@ fn named(path: &Path) -> Result<PathBuf, Failure> {
 }
 
 fn unusable(folder: &Path, error: &std::io::Error) -> Failure {
-    Failure::world(format!("`{}` cannot be used as a data directory", folder.display()))
+    Failure::environment(format!("`{}` cannot be used as a data directory", folder.display()))
         .because(error)
         .help("choose another directory with `--data DIR`")
 }
@@ -79,7 +79,7 @@ pub(super) fn log(folder: &Path) -> PathBuf {
 
 /// Rejects a non-empty directory that is not a cluster's, so that unrelated files are never mixed with its data or
 /// purged.
-pub(super) fn is_for_clusters(folder: &Path) -> Result<(), Failure> {
+pub(super) fn require_cluster_data(folder: &Path) -> Result<(), Failure> {
     let entries = match Files::TRUSTED.list(folder) {
         Ok(entries) => entries,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
