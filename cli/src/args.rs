@@ -26,6 +26,7 @@ use std::time::Duration;
 
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use operate::internal::connect::Overrides;
 use provision::connection::Url;
 
 pub(crate) use self::access::{AccessArgs, AccessCommand, TopicOperation, WhoCanArgs, WhyArgs};
@@ -299,6 +300,12 @@ pub(crate) struct Endpoints {
     /// Schema registry to use instead of the environment's.
     #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL", hide_env_values = true)]
     pub(crate) registry_url: Option<Url>,
+}
+
+impl Endpoints {
+    pub(crate) fn overrides(&self) -> Overrides<'_> {
+        Overrides { bootstrap_servers: self.bootstrap_servers.as_deref(), registry_url: self.registry_url.as_ref() }
+    }
 }
 
 #[derive(Debug, Args)]

@@ -5,13 +5,13 @@ mod moved;
 use std::collections::BTreeMap;
 use std::io;
 
+use operate::internal::git::{self, Revision};
 use topology::compatibility::{self, Comparison, NOT_COMPARED, Promise, edits_with_upgrade};
 use topology::load::ProjectFiles as _;
 use topology::source::{FileId, Sources};
 use topology::{Diagnostic, Loaded, Severity};
 
 use crate::failure::Failure;
-use crate::git::{self, Revision};
 use crate::project::Project;
 
 /// Compares the working tree with a revision, and adds the findings to the project's diagnostics.

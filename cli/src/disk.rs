@@ -5,7 +5,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use codegen::{File, Ownership, lock};
-use worktree::{Entry, Files, Refusal};
+pub(crate) use operate::internal::project::check_paths;
+use operate::internal::project::refused;
+use worktree::{Entry, Files};
 
 use crate::failure::Failure;
 
@@ -46,20 +48,6 @@ pub(crate) fn check(root: &Path, files: &[File]) -> Result<(), Failure> {
         }
     }
     Ok(())
-}
-
-/// Fails if one of these paths has a symbolic link that is refused. Call it before the first of them is written.
-pub(crate) fn check_paths(files: Files<'_>, paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Result<(), Failure> {
-    paths.into_iter().try_for_each(|path| files.resolve(path).map(drop)).map_err(|error| refused(&error))
-}
-
-fn refused(error: &io::Error) -> Failure {
-    let failure = if Refusal::is(error) {
-        Failure::findings("a symbolic link cannot be followed; nothing was changed")
-    } else {
-        Failure::environment("a path could not be resolved; nothing was changed")
-    };
-    failure.because(error)
 }
 
 /// Writes `files` into the project, removes obsolete generated files, and adds the changes to `written`. Each file is

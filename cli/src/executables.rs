@@ -2,6 +2,7 @@
 
 use codegen::crates::service_crates;
 use launch::proc::identity::RunId;
+use operate::internal::local::services::{self, Instance};
 use operate::program::ServiceProgram;
 use operate::settings::require_flow_settings;
 use topology::Topology;
@@ -10,7 +11,7 @@ use topology::ir::{Environment, Service};
 use crate::cargo::{self, BuildOutput, Profile};
 use crate::command::Scope;
 use crate::failure::Failure;
-use crate::project::{self, Project};
+use crate::project::Project;
 use crate::{generation, interrupt};
 
 /// The debug executables of a project.
@@ -26,7 +27,7 @@ impl<'p> Executables<'p> {
     /// Generates the code and builds every service, unless one of those that are `needed` lacks a setting.
     pub(crate) fn build(project: &'p Project, needed: &[&Service], scope: &Scope) -> Result<Self, Failure> {
         let topology = project.checked(scope.terminal)?;
-        let environment = project::environment(topology, &scope.global)?;
+        let environment = scope.global.environment(topology)?;
         needed.iter().try_for_each(|service| require_flow_settings(service, environment))?;
         generation::report(&generation::write(project, topology)?, scope.terminal);
         let run = RunId::new().map_err(|error| Failure::environment("cannot start a build").because(&error))?;
@@ -39,12 +40,13 @@ impl<'p> Executables<'p> {
         let Self { project, topology, environment, run, built } = self;
         let crates = service_crates(topology.as_declared()).into_iter().find(|crates| crates.service == service.name);
         let binary = crates.map(|crates| crates.binary).unwrap_or_default();
-        let executable = built.executables.get(&binary).ok_or_else(|| {
-            Failure::findings(format!("the workspace builds no executable `{binary}`")).help(format!(
-                "keep the package in services/{}, or delete that directory and run `topology generate`",
-                service.name
-            ))
-        })?;
+        let executable =
+            built.executables.get(&binary).ok_or_else(|| services::no_executable(&service.name, &binary))?;
         Ok(ServiceProgram { executable, root: &project.root, topology, service, environment, run })
     }
+}
+
+/// Every instance of every service that `up` runs.
+pub(crate) fn instances(topology: &Topology) -> Vec<Instance> {
+    services::instances(topology, service_crates(topology).into_iter().map(|crates| crates.binary).collect())
 }

@@ -2,6 +2,7 @@
 
 mod copying;
 
+use operate::internal::plan::{self, PlanInputs};
 use provision::claims::CLAIMS_TOPIC;
 use provision::{Connection, Event, Invocation, Outcome, Parallelism, Plan, Purpose, Report};
 
@@ -9,11 +10,9 @@ use self::copying::CopyProgress;
 use crate::args::{ExecutionArgs, Format};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::planning::{self, PlanInputs};
 use crate::target::Target;
 use crate::terminal::Terminal;
-use crate::unresponsive;
+use crate::{interrupt, planning, unresponsive};
 
 /// A plan, the cluster to apply it to, and its author.
 #[derive(Debug)]
@@ -51,7 +50,7 @@ pub(crate) fn confirm_and_apply(
         }
     }
     if plan.is_blocked() {
-        return Err(planning::blocked(plan));
+        return Err(plan::blocked(plan));
     }
     target.permit(plan)?;
     let is_release = invocation.is_some_and(|invocation| invocation.purpose == Purpose::Release);

@@ -1,5 +1,7 @@
 //! Formats durations and numbers for human-readable output.
 
+use std::time::Duration;
+
 /// A duration with at most two units, such as `45s`, `2m05s` or `3h20m`.
 pub(crate) fn duration(milliseconds: u64) -> String {
     let seconds = milliseconds / 1000;
@@ -21,4 +23,9 @@ pub(crate) fn grouped(dollars: f64) -> String {
         text.push(digit);
     }
     text
+}
+
+/// A duration in seconds, with one decimal.
+pub(crate) fn seconds(duration: Duration) -> String {
+    format!("{:.1} s", duration.as_secs_f64())
 }

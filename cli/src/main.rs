@@ -3,23 +3,21 @@
 //! In reading order:
 //! * [`args`]: the commands and options; [`exit`]: the exit status.
 //! * [`failure`]: the error of a command; [`terminal`]: output and prompts.
-//! * [`project`]: the loaded manifest; [`git`] and [`baseline`]: the project at another revision.
-//! * [`scaffold`]: new projects; [`generation`] and [`disk`]: generated files; [`runtime_source`]: the embedded source of
-//!   the runtime; [`renamed`]: the code of renamed and removed services; [`cargo`]: building the services.
+//! * [`project`]: the selected project and environment; [`baseline`]: the project at another revision.
+//! * [`scaffold`]: new projects; [`generation`] and [`disk`]: generated files; [`runtime_source`]: the embedded source
+//!   of the runtime; [`renamed`]: the code of renamed and removed services; [`cargo`]: building the services.
 //! * [`render`]: diagnostics and records; [`table`], [`plural`] and [`humanize`]: text formatting.
 //! * [`interrupt`]: signal handling; [`unresponsive`]: reporting unresponsive brokers.
-//! * [`connect`]: the connection to a cluster; [`target`]: its name, and the guard against deleting on the wrong one;
-//!   [`invocation`]: the author of a run; [`passwords`]: the passwords of users; [`local`]: the local environment.
-//! * [`planning`] and [`execution`]: computing and applying plans.
+//! * [`target`]: the cluster of a command, and the guard against deleting on the wrong one.
+//! * [`planning`] and [`execution`]: printing, confirming and applying plans.
 //! * [`session`]: the connection of a command that calls `operate`; [`executables`]: the built services;
-//!   [`events`], [`progress`] and [`reports`]: printing what `operate` returns.
+//!   [`events`], [`progress`], [`reports`] and [`supervision`]: printing what `operate` and `launch` report.
 //! * [`command`]: the commands. No command imports another; `cargo xtask guard` checks this.
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests prepare their own files"))]
 
 mod args;
 mod exit;
-mod git;
 mod terminal;
 mod project;
 mod disk;
@@ -31,11 +29,8 @@ mod events;
 mod unresponsive;
 mod cargo;
 mod renamed;
-mod connect;
 mod target;
-mod passwords;
-mod invocation;
-mod local;
+mod supervision;
 mod session;
 mod executables;
 mod reports;

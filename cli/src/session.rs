@@ -1,19 +1,16 @@
 //! Connects a command to its cluster: loads the project, selects the environment, and opens a [`ClusterContext`].
 
-use std::sync::Arc;
-
 use operate::context::{ClusterContext, require_in_environment};
+use operate::internal::connect;
 use schema::near::nearest;
 use topology::Topology;
 use topology::ir::Service;
 
 use crate::args::Endpoints;
 use crate::command::Scope;
-use crate::connect;
 use crate::failure::Failure;
-use crate::local::running;
-use crate::project::{self, Project};
-use crate::target::Target;
+use crate::project::Project;
+use crate::target::{self, Target};
 use crate::terminal::Terminal;
 
 /// The remedy for a command that needs a manifest and has none.
@@ -45,18 +42,18 @@ impl Session {
         endpoints: &Endpoints,
         check: impl FnOnce(&Project) -> Result<(), Failure>,
     ) -> Result<Self, Failure> {
-        let has_manifest = scope.global.manifest.is_some() || project::root(&scope.global).is_some();
+        let has_manifest = scope.global.manifest.is_some() || scope.global.root().is_some();
         if let Some(servers) = endpoints.bootstrap_servers.as_ref().filter(|_| !has_manifest) {
-            let context = ClusterContext::connect(connect::named(servers, endpoints)?)?;
+            let context = ClusterContext::connect(connect::named(servers, endpoints.registry_url.as_ref())?)?;
             return Ok(Self { project: None, target: Target::new(None, &context.connection), context });
         }
-        let project = Project::load(&scope.global)?;
+        let project = scope.global.project()?;
         check(&project)?;
         // Lint errors are tolerated: the user may be fixing the manifest while investigating failed records.
         let topology = project.topology.as_ref().map_or_else(|| project.checked(scope.terminal), Ok)?;
-        let environment = project::environment(topology, &scope.global)
-            .or_else(|unknown| project.checked(scope.terminal).and(Err(unknown)))?;
-        let (connection, target) = connect::target(&project, environment, endpoints, scope)?;
+        let environment =
+            scope.global.environment(topology).or_else(|unknown| project.checked(scope.terminal).and(Err(unknown)))?;
+        let (connection, target) = target::connect(&project, environment, endpoints, scope)?;
         Ok(Self::new(project, target, ClusterContext::connect(connection)?))
     }
 
@@ -66,17 +63,15 @@ impl Session {
         let servers = endpoints.bootstrap_servers.as_ref().ok_or_else(|| {
             Failure::usage("`--login-from-env` needs the address of the brokers").help("set TOPOLOGY_BOOTSTRAP_SERVERS")
         })?;
-        let project = Project::load(&scope.global)?;
+        let project = scope.global.project()?;
         project.topology.as_ref().map_or_else(|| project.checked(scope.terminal), Ok)?;
-        let context = ClusterContext::connect(connect::named(servers, endpoints)?)?;
+        let context = ClusterContext::connect(connect::named(servers, endpoints.registry_url.as_ref())?)?;
         Ok(Self::new(project, Target::new(None, &context.connection), context))
     }
 
     /// Attaches a project to a connected cluster.
-    pub(crate) fn new(project: Project, target: Target, mut context: ClusterContext) -> Self {
-        context.topology = project.topology.clone().map(Arc::new);
-        context.environment = target.environment().map(str::to_owned);
-        context.folder = Some(running::folder(&project));
+    fn new(project: Project, target: Target, mut context: ClusterContext) -> Self {
+        project.attach(&mut context, target.environment().map(str::to_owned));
         Self { project: Some(project), target, context }
     }
 

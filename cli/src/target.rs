@@ -5,12 +5,16 @@
 
 use std::collections::BTreeSet;
 
+use operate::internal::connect::{self, Declared};
 use provision::connection::Url;
 use provision::plan::Change;
 use provision::{Connection, Plan};
+use topology::ir::Environment;
 
 use crate::args::Endpoints;
+use crate::command::Scope;
 use crate::failure::Failure;
+use crate::project::Project;
 use crate::terminal::Terminal;
 
 const SERVERS: Override = Override { variable: "TOPOLOGY_BOOTSTRAP_SERVERS", flag: "--bootstrap-servers" };
@@ -22,13 +26,6 @@ pub(crate) struct Target {
     named: provision::Target,
     cluster: Option<Conflict>,
     registry: Option<Conflict>,
-}
-
-/// The addresses of the selected environment; empty if it is local and not running.
-#[derive(Debug, Default)]
-pub(crate) struct Declared {
-    pub(crate) bootstrap_servers: Vec<String>,
-    pub(crate) registry_url: Option<String>,
 }
 
 /// A variable that overrides an environment, and its flag.
@@ -101,9 +98,14 @@ impl Target {
         normalized(&self.named.bootstrap_servers).is_subset(&normalized(&declared.bootstrap_servers))
     }
 
+    /// The target as a plan records it.
+    pub(crate) fn recorded(&self) -> provision::Target {
+        self.named.clone()
+    }
+
     /// Sets the target of a plan.
     pub(crate) fn label(&self, plan: Plan) -> Plan {
-        Plan { target: Some(self.named.clone()), ..plan }
+        Plan { target: Some(self.recorded()), ..plan }
     }
 
     /// Describes the environment, the bootstrap servers and the cluster id.
@@ -158,4 +160,24 @@ impl Conflict {
 fn normalized(addresses: &[impl AsRef<str>]) -> BTreeSet<String> {
     let normalize = |address: &str| address.trim_end_matches('/').to_lowercase().replace("localhost:", "127.0.0.1:");
     addresses.iter().map(|address| normalize(address.as_ref())).collect()
+}
+
+/// Selects the connection, and names its target. Warns if a variable contradicts `--env`.
+pub(crate) fn connect(
+    project: &Project,
+    environment: &Environment,
+    overrides: &Endpoints,
+    scope: &Scope,
+) -> Result<(Connection, Target), Failure> {
+    let chosen = connect::connection(project, environment, overrides.overrides())?;
+    let target = Target::new(Some(environment.name.as_str()), &chosen);
+    if overrides.bootstrap_servers.is_none() && overrides.registry_url.is_none() {
+        return Ok((chosen, target));
+    }
+    let declared = connect::declared(project, environment);
+    let target = target.noting_override(&declared, overrides);
+    if scope.global.env.is_none() {
+        return Ok((chosen, target));
+    }
+    Ok((chosen, target.checked_against(&declared, overrides, scope.terminal)))
 }

@@ -54,7 +54,7 @@ pub(crate) struct ClusterUpArgs {
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..=100))]
     pub(crate) brokers: Option<u16>,
     /// Port of the first broker; the others use consecutive ports. 0 picks free ports.
-    #[arg(long, default_value_t = crate::local::embedded::FIRST_PORT)]
+    #[arg(long, default_value_t = operate::internal::local::embedded::FIRST_PORT)]
     pub(crate) port: u16,
     /// Data directory. Default: topology/cluster in `$XDG_STATE_HOME` or ~/.local/state.
     #[arg(long, value_name = "DIR", env = "TOPOLOGY_CLUSTER_DATA")]

@@ -5,11 +5,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use operate::internal::git::{self, Revision};
 use topology::load::ProjectFiles as _;
 use topology::{Loaded, Topology};
 
 use crate::failure::Failure;
-use crate::git::{self, Revision};
 use crate::project::Project;
 
 /// Finds the deleted manifest that is most similar to the project: by name, then by topics, then by path suffix. Makes

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use operate::internal::connect;
 use provision::Desired;
 use provision::desired::DesiredAccess;
 use provision::observed::{Decision, ObservedAccess, ObservedRight, decision};
@@ -13,15 +14,14 @@ use topology::access::{Acl, DeclaredAcl, Operation, Right, declared};
 
 use crate::args::{AccessCommand, Endpoints, Format, TopicOperation, WhoCanArgs, WhyArgs};
 use crate::command::Scope;
-use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::project::{self, Project};
+use crate::project::Project;
 use crate::table::Table;
 
 pub(crate) fn run(command: &AccessCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     let (report, format) = match command {
         AccessCommand::WhoCan(args) => (who_can(args, &project, topology, scope)?, args.format),
@@ -138,8 +138,8 @@ fn cluster_acls(
     scope: &Scope,
 ) -> Option<Vec<ObservedRight>> {
     let observe = || {
-        let environment = project::environment(topology, &scope.global)?;
-        let connection = connect::connection(project, environment, endpoints)?.with_timeouts(LAG_TIMEOUTS);
+        let environment = scope.global.environment(topology)?;
+        let connection = connect::connection(project, environment, endpoints.overrides())?.with_timeouts(LAG_TIMEOUTS);
         let everything = Desired { access: Some(DesiredAccess::default()), ..Desired::default() };
         let observed =
             interrupt::block_on(async { provision::observe(&connection, &everything).await.map_err(Failure::from) })?;

@@ -7,12 +7,10 @@ use crate::cargo::{self, Profile};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::generation;
-use crate::interrupt;
-use crate::project::Project;
+use crate::{generation, interrupt};
 
 pub(crate) fn run(args: &BuildArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     generation::report(&generation::write(&project, topology)?, scope.terminal);
     let id = RunId::new().map_err(|error| Failure::environment("the build could not be started").because(&error))?;

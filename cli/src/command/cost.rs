@@ -24,7 +24,7 @@ pub(crate) fn run(args: &CostArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         scope.terminal.result(&text::prices(&prices));
         return Ok(ExitStatus::Clean);
     }
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     let load = Load { internet: args.internet.into(), ..Load::of(topology) };
     let load = match args.measured {

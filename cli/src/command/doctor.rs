@@ -2,6 +2,7 @@
 
 mod toolchain;
 
+use operate::internal::plan;
 use provision::doctor::{Check, CheckStatus, diagnose};
 use serde_json::json;
 use topology::ir::Cluster;
@@ -10,18 +11,18 @@ use crate::args::{DoctorArgs, Format};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::project::{self, Project};
-use crate::{connect, interrupt, planning};
+use crate::{interrupt, planning, target};
 
 pub(crate) fn run(args: &DoctorArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::target(&project, environment, &args.endpoints, scope);
+    let environment = scope.global.environment(topology)?;
+    let connection = target::connect(&project, environment, &args.endpoints, scope);
     let checks = interrupt::block_on(async {
         let mut checks = match &connection {
             Ok((connection, _)) => {
-                Box::pin(diagnose(connection, &planning::desired(&project, topology, environment))).await
+                Box::pin(diagnose(connection, &plan::declared(&planning::request(&project, topology, environment))))
+                    .await
             }
             Err(failure) => {
                 // It is normal for a local environment not to be running.

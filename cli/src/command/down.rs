@@ -3,20 +3,21 @@
 use launch::control;
 use launch::run::recover;
 use launch::supervisor::{Event, Urgency};
+use operate::internal::local::running;
+use operate::local::failed;
 
 use crate::args::DownArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::local::{failed, running};
-use crate::project::{self, Project};
+use crate::project::Project;
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &DownArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let terminal = scope.terminal;
-    running::check_environment(&project, &scope.global)?;
+    running::check_environment(&project, scope.global.env.as_deref())?;
     let purged = if args.purge { Some(environment(&project, scope)?) } else { None };
     interrupt::block_on(stop(&project, args, terminal))?;
     if let Some(name) = purged {
@@ -34,7 +35,7 @@ fn environment(project: &Project, scope: &Scope) -> Result<String, Failure> {
         return Ok(state.environment);
     }
     let topology = project.checked(scope.terminal)?;
-    Ok(project::environment(topology, &scope.global)?.name.to_string())
+    Ok(scope.global.environment(topology)?.name.to_string())
 }
 
 async fn stop(project: &Project, args: &DownArgs, terminal: Terminal) -> Result<(), Failure> {

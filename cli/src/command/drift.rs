@@ -1,20 +1,19 @@
 //! `drift`: shows what has changed on a cluster since the manifest was applied.
 
+use operate::internal::{connect, plan};
+
 use crate::args::{DriftArgs, Format};
 use crate::command::Scope;
-use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::planning;
-use crate::project::{self, Project};
-use crate::unresponsive;
+use crate::{planning, unresponsive};
 
 pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::connection(&project, environment, &args.endpoints)?;
-    let desired = planning::desired(&project, topology, environment).claimed_by(topology);
+    let environment = scope.global.environment(topology)?;
+    let connection = connect::connection(&project, environment, args.endpoints.overrides())?;
+    let desired = plan::declared(&planning::request(&project, topology, environment)).claimed_by(topology);
     let drift = unresponsive::block_on(&connection, scope.terminal, async {
         provision::drift(&connection, &desired).await.map_err(Failure::from)
     })?;

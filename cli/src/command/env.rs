@@ -4,26 +4,25 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use export::client::{ClientSettings, Role};
+use operate::internal::connect::lookup;
+use operate::internal::local::{Endpoints, running};
 use provision::connection::{self, Url};
 use topology::Topology;
 use topology::ir::{AuthVariable, AuthVariableKind, Cluster, Environment, Registry, Service};
 
 use crate::args::{ClientKind, EnvArgs, EnvFormat};
 use crate::command::Scope;
-use crate::connect::lookup;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::local::{Endpoints, running};
-use crate::project::{self, Project};
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &EnvArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     let state = running::state(&project)?;
     let mut global = scope.global.clone();
     global.env = global.env.or_else(|| state.as_ref().map(|state| state.environment.clone()));
-    let environment = project::environment(topology, &global)?;
+    let environment = global.environment(topology)?;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     operate::context::require_in_environment(topology, &args.service)?;
     let service = service(topology, &args.service)?;

@@ -18,12 +18,12 @@ use crate::command::Scope;
 use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::project::{self, Project};
+use crate::project::Project;
 
 pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.compliant(scope.terminal)?;
-    let environment = || project::environment(topology, &scope.global);
+    let environment = || scope.global.environment(topology);
     let manifest = &project.manifest.to_string_lossy();
     match command {
         ExportCommand::Grafana { folder } => {

@@ -14,7 +14,7 @@ use crate::project::Project;
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &GenerateArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     if args.check {
         return check(&project, topology, scope.terminal);

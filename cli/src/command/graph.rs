@@ -9,10 +9,9 @@ use crate::args::{GraphArgs, GraphFormat, GraphView};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::project::{self, Project};
 
 pub(crate) fn run(args: &GraphArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     let graph = draw(topology, args, scope)?;
     let text = match args.format {
@@ -27,7 +26,7 @@ pub(crate) fn run(args: &GraphArgs, scope: &Scope) -> Result<ExitStatus, Failure
 }
 
 fn draw(topology: &Topology, args: &GraphArgs, scope: &Scope) -> Result<Graph, Failure> {
-    let environment = || project::environment(topology, &scope.global);
+    let environment = || scope.global.environment(topology);
     let graph = match (args.view, args.name.as_deref()) {
         (Some(GraphView::Lineage), Some(name)) => graph::lineage(topology, topic(topology, name)?),
         (Some(GraphView::Impact), Some(name)) => graph::impact(topology, entry(topology, name)?),

@@ -7,30 +7,21 @@ mod siblings;
 
 mod access;
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use codegen::File;
-use provision::observed::ObservedTopic;
-use provision::plan::{KEPT_CONFIG, is_internal};
-use provision::registry::{Archive, ArchivedSubject, Client, Config};
-use provision::{Connection, Observed};
-use serde_json::Value;
-use topology::import::{Details, Found, FoundSubject, FoundTopic, Place, import_detailed};
+use operate::internal::{connect, import, plan};
+use operate::plan::PlanReport;
+use provision::Connection;
+use provision::registry::{Archive, Client};
+use topology::import::{Details, Found, Place, import_detailed};
 use topology::ir::Cluster;
 
 use crate::args::{Endpoints, Format, Global, ImportProjectArgs};
 use crate::command::Scope;
-use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::planning;
-use crate::project::{self, Project};
-use crate::scaffold;
-
-/// The suffixes of the internal topics of stream processors.
-const INTERNAL_SUFFIXES: [&str; 2] = ["-changelog", "-repartition"];
+use crate::{interrupt, planning, project, scaffold};
 
 pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     if let Some(tool) = args.from {
@@ -52,12 +43,12 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
         None => Archive::default(),
     };
     let environment = written.as_ref().and(scope.global.env.clone());
-    let place = written.map_or_else(|| place(&connection, &observed), Place::Written);
+    let place = written.map_or_else(|| import::place(&connection, &observed), Place::Written);
     let (access, acls) = access::found(observed.access.take(), std::mem::take(&mut observed.clients), terminal);
     let mut details = Details::default();
-    (details.acls, details.unreadable) = (acls, withheld(&observed).collect());
-    let (topics, own) = topics(observed);
-    let mut subjects = subjects(archive);
+    (details.acls, details.unreadable) = (acls, import::withheld(&observed).collect());
+    let (topics, own) = import::topics(observed);
+    let mut subjects = import::subjects(archive);
     subjects.retain(|subject, _| {
         !own.iter().any(|topic| subject.strip_prefix(&**topic).is_some_and(|rest| rest.starts_with('-')))
     });
@@ -88,12 +79,12 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
 /// its `environments`.
 fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Option<String>), Failure> {
     if let Some(servers) = endpoints.bootstrap_servers.as_ref().filter(|_| scope.global.manifest.is_none()) {
-        return Ok((connect::named(servers, endpoints)?, None));
+        return Ok((connect::named(servers, endpoints.registry_url.as_ref())?, None));
     }
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::connection(&project, environment, endpoints)?;
+    let environment = scope.global.environment(topology)?;
+    let connection = connect::connection(&project, environment, endpoints.overrides())?;
     if !matches!(environment.cluster, Cluster::External(_)) {
         // A local cluster is started by its own project; to the new project it is external.
         return Ok((connection, None));
@@ -116,51 +107,6 @@ fn environments(manifest: &str) -> Option<String> {
     Some([first].into_iter().chain(rest).collect::<Vec<_>>().join("\n").trim_end().to_owned() + "\n")
 }
 
-/// The topics whose configs cannot be described.
-fn withheld(observed: &Observed) -> impl Iterator<Item = String> {
-    let withheld = observed.topics.iter().filter(|(name, topic)| topic.withheld && !is_internal(name));
-    withheld.map(|(name, _)| name.clone())
-}
-
-/// The topics to import, and the names of the internal topics of stream processors.
-fn topics(observed: Observed) -> (BTreeMap<String, FoundTopic>, Vec<String>) {
-    let is_own = |name: &str| INTERNAL_SUFFIXES.iter().any(|end| name.ends_with(end));
-    let all = observed.topics.into_iter().filter(|(name, topic)| !topic.internal && !is_internal(name));
-    let (own, others): (BTreeMap<_, _>, _) = all.partition(|(name, _)| is_own(name));
-    let found = |(name, topic): (String, ObservedTopic)| {
-        let ObservedTopic { partitions, replication_factor, mut config, .. } = topic;
-        config.retain(|key, _| !KEPT_CONFIG.contains(&key.as_str()));
-        (name, FoundTopic { partitions, replication_factor, config, ..FoundTopic::default() })
-    };
-    let others: BTreeMap<String, ObservedTopic> = others;
-    (others.into_iter().map(found).collect(), own.into_keys().collect())
-}
-
-/// The newest version of each subject that has one.
-fn subjects(archive: Archive) -> BTreeMap<String, FoundSubject> {
-    let newest = |subject: ArchivedSubject| {
-        let version = subject.versions.into_values().rev().find(|version| !version.deleted)?;
-        let config: Config = serde_json::from_value(Value::Object(subject.settings.config)).unwrap_or_default();
-        let settings = [
-            ("compatibility", config.compatibility.map(|level| level.to_string().to_lowercase())),
-            ("policy", config.policy.map(|policy| format!("{policy:?}").to_lowercase())),
-            ("normalize", config.normalize.map(|normalize| normalize.to_string())),
-        ];
-        Some(FoundSubject {
-            format: version.schema_type.as_deref().map_or(Some(schema::Format::Avro), schema::Format::from_registry)?,
-            schema: version.schema,
-            references: version.references.into_iter().map(|other| (other.name, other.subject)).collect(),
-            settings: settings.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect(),
-        })
-    };
-    archive.subjects.into_iter().filter_map(|(name, subject)| Some((name, newest(subject)?))).collect()
-}
-
-fn place(connection: &Connection, observed: &Observed) -> Place {
-    let registry = connection.registry.as_ref().map(|registry| (registry.url.clone(), registry.credentials.is_some()));
-    Place::At { bootstrap_servers: connection.bootstrap_servers.clone(), brokers: observed.brokers, registry }
-}
-
 /// Shows the plan of the new project, which is empty if the manifest can express everything on the cluster.
 fn compare(
     folder: &Path,
@@ -169,14 +115,12 @@ fn compare(
     scope: &Scope,
 ) -> Result<ExitStatus, Failure> {
     let global = Global { manifest: Some(folder.join("topology.yaml")), env: environment, ..scope.global.clone() };
-    let project = Project::load(&global)?;
+    let project = global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &global)?;
-    let (found, compared) = interrupt::block_on(planning::compare(
-        (topology, environment),
-        planning::desired(&project, topology, environment),
-        connection,
-    ))?;
+    let environment = global.environment(topology)?;
+    let request = planning::request(&project, topology, environment);
+    let PlanReport { plan: found, desired, observed, .. } =
+        interrupt::block_on(plan::compare(&request, plan::declared(&request), connection))?;
     let counts = format!("{} topics, {} schemas", topology.topics.len(), topology.schemas.len());
     if found.is_empty() {
         scope
@@ -184,7 +128,7 @@ fn compare(
             .step("Imported", &format!("{counts}; the plan is empty: the manifest matches what could be read"));
         return Ok(ExitStatus::Clean);
     }
-    planning::show_broken(&project, &compared, scope.terminal);
+    planning::show_schema_findings(&request, &desired, &observed, scope.terminal);
     planning::show(&found, Format::Human, scope.terminal);
     scope
         .terminal

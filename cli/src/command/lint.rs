@@ -5,20 +5,19 @@ use topology::effective::Effective;
 use topology::fix::Change;
 
 use crate::args::{Emit, LintArgs, LintFormat};
-use crate::baseline;
 use crate::command::Scope;
-use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::project::{self, OnDisk, Project};
+use crate::project::{OnDisk, Project};
 use crate::render::{Summary, github, json, sarif};
 use crate::terminal::Terminal;
+use crate::{baseline, disk};
 
 pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let mut project = Project::load(&scope.global)?;
+    let mut project = scope.global.project()?;
     if args.fix {
         fix(&project, scope.terminal)?;
-        project = Project::load(&scope.global)?;
+        project = scope.global.project()?;
     }
     if let Some(revision) = &args.against {
         baseline::add_findings(&mut project, revision, Promise::default())
@@ -33,7 +32,7 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     if let Some(topology) = project.topology.as_ref().filter(|_| !project.has_errors()) {
         // All environments are checked, but an unknown `--env` is still a usage error. With errors in the manifest, the
         // environment may exist but have failed to load.
-        project::environment(topology, &scope.global)?;
+        scope.global.environment(topology)?;
     }
     if args.emit == Some(Emit::Resolved) {
         return emit_resolved(&project, args.format, scope);
@@ -75,7 +74,7 @@ fn fix(project: &Project, terminal: Terminal) -> Result<(), Failure> {
 /// because they help to explain those violations.
 fn emit_resolved(project: &Project, format: LintFormat, scope: &Scope) -> Result<ExitStatus, Failure> {
     let topology = project.checked(scope.terminal)?;
-    let effective = Effective::of(topology, project::environment(topology, &scope.global)?, &project.sources);
+    let effective = Effective::of(topology, scope.global.environment(topology)?, &project.sources);
     let text = match format {
         LintFormat::Human => effective.to_yaml(),
         LintFormat::Json => format!("{:#}\n", serde_json::json!(effective)),

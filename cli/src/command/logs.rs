@@ -5,22 +5,23 @@ use std::time::Duration;
 
 use launch::folder::EnvironmentFolder;
 use launch::logs::{Follow, tail};
+use operate::internal::local::names::{self, Process};
+use operate::internal::local::running;
+use operate::local::failed;
 
 use crate::args::LogsArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::local::names::{self, Process};
-use crate::local::{failed, running, services};
-use crate::project::{self, Project};
+use crate::project::Project;
 use crate::terminal::Terminal;
+use crate::{executables, interrupt};
 
 /// The interval between checks for the log of a new process.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     running::check_links(&project)?;
     let logs = Logs::find(&project, scope)?;
     let shown = logs.wanted(&args.names)?;
@@ -60,8 +61,8 @@ impl Logs {
             return Ok(Self { folder, processes: names::running(&running), is_running: true });
         }
         let topology = project.checked(scope.terminal)?;
-        let folder = state.environment(project::environment(topology, &scope.global)?.name.as_str());
-        Ok(Self { folder, processes: names::declared(&services::instances(topology)), is_running: false })
+        let folder = state.environment(scope.global.environment(topology)?.name.as_str());
+        Ok(Self { folder, processes: names::declared(&executables::instances(topology)), is_running: false })
     }
 
     /// The processes that the names select. A service name selects only the running instances, if the environment is

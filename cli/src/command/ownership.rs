@@ -2,19 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use operate::internal::invocation::invocation;
+use operate::internal::plan::{self, PlanInputs};
 use provision::Purpose;
 use provision::plan::Adoption;
 
 use crate::args::{AdoptArgs, ExecutionArgs, ReleaseArgs};
 use crate::command::Scope;
-use crate::connect;
 use crate::execution::{self, Confirmation, PlannedRun};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::invocation::invocation;
-use crate::planning::{self, PlanInputs};
-use crate::project::{self, Project};
-use crate::unresponsive;
+use crate::{planning, target, unresponsive};
 
 pub(crate) fn adopt(args: AdoptArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let AdoptArgs { names, from, execution } = args;
@@ -40,11 +38,11 @@ fn hand_over(
     scope: &Scope,
     request: &Request,
 ) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &scope.global)?;
-    let (connection, target) = connect::target(&project, environment, &execution.endpoints, scope)?;
-    let desired = planning::goal(&project, topology, environment, None);
+    let environment = scope.global.environment(topology)?;
+    let (connection, target) = target::connect(&project, environment, &execution.endpoints, scope)?;
+    let desired = plan::goal(&planning::request(&project, topology, environment));
     let inputs = match request {
         Request::Adopt(adoption) => PlanInputs::Adopt(&desired, adoption),
         Request::Release(names, declared_by) => PlanInputs::Release(&desired, names, declared_by.as_deref()),

@@ -1,49 +1,41 @@
 //! `plan`: shows the differences between the manifest and a cluster with its registry.
 
-mod affected;
 mod findings;
 mod price;
 
+use operate::internal::affected;
+use operate::plan::PlanReport;
 use provision::claims::Deletion;
 use provision::render::Review;
 
 use self::findings::PlanFindings;
 use crate::args::{Format, PlanArgs, PlanFormat};
 use crate::command::Scope;
-use crate::connect;
-use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::planning;
-use crate::project::{self, Project};
-use crate::unresponsive;
+use crate::{disk, planning, target, unresponsive};
 
 pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let mut findings = PlanFindings::of(&project, args)?;
     let show_findings = |_: &Failure| findings.show_without_plan(scope);
     let topology = project.compliant(scope.terminal).inspect_err(show_findings)?;
-    if project.show_wrong_results(scope.terminal) {
+    if project.report_wrong_results(scope.terminal) {
         scope.terminal.info("`apply` and `up` refuse this manifest until these findings are fixed or allowed");
     }
-    let environment = project::environment(topology, &scope.global)?;
+    let environment = scope.global.environment(topology)?;
     let (connection, target) =
-        connect::target(&project, environment, &args.endpoints, scope).inspect_err(show_findings)?;
-    let deletion = (args.destroy || args.deletion.delete)
+        target::connect(&project, environment, &args.endpoints, scope).inspect_err(show_findings)?;
+    let mut request = planning::request(&project, topology, environment);
+    request.deletion = (args.destroy || args.deletion.delete)
         .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: args.destroy });
-    let desired = planning::goal(&project, topology, environment, deletion);
-    let (plan, compared) = unresponsive::block_on(
-        &connection,
-        scope.terminal,
-        planning::compare((topology, environment), desired, &connection),
-    )
-    .inspect_err(show_findings)?;
+    let PlanReport { plan, desired, observed, .. } =
+        unresponsive::block_on(&connection, scope.terminal, request.plan(&connection)).inspect_err(show_findings)?;
     let plan = planning::finish(plan.throttled(args.throttle.rate()), &connection, &target, scope.terminal)
         .inspect_err(show_findings)?;
-    findings.add_registered(&compared);
+    findings.add_registered(topology, &desired, &observed);
     findings.show_changes(scope.terminal);
-    let cost =
-        || (!plan.steps.is_empty() && !plan.destroys).then(|| price::line(topology, &compared.observed)).flatten();
+    let cost = || (!plan.steps.is_empty() && !plan.destroys).then(|| price::line(topology, &observed)).flatten();
     match args.format {
         PlanFormat::Human => {
             planning::show(&plan, Format::Human, scope.terminal);
@@ -66,10 +58,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         })?;
         scope.terminal.info(&format!("saved: run `topology apply {}` to apply exactly this plan", path.display()));
     }
-    if plan.is_blocked() {
-        return Err(planning::blocked(&plan));
-    }
-    planning::refuse_incompatible_state(topology, &plan)?;
+    request.require_deployable(&plan)?;
     findings.refuse_incompatible()?;
     if args.detailed_exitcode && plan.is_empty() && plan.is_incomplete() {
         return Err(planning::incomplete("the plan"));

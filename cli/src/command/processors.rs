@@ -19,9 +19,9 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::progress::ProgressLine;
 use crate::render::record::harmless;
+use crate::reports;
 use crate::session::{self, Session};
 use crate::table::Table;
-use crate::{project, reports};
 
 pub(crate) fn run(command: ProcessorsCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     match command {
@@ -109,7 +109,7 @@ fn instances(
     let Some(folder) = context.folder.as_ref().filter(|_| is_local) else {
         return Ok(Instances::Named(args.at.clone()));
     };
-    let environment = project::environment(topology, &scope.global)?;
+    let environment = scope.global.environment(topology)?;
     let state = local::state(folder)?.filter(|state| state.environment == environment.name.as_str());
     Ok(Instances::Supervised(state.map(|state| local::addresses(&state, &args.processor)).unwrap_or_default()))
 }

@@ -3,6 +3,7 @@
 //! Any instance answers for all of them, so one address is enough.
 
 use operate::instance::{StateQuery, StateReport, StoreSummary};
+use operate::internal::local::running;
 use operate::local;
 use serde_json::Value;
 use topology::ir::Processor;
@@ -11,8 +12,6 @@ use crate::args::{Format, QueryArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::local::running;
-use crate::project::Project;
 use crate::render::record::{harmless, text};
 use crate::table::Table;
 use crate::{reports, session};
@@ -38,8 +37,8 @@ pub(crate) fn run(args: &QueryArgs, scope: &Scope) -> Result<ExitStatus, Failure
 
 /// The address of an instance that `up` runs, preferably a ready one.
 fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
-    let project = Project::load(&scope.global)?;
-    running::check_environment(&project, &scope.global)?;
+    let project = scope.global.project()?;
+    running::check_environment(&project, scope.global.env.as_deref())?;
     if let Some(topology) = &project.topology
         && !session::processor(topology.as_declared(), name)?.processor().is_some_and(Processor::has_state)
     {

@@ -1,11 +1,11 @@
 //! `registry`: `serve` runs the schema registry, and `user` prints an entry for its user file. [`transfer`] exports and
 //! imports the contents of a registry.
 
-mod folder;
 mod transfer;
 
 use std::io::Read as _;
 
+use operate::internal::connect;
 use registry::{ApiLevel, HttpSettings, Role, TlsFiles};
 use tracing_subscriber::EnvFilter;
 
@@ -31,9 +31,8 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
     // The level of this target decides whether it logs the queries of URLs.
     let filter = filter.add_directive("ureq::util=off".parse().expect("the directive is valid"));
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).with_ansi(false).init();
-    let no_registry = crate::args::Endpoints { bootstrap_servers: None, registry_url: None };
-    let connection =
-        args.login_from_env.then(|| crate::connect::named(&args.bootstrap_servers, &no_registry)).transpose()?;
+
+    let connection = args.login_from_env.then(|| connect::named(&args.bootstrap_servers, None)).transpose()?;
     let mut config = registry::Config::new(args.bootstrap_servers);
     config.client_properties.extend(connection.iter().flat_map(operate::context::properties));
     let credentials = connection.map(|connection| connection.credentials().clone()).unwrap_or_default();

@@ -7,13 +7,10 @@ use serde_json::{Value, json};
 
 use crate::args::{Format, RunsArgs, RunsCommand, RunsListing};
 use crate::command::Scope;
-use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::planning;
-use crate::project::{self, Project};
 use crate::table::Table;
+use crate::{interrupt, planning, target};
 
 pub(crate) fn run(args: &RunsArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     match &args.command {
@@ -60,10 +57,10 @@ fn show(name: &str, listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, 
 }
 
 fn recorded(listing: &RunsListing, scope: &Scope) -> Result<Runs, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &scope.global)?;
-    let (connection, _) = connect::target(&project, environment, &listing.endpoints, scope)?;
+    let environment = scope.global.environment(topology)?;
+    let (connection, _) = target::connect(&project, environment, &listing.endpoints, scope)?;
     interrupt::block_on(async { provision::runs(&connection).await.map_err(Failure::from) })
 }
 

@@ -2,8 +2,8 @@
 //!
 //! * [`source`]: reads a schema and its references.
 //! * [`check`] and [`diff`]: compare two schemas, or the project's schemas with a revision or a registry.
-//! * [`print`]: prints canonical forms and fingerprints.
-//! * [`format`]: formats files.
+//! * [`mod@print`]: prints canonical forms and fingerprints.
+//! * [`mod@format`]: formats files.
 //! * [`explain`]: explains a compatibility rule.
 
 mod source;

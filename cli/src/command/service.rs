@@ -4,23 +4,23 @@ use std::time::Duration;
 
 use launch::control;
 use launch::supervisor::{Action, Changes};
+use operate::internal::local::{names, running};
+use operate::local::failed;
 
 use crate::args::ServicesArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::local::progress::{notices, report_changes};
-use crate::local::{failed, names, running};
-use crate::project::Project;
+use crate::supervision::{notices, report_changes};
 use crate::terminal::Terminal;
 
 /// How long started processes may take to become ready.
 const READY_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(crate) fn run(action: Action, args: &ServicesArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
-    running::check_environment(&project, &scope.global)?;
+    let project = scope.global.project()?;
+    running::check_environment(&project, scope.global.env.as_deref())?;
     let nothing = || Failure::environment("nothing is running").help("`topology up` starts the environment");
     let state = running::state(&project)?.ok_or_else(nothing)?;
     let processes = names::running(&state);

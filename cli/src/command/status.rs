@@ -1,26 +1,24 @@
 //! `status`: the state of each process, and the lag and status of each consumer group.
 
-mod group_status;
-
+use group_status::GroupStatuses;
 use launch::state::State;
 use launch::status::{ProcessStatus, Status};
+use operate::internal::local::{Endpoints, running};
+use operate::internal::{connect, group_status};
 use provision::{GroupStatus, Subscription};
 use serde_json::{Value, json};
 
 use crate::args::{Format, StatusArgs};
 use crate::command::Scope;
-use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::humanize::duration;
 use crate::interrupt;
-use crate::local::{Endpoints, running};
 use crate::project::Project;
 use crate::table::Table;
-use group_status::Verdicts;
 
 pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let Some(state) = running::state(&project)? else {
         let orphans = running::orphans(&project)?;
         if !orphans.is_empty() && args.format == Format::Human {
@@ -36,10 +34,10 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         return Ok(ExitStatus::Clean);
     };
     let (status, groups) = interrupt::block_on(async { Ok::<_, Failure>(observe(&project, state).await) })?;
-    let verdicts = group_status::of(&status).unwrap_or_default();
+    let statuses = group_status::of(&status).unwrap_or_default();
     match args.format {
-        Format::Human => scope.terminal.result(&text(&status, &groups, &verdicts)),
-        Format::Json => scope.terminal.result(&format!("{:#}\n", document(&status, &groups, &verdicts)?)),
+        Format::Human => scope.terminal.result(&text(&status, &groups, &statuses)),
+        Format::Json => scope.terminal.result(&format!("{:#}\n", document(&status, &groups, &statuses)?)),
     }
     Ok(ExitStatus::Clean)
 }
@@ -66,7 +64,7 @@ async fn observe(project: &Project, state: State) -> (Status, Groups) {
     tokio::join!(Status::observe(state), lag)
 }
 
-fn text(status: &Status, groups: &Groups, verdicts: &Verdicts) -> String {
+fn text(status: &Status, groups: &Groups, statuses: &GroupStatuses) -> String {
     let mut text = format!(
         "environment {} · up {} · supervisor {}\n",
         status.environment,
@@ -83,7 +81,7 @@ fn text(status: &Status, groups: &Groups, verdicts: &Verdicts) -> String {
     }
     text += &format!("\n{processes}\n");
     match groups {
-        Ok(groups) => text += &lag_table(groups, verdicts).to_string(),
+        Ok(groups) => text += &lag_table(groups, statuses).to_string(),
         Err(reason) => text += &format!("lag is unavailable: {reason}\n"),
     }
     text
@@ -106,13 +104,13 @@ fn row(process: &ProcessStatus) -> Vec<String> {
     ]
 }
 
-fn lag_table(groups: &[GroupStatus], verdicts: &Verdicts) -> Table {
-    let last = if verdicts.is_empty() { "" } else { "STATUS" };
+fn lag_table(groups: &[GroupStatus], statuses: &GroupStatuses) -> Table {
+    let last = if statuses.is_empty() { "" } else { "STATUS" };
     let mut table = Table::new(&["GROUP", "STATE", "MEMBERS", "TOPIC", "COMMITTED", "LAG", last]);
     for group in groups {
         let head = |topic: String, committed: String, lag: Option<u64>| {
             let lag = or_dash(lag.map(|lag| lag.to_string()));
-            let verdict = || verdicts.get(&group.group).map(|entry| entry.label().to_owned());
+            let verdict = || statuses.get(&group.group).map(|entry| entry.label().to_owned());
             let remark = group.problem.clone().or_else(verdict).unwrap_or_default();
             vec![group.group.clone(), group.state.clone(), group.members.to_string(), topic, committed, lag, remark]
         };
@@ -131,7 +129,7 @@ fn lag_table(groups: &[GroupStatus], verdicts: &Verdicts) -> Table {
     table
 }
 
-fn document(status: &Status, groups: &Groups, verdicts: &Verdicts) -> Result<Value, Failure> {
+fn document(status: &Status, groups: &Groups, statuses: &GroupStatuses) -> Result<Value, Failure> {
     let unwritable = |error| Failure::environment("the status could not be written as JSON").because(&error);
     let mut document = serde_json::to_value(status).map_err(unwritable)?;
     document["format_version"] = json!(1);
@@ -141,7 +139,7 @@ fn document(status: &Status, groups: &Groups, verdicts: &Verdicts) -> Result<Val
         Err(reason) => document["groups_problem"] = json!(reason),
     }
     for group in document.get_mut("groups").and_then(Value::as_array_mut).into_iter().flatten() {
-        if let Some(entry) = group["group"].as_str().and_then(|name| verdicts.get(name)) {
+        if let Some(entry) = group["group"].as_str().and_then(|name| statuses.get(name)) {
             group["verdict"] = json!(entry.verdict);
             group["behind_ms"] = json!(entry.behind_ms);
         }

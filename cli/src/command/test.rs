@@ -12,7 +12,6 @@ use crate::command::Scope;
 use crate::executables::Executables;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::project::Project;
 use crate::render::record::harmless;
 use crate::reports;
 use crate::table::Table;
@@ -24,7 +23,7 @@ const MAX_SHOWN: usize = 20;
 const MAX_WIDTH: usize = 60;
 
 pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     // A test must have the same result in every environment.
     let topology = &*project.checked(scope.terminal)?.with_environment(None);
     if args.allow_empty && topology.processors().all(|(_, processor)| processor.tests.is_empty()) {

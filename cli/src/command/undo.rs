@@ -1,27 +1,26 @@
 //! `undo`: plans and applies the reverse of an earlier run.
 
+use operate::internal::invocation::invocation;
+use operate::internal::plan::{self, PlanInputs};
 use provision::claims::Deletion;
 use provision::{Desired, Invocation, Purpose};
 
 use crate::args::UndoArgs;
 use crate::command::Scope;
-use crate::connect;
 use crate::execution::{self, Confirmation, PlannedRun};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::invocation::invocation;
-use crate::planning::{self, PlanInputs};
-use crate::project::{self, Project};
-use crate::unresponsive;
+use crate::{planning, target, unresponsive};
 
 pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &scope.global)?;
-    let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
+    let environment = scope.global.environment(topology)?;
+    let (connection, target) = target::connect(&project, environment, &args.execution.endpoints, scope)?;
     let accepted = args.accept_loss.iter().cloned().collect();
-    let Desired { external, origin, environment, .. } =
-        planning::goal(&project, topology, environment, Some(Deletion { everything: true, ..Deletion::default() }));
+    let mut request = planning::request(&project, topology, environment);
+    request.deletion = Some(Deletion { everything: true, ..Deletion::default() });
+    let Desired { external, origin, environment, .. } = plan::goal(&request);
     let desired =
         Desired { external, origin, environment, ..Desired::default() }.claimed_by(topology).deleting(accepted);
     let (plan, run) = unresponsive::block_on(&connection, scope.terminal, async {

@@ -13,32 +13,32 @@ mod startup;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use launch::ProcessSpec;
-use launch::control;
+use launch::folder::EnvironmentFolder;
 use launch::ports::{Mode, PortPlan};
-use operate::settings::require_values;
+use launch::proc::identity::RunId;
+use launch::{ProcessSpec, control};
+use operate::internal::invocation::invocation;
+use operate::internal::local::cluster::{self, Infrastructure};
+use operate::internal::local::services::{self, Instance, SharedInputs};
+use operate::internal::local::{Endpoints, commands, console, ports, running, stand_ins};
+use operate::internal::plan::{self, PlanInputs};
+use operate::internal::{connect, passwords};
+use operate::local::failed;
 use provision::plan::Notice;
-use provision::{Connection, Passwords, Plan, Purpose};
+use provision::{Connection, Parallelism, Passwords, Plan, Purpose};
 use topology::Topology;
 use topology::ir::{Cluster, Environment};
 
 use crate::args::UpArgs;
 use crate::cargo::{BuildOutput, Profile};
 use crate::command::Scope;
-use crate::connect;
-use crate::execution;
+use crate::execution::{self, PlannedRun};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::generation;
 use crate::interrupt::{self, Signals};
-use crate::invocation::invocation;
-use crate::local::cluster::Infrastructure;
-use crate::local::services::{self, Instance, SharedInputs};
-use crate::local::{Endpoints, commands, console, failed, plan as ports, running, stand_ins};
-use crate::passwords;
-use crate::planning;
-use crate::project::{self, Project};
+use crate::project::Project;
 use crate::terminal::Terminal;
+use crate::{executables, generation, planning};
 
 /// How long services may take to become ready, unless `--wait` has a timeout.
 const READY_TIMEOUT: Duration = Duration::from_mins(1);
@@ -73,13 +73,13 @@ struct Planned {
 }
 
 pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.deployable(scope.terminal)?;
-    let instances = services::instances(topology);
-    let environment = project::environment(topology, &scope.global)?;
-    let settings = services::settings(topology, environment)?;
+    let instances = executables::instances(topology);
+    let environment = scope.global.environment(topology)?;
+    let settings = services::settings(topology, environment, export::client::service_variables)?;
     running::check_links(&project)?;
-    require_settings(&project, topology, environment)?;
+    services::require_settings(&project, topology, environment)?;
     commands::check(&project, topology, scope.terminal)?;
     let wait = args.wait.then(|| args.timeout.unwrap_or(WAIT_TIMEOUT));
     let job = Job {
@@ -100,19 +100,6 @@ pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
         return interrupt::runtime()?.block_on(Box::pin(detach::run(job, wait)));
     }
     interrupt::runtime()?.block_on(bring_up(job))
-}
-
-/// Fails if a generated service would not start with its settings. Services inherit the variables of the first `up`.
-fn require_settings(project: &Project, topology: &Topology, environment: &Environment) -> Result<(), Failure> {
-    let Some(state) = running::state(project)? else {
-        return require_values(topology.generated_services(), environment, &connect::lookup);
-    };
-    let inherited = |name: &str| launch::proc::environment_variable(state.supervisor.pid, name);
-    require_values(topology.generated_services(), environment, &inherited).map_err(|failure| {
-        let help =
-            format!("{}; a variable takes effect only after `topology down`", failure.remedy().unwrap_or_default());
-        failure.help(help)
-    })
 }
 
 async fn bring_up(job: Job<'_>) -> Result<ExitStatus, Failure> {
@@ -145,10 +132,21 @@ impl Job<'_> {
 
     /// Assigns the ports of all processes. `ours` are the ports that the running environment already uses.
     fn ports(&self, ours: &[u16]) -> Result<PortPlan, launch::Error> {
-        let mut requests = ports::ports(self.environment, self.instances)?;
+        let mut requests = ports::requests(self.environment, self.instances)?;
         requests.extend(self.has_console.then(console::port_request));
         let folder = running::folder(self.project).environment(self.environment.name.as_str());
         launch::ports::plan(&folder, &requests, self.mode, ours)
+    }
+
+    /// Prepares the cluster, and specifies its processes and the registry's.
+    async fn infrastructure(
+        &self,
+        folder: &EnvironmentFolder,
+        run: &RunId,
+        ports: &PortPlan,
+    ) -> Result<Infrastructure, Failure> {
+        let progress = |line: &str| self.terminal.step("Kafka", line);
+        cluster::prepare((self.topology, self.environment), folder, run, ports, &progress).await
     }
 
     /// The console's process, unless it is disabled.
@@ -164,18 +162,19 @@ impl Job<'_> {
     async fn plan(&self, endpoints: &Endpoints) -> Result<Planned, Failure> {
         let external = connect::external(self.project, self.environment, endpoints)?;
         let connection = external.unwrap_or_else(|| connect::local_with_login(self.environment, endpoints));
-        let mut desired = planning::goal(self.project, self.topology, self.environment, None);
+        let request = planning::request(self.project, self.topology, self.environment);
+        let mut desired = plan::goal(&request);
         let is_external = matches!(self.environment.cluster, Cluster::External(_));
         if !is_external {
-            Box::pin(stand_ins::create(self.topology, &connection, self.terminal)).await?;
+            Box::pin(self.create_stand_ins(&connection)).await?;
         }
-        let (mut plan, _) = planning::compare((self.topology, self.environment), desired.clone(), &connection).await?;
+        let mut plan = plan::compare(&request, desired.clone(), &connection).await?.plan;
         let passwords = match passwords::read(self.project, &plan) {
             // A local cluster does not need users, and a new developer has no passwords yet.
             Err(missing) if !is_external => {
                 self.terminal.info(&format!("     attention: no users are created: {}", missing.sentence()));
                 desired = desired.without_users();
-                (plan, _) = planning::compare((self.topology, self.environment), desired.clone(), &connection).await?;
+                plan = plan::compare(&request, desired.clone(), &connection).await?.plan;
                 Passwords::default()
             }
             passwords => passwords?,
@@ -187,7 +186,7 @@ impl Job<'_> {
                     "note: external topics are local stand-ins here; after changing one, run `topology down --purge`",
                 );
             }
-            return Err(planning::blocked(&plan));
+            return Err(plan::blocked(&plan));
         }
         let is_urgent = |notice: &&Notice| {
             matches!(
@@ -225,6 +224,17 @@ impl Job<'_> {
         Ok(Planned { connection: connection.with_passwords(passwords), plan, desired })
     }
 
+    async fn create_stand_ins(&self, connection: &Connection) -> Result<(), Failure> {
+        let Some(plan) = stand_ins::plan(self.topology, connection).await? else { return Ok(()) };
+        self.terminal.step("Creating", "local stand-ins for the external topics");
+        self.execute(&PlannedRun { plan: &plan, connection, run: None }).await
+    }
+
+    async fn execute(&self, run: &PlannedRun<'_>) -> Result<(), Failure> {
+        let report = execution::execute(run, Parallelism::default(), self.terminal).await?;
+        execution::outcome(&report, self.terminal).map(drop)
+    }
+
     /// Applies the plan. This follows the build, because a registered schema constrains all later versions, and one
     /// that does not compile may still be changed.
     async fn apply(&self, planned: &Planned) -> Result<(), Failure> {
@@ -233,13 +243,9 @@ impl Job<'_> {
             self.terminal.step("Unchanged", "topics and schemas, which already match the manifest");
             return Ok(());
         }
-        let run = Some((
-            invocation(self.topology, Purpose::Apply),
-            planning::PlanInputs::Compare((self.topology, self.environment), desired),
-        ));
-        let work = execution::PlannedRun { plan, connection, run };
-        let report = execution::execute(&work, provision::Parallelism::default(), self.terminal).await?;
-        execution::outcome(&report, self.terminal).map(|_| ())
+        let request = planning::request(self.project, self.topology, self.environment);
+        let run = Some((invocation(self.topology, Purpose::Apply), PlanInputs::Compare(&request, desired)));
+        self.execute(&PlannedRun { plan, connection, run }).await
     }
 
     /// The process specifications of the built services.
@@ -249,36 +255,15 @@ impl Job<'_> {
         infrastructure: &Infrastructure,
         ports: &PortPlan,
     ) -> Result<Vec<ProcessSpec>, Failure> {
-        let mut environment = self.variables(&infrastructure.endpoints)?;
-        let state = running::folder(self.project).environment(self.environment.name.as_str()).state();
-        // A project can name a runtime that knows only the earlier variable.
-        for name in ["TOPOLOGY_STATE_DIR", "TOPOLOGY_STATE_FOLDER"] {
-            environment.insert(name.to_owned(), state.to_string_lossy().into_owned());
-        }
+        let environment =
+            services::shared_variables(self.project, (self.topology, self.environment), &infrastructure.endpoints)?;
         let shared = SharedInputs {
             root: &self.project.root,
-            built,
+            executables: &built.executables,
             environment,
             settings: self.settings,
             infrastructure: infrastructure.processes.iter().map(|process| process.name.clone()).collect(),
         };
         services::specs(self.instances, &shared, |name| ports.get(name))
-    }
-
-    /// The variables that tell a service how to reach the environment.
-    fn variables(&self, endpoints: &Endpoints) -> Result<BTreeMap<String, String>, Failure> {
-        let mut variables = if let Some(connection) = connect::external(self.project, self.environment, endpoints)? {
-            connect::service_variables(&connection)
-        } else {
-            let mut all = connect::service_variables(&connect::local_with_login(self.environment, endpoints));
-            all.retain(|name, _| name.starts_with("TOPOLOGY_SCHEMA_REGISTRY_"));
-            all
-        };
-        variables.insert("TOPOLOGY_BOOTSTRAP_SERVERS".to_owned(), endpoints.bootstrap_servers.join(","));
-        variables.extend(operate::local::prefix_variables(self.topology));
-        if let Some(url) = &endpoints.registry_url {
-            variables.insert("TOPOLOGY_SCHEMA_REGISTRY_URL".to_owned(), url.clone());
-        }
-        Ok(variables)
     }
 }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use operate::internal::git;
 use schema::Span;
 use serde_json::{Value, json};
 use topology::explain::Rule;
@@ -13,7 +14,6 @@ use topology::source::{FileId, Location, Sources};
 use topology::{Diagnostic, Severity};
 
 use super::github::in_workspace;
-use crate::git;
 
 /// The paths of the sources that are files, unlike the schemas of a revision or a registry.
 type Paths = BTreeMap<FileId, String>;

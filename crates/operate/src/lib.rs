@@ -5,6 +5,7 @@
 //! * [`context`]: the connection to a cluster, with what the manifest declares about its topics and consumer groups.
 //! * [`local`]: the processes of `topology up`; [`instance`]: the HTTP API of a running service;
 //!   [`program`]: running a service's executable outside its consumer group; [`settings`]: checking its settings.
+//! * [`plan`]: planning changes to a cluster, with the safety checks of `topology plan`.
 //! * [`pause`]: stopping a consumer group for the duration of a change.
 //! * [`topic`]: reading and writing records; [`processor`]: internal topics, watermarks and state resets.
 //! * [`offsets`]: showing and changing committed offsets; [`dlq`]: dead-letter queues.
@@ -13,7 +14,9 @@
 //! * [`replicas`]: leader elections and partition reassignments.
 //! * [`testing`]: the tests that a manifest declares.
 //! * [`monitor`]: the data that the console shows; [`schema_diff`]: the differences between two schemas.
-//! * [`text`]: making untrusted text safe to print.
+//! * [`text`]: making untrusted text safe to print; `git`: reading files at a revision.
+//! * `internal`: what only the command line needs; `aliases`: the earlier names of public items.
+#![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests prepare their own files"))]
 
 pub mod failure;
 pub mod event;
@@ -23,6 +26,7 @@ pub mod local;
 pub mod instance;
 pub mod program;
 pub mod settings;
+pub mod plan;
 pub mod pause;
 pub mod topic;
 pub mod processor;
@@ -36,6 +40,9 @@ pub mod testing;
 pub mod monitor;
 pub mod schema_diff;
 pub mod text;
+mod git;
+#[doc(hidden)]
+pub mod internal;
 mod aliases;
 
 /// The `format_version` of every JSON report.

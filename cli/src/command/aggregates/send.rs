@@ -1,5 +1,6 @@
 //! `aggregates send`: sends a command to an aggregate through any running instance.
 
+use operate::internal::local::running;
 use operate::{instance, local};
 use serde_json::Value;
 
@@ -7,8 +8,6 @@ use crate::args::AggregatesSendArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::local::running;
-use crate::project::Project;
 use crate::render::record::harmless;
 use crate::session;
 
@@ -49,8 +48,8 @@ pub(crate) fn run(args: &AggregatesSendArgs, scope: &Scope) -> Result<ExitStatus
 
 /// The address of an instance that `up` runs.
 fn supervised(args: &AggregatesSendArgs, scope: &Scope) -> Result<String, Failure> {
-    let project = Project::load(&scope.global)?;
-    running::check_environment(&project, &scope.global)?;
+    let project = scope.global.project()?;
+    running::check_environment(&project, scope.global.env.as_deref())?;
     if let Some(topology) = &project.topology {
         session::aggregate(topology.as_declared(), &args.aggregate)?;
     }

@@ -8,13 +8,12 @@ use std::path::{Path, PathBuf};
 use launch::background::{self, Record};
 use launch::folder::Project as StateFolder;
 use launch::state::State;
+use operate::local::failed;
 use worktree::Files;
 
 use crate::args::DataDirArgs;
 use crate::command::Scope;
 use crate::failure::Failure;
-use crate::local::failed;
-use crate::project;
 
 /// The data directory of a running cluster: that of `--data`, else that of the project's running `up`, else the user's
 /// default.
@@ -31,7 +30,7 @@ pub(super) fn of_new(data: Option<&Path>) -> Result<PathBuf, Failure> {
 }
 
 fn of_project(scope: &Scope) -> Option<PathBuf> {
-    let folder = StateFolder::new(project::root(&scope.global)?);
+    let folder = StateFolder::new(scope.global.root()?);
     let state = State::load(&folder).ok().flatten().filter(|state| state.supervisor.is_alive())?;
     let cluster = folder.environment(&state.environment).cluster();
     background::file(&cluster).exists().then_some(cluster)

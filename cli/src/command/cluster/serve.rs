@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use broker::{Builder, Cluster, Recovery, Started, Truncated};
 use launch::background::Record;
 use launch::ports;
+use operate::local::failed;
 use tracing_subscriber::EnvFilter;
 
 use super::data_dir;
@@ -14,7 +15,6 @@ use crate::args::{BrokerOptions, ClusterServeArgs};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt::{self, Signals};
-use crate::local::failed;
 
 /// The configuration of a cluster process.
 #[derive(Clone, Debug)]

@@ -6,6 +6,8 @@ use std::process::Child;
 use std::time::{Duration, Instant};
 
 use launch::background::{self, Record};
+use operate::internal::local::cluster::current_executable;
+use operate::local::failed;
 use provision::Connection;
 
 use super::data_dir;
@@ -14,10 +16,8 @@ use crate::args::ClusterUpArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::humanize::seconds;
 use crate::interrupt;
-use crate::local::cluster::current_executable;
-use crate::local::failed;
-use crate::local::lines::seconds;
 use crate::terminal::{Terminal, Verbosity};
 
 /// How long the brokers may take to become ready, which includes loading their data.

@@ -4,12 +4,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use console::Access;
+use operate::internal::local::console::{PORT, TOKEN};
 use registry::{Tls, TlsFiles};
 use tokio::net::TcpListener;
 
 use crate::args::ConsoleArgs;
 use crate::failure::Failure;
-use crate::local::console::{PORT, TOKEN};
 
 /// Shorter tokens could be guessed.
 const MIN_TOKEN_LENGTH: usize = 16;

@@ -1,18 +1,17 @@
 //! Measures the throughput of topics from two samples of a running cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use provision::TopicLog;
+use operate::internal::{connect, throughput};
 use tokio::time::{Instant, sleep};
 use topology::cost::Load;
 
 use crate::args::CostArgs;
 use crate::command::Scope;
-use crate::connect;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::project::{self, Project};
+use crate::project::Project;
 
 /// The load with the measured throughput instead of the declared one.
 pub(super) fn load(
@@ -23,8 +22,8 @@ pub(super) fn load(
     scope: &Scope,
 ) -> Result<Load, Failure> {
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::connection(project, environment, &args.endpoints)?;
+    let environment = scope.global.environment(topology)?;
+    let connection = connect::connection(project, environment, args.endpoints.overrides())?;
     let names: BTreeSet<&str> = load.topics.iter().map(|topic| topic.name.as_str()).collect();
     scope.terminal.info(&format!("measuring for {} s", period.as_secs_f64()));
     let written = interrupt::block_on(async {
@@ -32,7 +31,7 @@ pub(super) fn load(
         let (first, begin) = (sample().await?, Instant::now());
         sleep(period).await;
         let (second, seconds) = (sample().await?, begin.elapsed().as_secs_f64());
-        Ok(written(&first, &second, seconds))
+        Ok(throughput::written(&first, &second, seconds))
     })?;
     if written.values().all(|bytes| *bytes <= 0.0) {
         let message = "nothing was written to the topics of the manifest during the measurement";
@@ -41,46 +40,4 @@ pub(super) fn load(
         );
     }
     Ok(load.measured(&written))
-}
-
-/// Bytes per second for each topic that is in both samples.
-fn written(
-    first: &BTreeMap<String, TopicLog>,
-    second: &BTreeMap<String, TopicLog>,
-    seconds: f64,
-) -> BTreeMap<String, f64> {
-    let of_topic =
-        |(name, now): (&String, &TopicLog)| Some((name.clone(), added(first.get(name)?, now) / seconds.max(0.001)));
-    second.iter().filter_map(of_topic).collect()
-}
-
-/// The size of the new records of a topic: the growth of its log. If records were deleted meanwhile, the average record
-/// size is used instead, which underestimates compacted topics.
-fn added(before: &TopicLog, now: &TopicLog) -> f64 {
-    let records = now.written.saturating_sub(before.written);
-    if now.kept == before.kept + records && now.bytes > before.bytes {
-        return count(now.bytes - before.bytes);
-    }
-    let size = |log: &TopicLog| count(log.bytes) / count(log.kept).max(1.0);
-    count(records) * size(before).max(size(now))
-}
-
-#[expect(clippy::cast_precision_loss, reason = "an estimate does not need exact counts")]
-fn count(number: u64) -> f64 {
-    number as f64
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn new_records_are_measured_despite_compaction_and_expiry() {
-        let before = TopicLog { written: 1_000_000, kept: 1_000_000, bytes: 5_000 };
-        let compacted = TopicLog { written: 1_000_010, kept: 1_000_010, bytes: 6_000 };
-        assert_eq!(added(&before, &compacted).to_string(), "1000");
-        let before = TopicLog { written: 500, kept: 500, bytes: 50_000 };
-        let expired = TopicLog { written: 510, kept: 110, bytes: 11_000 };
-        assert_eq!(added(&before, &expired).to_string(), "1000");
-    }
 }

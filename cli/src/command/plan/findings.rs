@@ -1,6 +1,8 @@
 //! Collects the findings that accompany a plan: those of `lint`, of `--against`, and of the comparison with the registered schemas.
 
+use operate::internal::plan;
 use provision::render::Findings;
+use provision::{Desired, Observed};
 use topology::compatibility::{Comparison, Promise};
 use topology::name::EnvironmentName;
 use topology::source::Sources;
@@ -10,7 +12,6 @@ use crate::args::{PlanArgs, PlanFormat};
 use crate::baseline;
 use crate::command::Scope;
 use crate::failure::Failure;
-use crate::planning::{self, Compared};
 use crate::project::Project;
 use crate::terminal::Terminal;
 
@@ -44,11 +45,11 @@ impl<'p> PlanFindings<'p> {
         Ok(Self { project, args, sources, since_revision, allowed, since_registered: Vec::new(), invalid_tests })
     }
 
-    pub(super) fn add_registered(&mut self, compared: &Compared) {
-        let mut found = planning::schema_findings(self.project, compared, &mut self.sources);
+    pub(super) fn add_registered(&mut self, topology: &Topology, desired: &Desired, observed: &Observed) {
+        let mut found = plan::schema_findings(topology, desired, observed, &mut self.sources);
         let location = |finding: &Diagnostic| finding.labels.first().map(|label| label.location);
         // Registered subjects have the prefix of the environment, and those of a revision do not.
-        let prefixed = format!("`{}", self.project.topology.as_ref().map_or("", Topology::prefix));
+        let prefixed = format!("`{}", topology.prefix());
         let identity = |it: &Diagnostic| (it.severity, it.message.replace(&prefixed, "`"), location(it));
         found.retain(|new| {
             let is_same = |old: &Diagnostic| identity(old) == identity(new);

@@ -4,13 +4,12 @@ use std::ops::ControlFlow;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use operate::internal::{connect, registry_export};
 use provision::connection::Timeouts;
 use provision::registry::{Archive, Client, ImportPlan, Imported, Refusal};
 use serde_json::json;
 
-use super::folder;
 use crate::args::{ExportArgs, Format, ImportArgs, RegistryAddress};
-use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
@@ -24,13 +23,13 @@ pub(super) fn export(args: &ExportArgs, terminal: Terminal) -> Result<ExitStatus
     let archive =
         client.archive(&args.subject_prefix).map_err(|refusal| refused(&client, "list its contents", refusal))?;
     // A signal must not leave a partial export.
-    interrupt::orderly(&terminal, |_| folder::write(&args.folder, &archive))?.0?;
+    interrupt::orderly(&terminal, |_| registry_export::write(&args.folder, &archive))?.0?;
     terminal.step("Exported", &format!("{} to {}", counted(&archive), args.folder.display()));
     Ok(ExitStatus::Clean)
 }
 
 pub(super) fn import(args: &ImportArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
-    let archive = folder::read(&args.folder)?;
+    let archive = registry_export::read(&args.folder)?;
     let client = client(&args.registry)?;
     let target = client.archive(":*:").map_err(|refusal| refused(&client, "list its contents", refusal))?;
     let mut plan = archive.missing_in(&target);

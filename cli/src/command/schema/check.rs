@@ -20,7 +20,6 @@ use crate::baseline;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::project::Project;
 use crate::render::{Summary, github, json as json_render, sarif};
 
 /// The findings of a check, and the compatibility level if all schemas have the same one.
@@ -104,7 +103,7 @@ fn compared(
 /// Checks every schema of the manifest against a revision. The project's other findings are left to `lint`, except for
 /// errors.
 fn project_against(revision: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResult, Failure> {
-    let mut project = Project::load(&scope.global)?;
+    let mut project = scope.global.project()?;
     project.diagnostics.retain(|found| found.severity == Severity::Error && found.code != POLICY_VIOLATION);
     let promise = Promise { level: args.level.map(Level::from), policy: args.policy.map(Policy::from) };
     baseline::add_findings(&mut project, revision, promise)?;

@@ -9,16 +9,15 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use operate::internal::git;
 use schema::avro::Notation;
-use schema::imports;
-use schema::{Document, Finding, Format, Referenced, Source, Strictness};
+use schema::{Document, Finding, Format, Referenced, Source, Strictness, imports};
 use topology::source::{FileId, Sources};
 use topology::{Diagnostic, Severity};
 use worktree::Files;
 
 use crate::args::SchemaTextArgs;
 use crate::failure::Failure;
-use crate::git;
 
 /// The maximum number of files that one schema may reference.
 const MAX_REFERENCES: usize = 1_000;

@@ -1,5 +1,6 @@
 //! `topic elect`, `topic reassign` and `topic reassignments`: leader elections and partition reassignments.
 
+use operate::internal::plan;
 use operate::replicas::{self, ReplicaOperation};
 use provision::render::ids;
 
@@ -69,7 +70,7 @@ impl Request {
         let plan = planning::finish(plan, &context.connection, &target, scope.terminal)?;
         if dry_run {
             planning::show(&plan, execution.format, scope.terminal);
-            return if plan.is_blocked() { Err(planning::blocked(&plan)) } else { Ok(ExitStatus::Clean) };
+            return if plan.is_blocked() { Err(plan::blocked(&plan)) } else { Ok(ExitStatus::Clean) };
         }
         let (question, command) = match operation {
             ReplicaOperation::Elect => ("Elect these leaders?", "topology topic elect"),

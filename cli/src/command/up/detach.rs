@@ -8,20 +8,20 @@ use std::io::{BufRead, BufReader};
 use std::process::Child;
 use std::time::Duration;
 
-use launch::Kind;
-use launch::background;
 use launch::ports::Mode;
 use launch::state::{Phase, ProcessRecord};
+use launch::{Kind, background};
+use operate::internal::local::cluster::current_executable;
+use operate::internal::local::running;
+use operate::local::failed;
 
 use super::startup::Startup;
 use super::{Job, update};
 use crate::cargo::Profile;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::humanize::seconds;
 use crate::interrupt::Signals;
-use crate::local::cluster::current_executable;
-use crate::local::lines::seconds;
-use crate::local::{failed, running};
 use crate::terminal::{Terminal, Verbosity};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

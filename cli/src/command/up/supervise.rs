@@ -6,6 +6,8 @@ use launch::control;
 use launch::folder::Project as StateFolder;
 use launch::run::Run;
 use launch::supervisor::{Others, Settings, Supervisor, Urgency};
+use operate::internal::local::{Endpoints, REGISTRY, cluster, console};
+use operate::local::failed;
 use topology::ir::Cluster;
 
 use super::Job;
@@ -13,9 +15,9 @@ use super::startup::Startup;
 use crate::cargo;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::humanize::seconds;
 use crate::interrupt::Signals;
-use crate::local::lines::{EventPrinter, seconds};
-use crate::local::{Endpoints, REGISTRY, cluster, console, failed};
+use crate::supervision::EventPrinter;
 
 /// How long the cluster may take to become ready.
 const CLUSTER_READY_TIMEOUT: Duration = Duration::from_mins(2);
@@ -74,8 +76,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     }
     // The cluster starts while Cargo builds; the first failure cancels both.
     let start = async {
-        let infrastructure =
-            cluster::prepare((job.topology, job.environment), &folder, supervisor.run_id(), &ports, terminal).await?;
+        let infrastructure = job.infrastructure(&folder, supervisor.run_id(), &ports).await?;
         supervisor.set_endpoints(infrastructure.endpoints.to_record()).map_err(cannot)?;
         let changes = supervisor.reconcile(infrastructure.processes.clone(), Others::Keep).await.map_err(cannot)?;
         supervisor.wait_ready(&changes.started, CLUSTER_READY_TIMEOUT).await.map_err(cannot)?;

@@ -8,18 +8,19 @@ use launch::proc::identity::RunId;
 use launch::state::ProcessRecord;
 use launch::status::Status;
 use launch::supervisor::{Action, Others};
+use operate::internal::local::{Endpoints, running};
+use operate::internal::plan;
+use operate::local::failed;
 use provision::Plan;
 use provision::plan::Notice;
 
 use super::Job;
-use crate::cargo;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::humanize::seconds;
 use crate::interrupt::Signals;
-use crate::local::lines::seconds;
-use crate::local::progress;
-use crate::local::{Endpoints, cluster, failed, running};
 use crate::terminal::Terminal;
+use crate::{cargo, supervision};
 
 /// How long a processor may take to stop, or the cluster to restart.
 const ACTION_TIMEOUT: Duration = Duration::from_mins(1);
@@ -50,11 +51,11 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     start_cluster(&client, &status, terminal).await?;
     let build = cargo::build(job.project, job.topology, job.profile, &run, terminal);
     let (planned, built) = tokio::try_join!(job.plan(&endpoints), build)?;
-    refuse_unreadable_state(&planned.plan)?;
+    plan::refuse_unreadable_state(&planned.plan)?;
     let planned = if stop_outgoing_flows(&client, &status, &planned.plan, terminal).await? {
         let planned = Box::pin(job.plan(&endpoints)).await;
         planned.inspect_err(|_| {
-            terminal.info("     attention: the processor stays stopped until `topology up` succeeds")
+            terminal.info("     attention: the processor stays stopped until `topology up` succeeds");
         })?
     } else {
         planned
@@ -65,7 +66,7 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
         status.processes.iter().flat_map(|process| &process.record.ports).map(|port| port.number).collect();
     let folder = running::folder(job.project).environment(name);
     let ports = job.ports(&ours).map_err(cannot)?;
-    let infrastructure = cluster::prepare((job.topology, job.environment), &folder, &run, &ports, terminal).await?;
+    let infrastructure = job.infrastructure(&folder, &run, &ports).await?;
     let services = job.services(&built, &infrastructure, &ports)?;
     let console = job.console(&infrastructure, &ports)?;
     let mut specs = infrastructure.processes;
@@ -73,38 +74,14 @@ pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus
     specs.extend(console);
 
     let unready = |error: launch::Error| failed("not all processes are ready", &error);
-    let changes =
-        client.reconcile(specs, Others::Stop, job.ready_timeout, progress::notices(terminal)).await.map_err(unready)?;
-    progress::report_changes(&changes, terminal);
+    let changes = client
+        .reconcile(specs, Others::Stop, job.ready_timeout, supervision::notices(terminal))
+        .await
+        .map_err(unready)?;
+    supervision::report_changes(&changes, terminal);
     terminal.step("Unchanged", &format!("{} processes", changes.unchanged.len()));
     terminal.step("Up", &format!("to date after {}", seconds(began.elapsed())));
     Ok(ExitStatus::Clean)
-}
-
-/// Fails before anything is changed if a new version of a service cannot read its state, so that the old version keeps running.
-fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
-    for notice in &plan.notices {
-        if let Notice::ResultsStranded { processor, remedy, .. } = notice {
-            let message =
-                format!("the new version of `{processor}` would lose results; nothing was changed or restarted");
-            return Err(Failure::findings(message).help(format!("run `topology apply`, then {remedy}")));
-        }
-    }
-    let repair = plan.notices.iter().find_map(|notice| match notice {
-        Notice::StateOutdated { aggregate } => Some((aggregate, "aggregates rebuild")),
-        Notice::StageOutdated { processor, .. } | Notice::RebuildRequired { processor, .. } => {
-            Some((processor, "replay"))
-        }
-        Notice::StateSchemaChanged { service, stage, incompatibility: Some(_) } => {
-            Some((service, if stage.is_some() { "replay" } else { "aggregates rebuild" }))
-        }
-        _ => None,
-    });
-    let Some((service, command)) = repair else { return Ok(()) };
-    Err(Failure::findings(format!(
-        "the new version of `{service}` cannot read its state; nothing was changed or restarted"
-    ))
-    .help(format!("run `topology apply`, then `topology {command} {service} --restart`, then `topology up` again")))
 }
 
 /// Stops the processors whose running flow uses an internal topic that the new flow abandons, and returns whether there
@@ -126,8 +103,9 @@ async fn stop_outgoing_flows(
         return Ok(false);
     }
     let cannot = |error: launch::Error| failed("the processor could not be stopped", &error);
-    let changes = client.act(Action::Stop, names, ACTION_TIMEOUT, progress::notices(terminal)).await.map_err(cannot)?;
-    progress::report_changes(&changes, terminal);
+    let changes =
+        client.act(Action::Stop, names, ACTION_TIMEOUT, supervision::notices(terminal)).await.map_err(cannot)?;
+    supervision::report_changes(&changes, terminal);
     Ok(true)
 }
 
@@ -141,7 +119,8 @@ async fn start_cluster(client: &Client, status: &Status, terminal: Terminal) -> 
         return Ok(());
     }
     let cannot = |error: launch::Error| failed("the cluster could not be started again", &error);
-    let changes = client.act(Action::Start, down, ACTION_TIMEOUT, progress::notices(terminal)).await.map_err(cannot)?;
-    progress::report_changes(&changes, terminal);
+    let changes =
+        client.act(Action::Start, down, ACTION_TIMEOUT, supervision::notices(terminal)).await.map_err(cannot)?;
+    supervision::report_changes(&changes, terminal);
     Ok(())
 }

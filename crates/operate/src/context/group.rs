@@ -159,12 +159,7 @@ impl ClusterContext {
 
     /// Whether a group belongs to a stateful processor.
     pub fn is_stateful(&self, group: &Group) -> bool {
-        self.declared_service(group).and_then(Service::processor).is_some_and(Processor::has_state)
-    }
-
-    /// The service that uses a group, if the manifest declares it.
-    pub(crate) fn declared_service(&self, group: &Group) -> Option<&Service> {
-        self.services().iter().find(|service| Some(service.name.as_str()) == group.owner.service.as_deref())
+        self.service_of(&group.owner).and_then(Service::processor).is_some_and(Processor::has_state)
     }
 
     /// Fetches the state and the members of a group.
@@ -185,7 +180,7 @@ impl ClusterContext {
     }
 
     fn observed(&self, owner: Owner, status: GroupStatus) -> Result<Group, Failure> {
-        let service = self.services().iter().find(|service| Some(service.name.as_str()) == owner.service.as_deref());
+        let service = self.service_of(&owner);
         let committed = status.partitions.iter().map(|one| ((one.topic.clone(), one.partition), one.committed));
         let committed: BTreeMap<PartitionId, Option<i64>> = committed.collect();
         let topics = self.source_topics(service);

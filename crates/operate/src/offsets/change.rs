@@ -82,7 +82,7 @@ pub(crate) fn change(
     while_inactive(context, &group, options, || {
         let group = context.group(name)?;
         let offsets = plan(&group)?;
-        let metadata = match context.declared_service(&group) {
+        let metadata = match context.service_of(&group.owner) {
             Some(_) if context.is_stateful(&group) => str::to_owned,
             Some(_) => retire_all,
             None => retired_changelogs,

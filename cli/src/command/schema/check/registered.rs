@@ -1,5 +1,6 @@
 //! Checks a file against a registered subject, or every schema of the manifest against the registry.
 
+use operate::internal::connect;
 use provision::Desired;
 use provision::connection::Timeouts;
 use provision::registry::{Client, Refusal, SchemaVersion};
@@ -12,16 +13,14 @@ use super::CheckResult;
 use crate::args::SchemaCheckArgs;
 use crate::command::Scope;
 use crate::command::schema::source;
-use crate::connect;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::project::{self, Project};
 
 /// Checks every schema of the manifest against the versions of its subject.
 pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResult, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &scope.global)?;
+    let environment = scope.global.environment(topology)?;
     let client = match &args.registry_url {
         Some(url) => connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default())?,
         None => connect::registry(&project, environment)?,
@@ -58,9 +57,9 @@ pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<
     let client = if let Some(url) = &args.registry_url {
         connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default())?
     } else {
-        let project = Project::load(&scope.global)?;
+        let project = scope.global.project()?;
         let topology = project.checked(scope.terminal)?;
-        connect::registry(&project, project::environment(topology, &scope.global)?)?
+        connect::registry(&project, scope.global.environment(topology)?)?
     };
     let refused = |refusal| Failure::from(client.error(&format!("describe subject `{subject}`"), refusal));
     let mut diagnostics = new.diagnostics;

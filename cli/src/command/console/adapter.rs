@@ -1,0 +1,179 @@
+//! Implements the console's trait [`System`] with the backend of `operate`. Neither crate depends on the other.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+
+use console::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
+use console::system::{EntityHistory, InstanceScrape};
+use console::{
+    AclReport, Action, Actor, Apply, ClusterAcls, Coming, Letters, Now, Question, Records, SchemaFields, Subject,
+    System, Told, Versions, Wanted,
+};
+use operate::internal::console::{Backend, Comparison};
+use operate::monitor;
+use provision::observed::{ObservedAccess, ObservedTopic};
+use provision::runs::Runs;
+use provision::{ClusterLiveness, Drift, Layout, Observed, Plan};
+use serde_json::Value;
+use topology::Topology;
+
+use crate::args::Endpoints;
+use crate::failure::Failure;
+
+/// How `provision` starts the reason for withheld ACLs when the brokers return `SECURITY_DISABLED`.
+const NO_AUTHORIZER: &str = "the cluster has no authorizer";
+
+pub(super) struct Adapter {
+    pub(super) backend: Backend,
+    /// The cluster and the registry, if they override those of the environment.
+    pub(super) endpoints: Endpoints,
+    /// Whether actions are enabled.
+    pub(super) allows_writes: bool,
+}
+
+impl System for Adapter {
+    fn topology(&self) -> Option<Arc<Topology>> {
+        self.backend.loaded().context.topology.clone()
+    }
+
+    fn place(&self) -> String {
+        self.backend.title()
+    }
+
+    fn actor(&self) -> Option<&dyn Actor> {
+        self.allows_writes.then_some(self as &dyn Actor)
+    }
+
+    fn now(&self) -> Now {
+        self.backend.sample()
+    }
+
+    fn pulse(&self) -> ClusterLiveness {
+        self.backend.liveness()
+    }
+
+    fn remember(&self, line: &str) {
+        if let Some(history) = self.backend.history() {
+            history.append(line);
+        }
+    }
+
+    fn recall(&self, each: &mut dyn FnMut(&str)) {
+        if let Some(history) = self.backend.history() {
+            history.read(each);
+        }
+    }
+
+    fn compare(&self) -> Result<console::Comparison, String> {
+        let Comparison { desired, observed, plan, registry_problem, manifest_problem, controllers } =
+            as_text(self.backend.compare())?;
+        Ok(console::Comparison { desired, observed, plan, registry_problem, manifest_problem, controllers })
+    }
+
+    fn plan(&self) -> Result<Plan, String> {
+        as_text(self.backend.full_plan())
+    }
+
+    fn drift(&self) -> Result<Drift, String> {
+        as_text(self.backend.detect_drift())
+    }
+
+    fn runs(&self) -> Result<Runs, String> {
+        as_text(self.backend.run_history())
+    }
+
+    fn applies(&self) -> Result<Vec<Apply>, String> {
+        as_text(self.backend.recorded_applies())
+    }
+
+    fn acls(&self) -> AclReport {
+        let (observed, declared) = self.backend.acls();
+        AclReport::new(as_text(observed).map_or_else(ClusterAcls::Unreadable, cluster_acls), declared)
+    }
+
+    fn records(&self, topic: &str, query: &Wanted) -> Result<Records, String> {
+        monitor::search(&self.backend.loaded().context, topic, query)
+    }
+
+    fn follow(
+        &self,
+        topic: &str,
+        query: &Wanted,
+        each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
+    ) -> Result<(), String> {
+        monitor::tail(&self.backend.loaded().context, topic, query, each)
+    }
+
+    fn dead_letters(&self) -> Result<Vec<Letters>, String> {
+        as_text(monitor::dead_letters(&self.backend.loaded().context))
+    }
+
+    fn dead_letters_by_error(&self, query: &DlqQuery) -> Result<Vec<DlqErrors>, String> {
+        as_text(monitor::dead_letters_by_error(&self.backend.loaded().context, query))
+    }
+
+    fn scan(&self, request: &ScanRequest, each: &mut dyn FnMut(ScanReport) -> ControlFlow<()>) -> Result<(), String> {
+        monitor::scan(&self.backend.loaded().context, request, each)
+    }
+
+    fn command_line(&self, action: &Action) -> Option<String> {
+        Some(self.command(action))
+    }
+
+    fn subjects(&self) -> Result<Vec<Subject>, String> {
+        as_text(monitor::subjects(&self.backend.loaded().context.connection))
+    }
+
+    fn versions(&self, subject: &str, old: Option<u32>, new: Option<u32>) -> Result<Versions, String> {
+        as_text(monitor::versions(&self.backend.loaded().context.connection, subject, old, new))
+    }
+
+    fn schema_fields(&self, subject: &str, version: u32) -> Result<SchemaFields, String> {
+        as_text(monitor::schema_fields(&self.backend.loaded().context.connection, subject, version))
+    }
+
+    fn describe_topic(&self, name: &str, topic: ObservedTopic) -> Result<ObservedTopic, String> {
+        as_text(self.backend.describe_topic(name, topic))
+    }
+
+    fn layout(&self) -> Result<Layout, String> {
+        as_text(self.backend.layout())
+    }
+
+    fn told(&self, process: &str) -> Told {
+        self.backend.process_details(process)
+    }
+
+    fn kept(&self, service: &str, query: &Question) -> Result<Value, String> {
+        self.backend.query_instance(service, query)
+    }
+
+    fn log(&self, process: &str) -> Result<Vec<String>, String> {
+        self.backend.read_log(process)
+    }
+
+    fn scrape(&self) -> Vec<InstanceScrape> {
+        self.backend.scrape_instances()
+    }
+
+    fn entity_history(&self, aggregate: &str, id: &str) -> Result<EntityHistory, String> {
+        self.backend.read_entity(aggregate, id)
+    }
+}
+
+/// Converts a failure to the one line that the console shows.
+pub(super) fn as_text<T>(result: Result<T, Failure>) -> Result<T, String> {
+    result.map_err(|failure| failure.sentence())
+}
+
+fn cluster_acls(observed: Observed) -> ClusterAcls {
+    match observed.access.expect("ACLs are read when the desired state has any") {
+        ObservedAccess::Told(acls) => ClusterAcls::Listed {
+            acls: acls.into_iter().collect(),
+            may_allow_everyone: observed.authorizer.may_allow_everyone,
+            principal: observed.authorizer.principal,
+        },
+        ObservedAccess::Withheld(why) if why.starts_with(NO_AUTHORIZER) => ClusterAcls::NoAuthorizer,
+        ObservedAccess::Withheld(why) => ClusterAcls::Unreadable(why),
+    }
+}

@@ -1,0 +1,34 @@
+//! The parts of the command line that are not about arguments or output. Only `topology-cli` uses them, and they may
+//! change in any release.
+//!
+//! * [`project`]: the loaded manifest; [`git`]: its files at another revision.
+//! * [`connect`]: the connection to the cluster and the registry of an environment.
+//! * [`plan`]: the steps of planning; [`passwords`], [`invocation`]: the other inputs of a run; [`affected`]: the
+//!   services and principals that a plan affects.
+//! * [`local`]: the processes of `topology up`; [`group_status`]: the status of its consumer groups.
+//! * [`console`]: the backend of the console.
+//! * [`registry_export`]: the files of `topology registry export`.
+//! * [`import`]: the input of `topology import`; [`throughput`]: the measurement of `topology cost`.
+
+pub mod project;
+pub mod connect;
+pub mod passwords;
+pub mod invocation;
+pub mod affected;
+pub mod local;
+pub mod group_status;
+pub mod console;
+pub mod registry_export;
+pub mod import;
+pub mod throughput;
+
+pub mod git {
+    pub use crate::git::{Revision, check_revision, deleted_files, file, has_file, is_unborn, working_tree};
+}
+
+pub mod plan {
+    pub use crate::plan::compare::{blocked, compare, declared, goal, schema_findings};
+    pub use crate::plan::inputs::PlanInputs;
+    pub use crate::plan::saved::remaining_steps;
+    pub use crate::plan::state::refuse_unreadable_state;
+}

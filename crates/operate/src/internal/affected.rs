@@ -1,0 +1,75 @@
+//! Finds the services and principals of a manifest that a plan affects.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use provision::Plan;
+use provision::claims::Claimed;
+use topology::Topology;
+use topology::ir::{Granted, Side};
+
+/// One line of text for each affected service and principal.
+#[derive(Debug)]
+pub struct Affected {
+    /// The services that use a changed topic or schema.
+    pub services: Vec<String>,
+    /// The principals whose topics or ACLs change.
+    pub principals: Vec<String>,
+}
+
+pub fn list(topology: &Topology, plan: &Plan) -> Affected {
+    let changed = plan.changed_resources();
+    let topics = changed_topics(topology, &changed);
+    let mut affected: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for service in &topology.services {
+        let reads = service.reads().map(|topic| ("reads", topology[topic.value].name.to_string()));
+        let writes = service.writes().map(|topic| ("writes", topology[topic.value].name.to_string()));
+        let internal = topology.flow_topics(service).into_iter().map(|topic| topic.name);
+        let internal = internal.chain(topology.failure_topics(service).into_iter().map(|topic| topic.name));
+        let uses = reads.chain(writes).chain(internal.map(|name| ("uses", name.to_string())));
+        for (verb, topic) in uses.filter(|(_, topic)| topics.contains(topic.as_str())) {
+            affected.entry(format!("Service `{}`", service.name)).or_default().insert(format!("{verb} `{topic}`"));
+        }
+    }
+    let services = phrases(std::mem::take(&mut affected));
+    for (principal, topic) in granted(topology, &topics) {
+        affected.entry(format!("Principal `{principal}`")).or_default().insert(format!("has access to `{topic}`"));
+    }
+    for claimed in &changed {
+        if let Claimed::Right(acl) = claimed {
+            affected.entry(format!("Principal `{}`", acl.principal)).or_default().insert("its ACLs change".into());
+        }
+    }
+    Affected { services, principals: phrases(affected) }
+}
+
+fn phrases(affected: BTreeMap<String, BTreeSet<String>>) -> Vec<String> {
+    affected.into_iter().map(|(who, how)| format!("{who}: {}", Vec::from_iter(how).join(", "))).collect()
+}
+
+/// The topics that change, or whose subjects do.
+fn changed_topics<'a>(topology: &'a Topology, changed: &'a BTreeSet<Claimed>) -> BTreeSet<&'a str> {
+    let has_changed_schema = |topic, side| {
+        let schemas = topology.named(topic, side).into_iter();
+        let mut subjects = schemas.filter_map(|(schema, _)| topology.subject_name(topic, side, schema));
+        subjects.any(|subject| changed.contains(&Claimed::Subject(subject)))
+    };
+    let by_schema =
+        topology.topics.iter().filter(|it| has_changed_schema(it, Side::Key) || has_changed_schema(it, Side::Value));
+    let direct = changed.iter().filter_map(|it| if let Claimed::Topic(name) = it { Some(name.as_str()) } else { None });
+    direct.chain(by_schema.map(|topic| topic.name.as_str())).collect()
+}
+
+/// Each pair of a principal with a grant and a changed topic that the grant covers.
+fn granted<'a>(topology: &Topology, topics: &BTreeSet<&'a str>) -> Vec<(String, &'a str)> {
+    let mut granted = Vec::new();
+    for grant in topology.access.iter().flat_map(|access| &access.grants) {
+        for target in grant.read.iter().chain(&grant.write) {
+            let covered = topics.iter().filter(|topic| match &target.value {
+                Granted::One(id) => topology[*id].name.as_str() == **topic,
+                Granted::Beginning(prefix) => topic.starts_with(prefix),
+            });
+            granted.extend(covered.map(|topic| (grant.principal.value.to_string(), *topic)));
+        }
+    }
+    granted
+}

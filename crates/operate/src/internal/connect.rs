@@ -1,0 +1,162 @@
+//! Selects the cluster and the schema registry that a command connects to.
+
+use std::path::Path;
+
+use provision::Connection;
+use provision::connection::{RegistryEndpoint, Timeouts, Url, bootstrap_servers, registry_url};
+use provision::registry::Client;
+use topology::ir::{Cluster, Environment, Registry};
+
+use crate::failure::Failure;
+use crate::internal::local::{Endpoints, running};
+use crate::internal::project::Project;
+
+/// The addresses that replace those of an environment.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Overrides<'a> {
+    pub bootstrap_servers: Option<&'a str>,
+    pub registry_url: Option<&'a Url>,
+}
+
+/// The addresses of the selected environment; empty if it is local and not running.
+#[derive(Debug, Default)]
+pub struct Declared {
+    pub bootstrap_servers: Vec<String>,
+    pub registry_url: Option<String>,
+}
+
+/// The environment's own addresses. An address whose variable is not set stays as written, and so differs from any override.
+pub fn declared(project: &Project, environment: &Environment) -> Declared {
+    let Cluster::External(cluster) = &environment.cluster else {
+        let running = running_endpoints(project, environment);
+        let declared =
+            |own: Endpoints| Declared { bootstrap_servers: own.bootstrap_servers, registry_url: own.registry_url };
+        return running.map(declared).unwrap_or_default();
+    };
+    let registry_url = match &environment.registry {
+        Registry::External { url, .. } => Some(registry_url(url, lookup).unwrap_or_else(|_| url.value.clone())),
+        Registry::Local | Registry::Absent => None,
+    };
+    let servers = bootstrap_servers(cluster, lookup).unwrap_or_else(|_| cluster.bootstrap_servers.value.clone());
+    Declared { bootstrap_servers: servers, registry_url }
+}
+
+/// The connection to the overriding addresses, or else to those of the environment, or else to those of the running `up`.
+pub fn connection(
+    project: &Project,
+    environment: &Environment,
+    overrides: Overrides<'_>,
+) -> Result<Connection, Failure> {
+    let mut connection = match (&environment.cluster, overrides.bootstrap_servers) {
+        (Cluster::External(cluster), _) => {
+            // An overridden address does not need the variables that the manifest uses for it.
+            let registry = if overrides.registry_url.is_some() { &Registry::Absent } else { &environment.registry };
+            match overrides.bootstrap_servers {
+                Some(servers) => Connection::external_at(split(servers), cluster, registry, lookup)?,
+                None => Connection::external(cluster, registry, lookup)?,
+            }
+            .with_authentication(&environment.authentication, &project.root, lookup)?
+        }
+        (Cluster::Embedded(_) | Cluster::Kafka(_), Some(servers)) => Connection::local(split(servers), None),
+        (Cluster::Embedded(_) | Cluster::Kafka(_), None) => {
+            local_with_login(environment, &running_endpoints(project, environment)?)
+        }
+    };
+    if let Some(url) = overrides.registry_url {
+        connection = connection.with_registry_at(url.clone(), lookup)?;
+    }
+    Ok(connection)
+}
+
+/// The connection to a cluster that the command line names, without a manifest.
+pub fn named(servers: &str, registry_url: Option<&Url>) -> Result<Connection, Failure> {
+    let connection = Connection::from_variables(split(servers), lookup)?;
+    match registry_url {
+        Some(url) => Ok(connection.with_registry_at(url.clone(), lookup)?),
+        None => Ok(connection),
+    }
+}
+
+/// A client for the registry of the environment, or of the running `up`.
+pub fn registry(project: &Project, environment: &Environment) -> Result<Client, Failure> {
+    // No broker is contacted, so the variables of their addresses are not needed.
+    let bootstrap_servers = matches!(environment.cluster, Cluster::External(_)).then_some("");
+    let overrides = Overrides { bootstrap_servers, registry_url: None };
+    let connection = connection(project, environment, overrides)?;
+    let endpoint = connection.registry.as_ref().ok_or_else(|| {
+        Failure::usage(format!("environment `{}` has no schema registry", environment.name))
+            .help("pass `--registry-url`")
+    })?;
+    Client::of(endpoint, &connection).map_err(Failure::from)
+}
+
+/// A client for the registry at a URL, with the credentials of the process environment.
+pub fn registry_at(url: &Url, ca_file: Option<&Path>, timeouts: Timeouts) -> Result<Client, Failure> {
+    let flag = |name: &str| ca_file.filter(|_| name.ends_with("_SSL_CA_FILE")).map(|file| file.display().to_string());
+    let connection = Connection::local(Vec::new(), None).with_timeouts(timeouts);
+    let connection = connection.with_registry_at(url.clone(), |name| flag(name).or_else(|| lookup(name)))?;
+    Ok(Client::of(connection.registry.as_ref().expect("the registry was just set"), &connection)?)
+}
+
+/// The connection to the cluster that `up` runs.
+pub fn local(endpoints: &Endpoints) -> Connection {
+    Connection::local(endpoints.bootstrap_servers.clone(), endpoints.registry_url.clone())
+}
+
+/// Like [`local`], with the login of an external registry, which the state of `up` does not record.
+pub fn local_with_login(environment: &Environment, endpoints: &Endpoints) -> Connection {
+    // The shell of a later command may lack the variables, and a registry without a login does not need them.
+    match RegistryEndpoint::fill(&environment.registry, &lookup) {
+        Ok(Some(registry))
+            if endpoints.registry_url.as_ref().is_some_and(|url| url.trim_end_matches('/') == registry.url) =>
+        {
+            local(endpoints).with_registry(registry)
+        }
+        _ => local(endpoints),
+    }
+}
+
+/// The connection to an external cluster, with the registry that `up` started for it, if it did.
+pub fn external(
+    project: &Project,
+    environment: &Environment,
+    endpoints: &Endpoints,
+) -> Result<Option<Connection>, Failure> {
+    let Cluster::External(cluster) = &environment.cluster else {
+        return Ok(None);
+    };
+    let connection = Connection::external(cluster, &environment.registry, lookup)?.with_authentication(
+        &environment.authentication,
+        &project.root,
+        lookup,
+    )?;
+    Ok(Some(match (&environment.registry, &endpoints.registry_url) {
+        (Registry::Local, Some(url)) => connection.with_registry(RegistryEndpoint::new(url, None)),
+        _ => connection,
+    }))
+}
+
+fn running_endpoints(project: &Project, environment: &Environment) -> Result<Endpoints, Failure> {
+    let name = environment.name.as_str();
+    let missing = || {
+        Failure::environment(format!("environment `{name}` is not running"))
+            .help("start it with `topology up`, or select a cluster with `--bootstrap-servers` and `--registry-url`")
+    };
+    let state = running::state(project)?.ok_or_else(missing)?;
+    if state.environment != name {
+        let running = &state.environment;
+        return Err(Failure::environment(format!("environment `{name}` is not running, but `{running}` is")).help(
+            format!("add `--env {running}`, or select a cluster with `--bootstrap-servers` and `--registry-url`"),
+        ));
+    }
+    Endpoints::from_record(&state.endpoints).ok_or_else(missing)
+}
+
+fn split(servers: &str) -> Vec<String> {
+    servers.split(',').map(|server| server.trim().to_owned()).filter(|server| !server.is_empty()).collect()
+}
+
+/// The value of an environment variable.
+pub fn lookup(name: &str) -> Option<String> {
+    std::env::var(name).ok()
+}

@@ -1,0 +1,160 @@
+//! Reads the data of the console and runs its actions, on connections that stay open.
+//!
+//! This crate does not depend on `console`, so the command line implements that crate's traits by calling [`Backend`].
+//!
+//! * `manifest`: reloads the manifest.
+//! * `changes`: the plan, the drift and the runs; `acls`: the ACLs; `services`: the instances of services.
+//! * `actions`: the operations that change something; `reassignment`: one that continues in the background.
+
+mod manifest;
+mod changes;
+mod acls;
+mod services;
+mod actions;
+mod reassignment;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use launch::state::State;
+use launch::status::Status;
+use monitoring::Sample;
+use provision::observed::ObservedTopic;
+use provision::{BrokerFollower, ClusterLiveness, Follower, Layout, Target};
+use tokio::runtime::{Builder, Runtime};
+
+pub use self::actions::{ActionTracker, Mode, invalid, parse};
+pub use self::changes::Comparison;
+pub use self::manifest::Loaded;
+use self::reassignment::Reassignment;
+use crate::failure::Failure;
+use crate::monitor::{self, LagHistory, ServiceAddress};
+use crate::plan::StateStores;
+
+/// The reason why a process is unavailable.
+const UP_EXITED: &str = "`topology up` is not running";
+
+/// The configuration of a [`Backend`].
+#[derive(Debug)]
+pub struct Config {
+    /// The target that plans name.
+    pub target: Target,
+    /// Whether the bootstrap servers override those of the environment.
+    pub is_overridden: bool,
+    /// The addresses of `--service`.
+    pub service_addresses: Vec<ServiceAddress>,
+    pub stores: StateStores,
+    pub actions: ActionTracker,
+}
+
+/// The data source of the console.
+#[expect(missing_debug_implementations, reason = "it holds connections and caches")]
+pub struct Backend {
+    config: Config,
+    loaded: Mutex<Arc<Loaded>>,
+    /// Replays run one at a time, because each skips only the dead letters that earlier ones have recorded.
+    replay: Mutex<()>,
+    client_runtime: &'static Runtime,
+    poller: Arc<Follower>,
+    brokers: Arc<tokio::sync::Mutex<BrokerFollower>>,
+    reassignment: Mutex<Reassignment>,
+    applies: Mutex<Option<changes::CachedApplies>>,
+}
+
+impl Backend {
+    pub fn new(loaded: Loaded, config: Config) -> Result<Self, Failure> {
+        let connection = &loaded.context.connection;
+        Ok(Self {
+            config,
+            replay: Mutex::default(),
+            client_runtime: client_runtime()?,
+            poller: Arc::new(Follower::new(connection)),
+            brokers: Arc::new(tokio::sync::Mutex::new(BrokerFollower::new(connection))),
+            reassignment: Mutex::default(),
+            applies: Mutex::default(),
+            loaded: Mutex::new(Arc::new(loaded)),
+        })
+    }
+
+    /// The cluster, with the last valid version of the manifest.
+    pub fn loaded(&self) -> Arc<Loaded> {
+        Arc::clone(&lock(&self.loaded))
+    }
+
+    /// The names of the topology and its environment, or else the bootstrap servers.
+    pub fn title(&self) -> String {
+        let loaded = self.loaded();
+        match (loaded.context.topology(), &loaded.environment) {
+            (Some(topology), Some(environment)) if !self.config.is_overridden => {
+                format!("{} on {}", topology.name, environment.name)
+            }
+            _ => loaded.context.connection.bootstrap_servers.join(", "),
+        }
+    }
+
+    /// Samples the processes, the lag and the topic sizes.
+    pub fn sample(&self) -> Sample {
+        let (topology, state, poller) = (self.loaded().context.topology.clone(), self.state(), self.poller.clone());
+        let failure = lock(&self.reassignment).failure();
+        self.request(async move {
+            let processes = async { Some(Status::observe(state?).await) };
+            let (processes, sample) = tokio::join!(processes, monitor::observe_lag(&poller, topology.as_deref()));
+            Sample { processes, failure, ..sample }
+        })
+    }
+
+    pub fn liveness(&self) -> ClusterLiveness {
+        let brokers = self.brokers.clone();
+        self.request(async move { brokers.lock().await.look().await })
+    }
+
+    pub fn describe_topic(&self, name: &str, topic: ObservedTopic) -> Result<ObservedTopic, Failure> {
+        let (poller, name) = (self.poller.clone(), name.to_owned());
+        Ok(self.request(async move { poller.describe(&name, topic).await })?)
+    }
+
+    pub fn layout(&self) -> Result<Layout, Failure> {
+        let poller = self.poller.clone();
+        Ok(self.request(async move { poller.layout().await })?)
+    }
+
+    /// The lag history of this environment.
+    pub fn history(&self) -> Option<LagHistory> {
+        let loaded = self.loaded();
+        let environment = loaded.environment.as_ref().filter(|_| !self.config.is_overridden)?;
+        Some(LagHistory::new(loaded.context.folder.clone()?, environment.name.as_str()))
+    }
+
+    /// Reloads the manifest. On failure, the previous version stays in use.
+    fn reload(&self) -> Result<(), Failure> {
+        if let Some(loaded) = self.loaded().reload()? {
+            *lock(&self.loaded) = Arc::new(loaded);
+        }
+        Ok(())
+    }
+
+    /// The state of `topology up`, if it runs this environment.
+    fn state(&self) -> Option<State> {
+        let loaded = self.loaded();
+        let environment = loaded.environment.as_ref().filter(|_| !self.config.is_overridden)?;
+        let state = crate::local::state(loaded.context.folder.as_ref()?).ok()??;
+        (state.environment == environment.name.as_str()).then_some(state)
+    }
+
+    /// Runs a request on the client runtime and waits for it.
+    fn request<T: Send + 'static>(&self, request: impl Future<Output = T> + Send + 'static) -> T {
+        let response = self.client_runtime.block_on(self.client_runtime.spawn(request));
+        response.expect("the request is not cancelled and does not panic")
+    }
+}
+
+/// The runtime that owns the cluster connections for the lifetime of the process. It has one thread, because responses
+/// about thousands of topics are large and each thread retains its peak memory.
+fn client_runtime() -> Result<&'static Runtime, Failure> {
+    let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
+    let runtime = runtime.map_err(|error| Failure::environment("cannot start the async runtime").because(&error))?;
+    Ok(Box::leak(Box::new(runtime)))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,177 @@
+//! Previews and runs the actions of the console, with guards against changing another environment.
+
+use std::fmt::Display;
+use std::str::FromStr;
+use std::sync::{Arc, RwLock, mpsc};
+use std::thread;
+use std::time::Duration;
+
+use launch::supervisor;
+use monitoring::messages::ProduceRequest;
+use provision::Plan;
+use records::Place;
+use serde_json::Value;
+
+use super::reassignment::Reassignment;
+use super::{Backend, Loaded, UP_EXITED, lock};
+use crate::dlq::{DeadLetterQueue, DlqFilter, DlqReplay, DlqReplayOptions};
+use crate::event::Observer;
+use crate::failure::Failure;
+use crate::internal::local::names;
+use crate::offsets::{self, OffsetChange, Selection};
+use crate::pause::ChangeOptions;
+use crate::plan::compare::blocked;
+use crate::replicas::{self, ReplicaOperation};
+use crate::{interrupt, monitor};
+
+/// How long a request waits for a reassignment before it continues in the background.
+const REASSIGNMENT_WAIT: Duration = Duration::from_secs(3);
+
+const IN_PROGRESS: &str = "The reassignment is in progress. The Brokers page shows its progress and can cancel it. \
+                           While this console runs, it removes any throttle on completion and reports a failure on \
+                           the overview.";
+
+/// Whether an action is only previewed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mode {
+    DryRun,
+    Execute,
+}
+
+/// Tracks the running actions. Each holds the lock for reading.
+#[derive(Clone, Debug, Default)]
+pub struct ActionTracker(Arc<RwLock<()>>);
+
+impl ActionTracker {
+    /// Blocks until no action is running.
+    pub fn wait(&self) {
+        drop(self.0.write());
+    }
+}
+
+impl Backend {
+    /// Reloads the manifest, because the guards of an action must not rely on an outdated one. Then runs the action,
+    /// and tracks it unless it is a dry run.
+    pub fn run_action<T>(&self, mode: Mode, action: impl FnOnce() -> T) -> Result<T, Failure> {
+        self.reload()
+            .map_err(|failure| Failure::findings(format!("cannot use the manifest: {}", failure.sentence())))?;
+        let _running = (mode == Mode::Execute).then(|| self.config.actions.0.read());
+        Ok(action())
+    }
+
+    /// Encodes a record without producing it. Returns it as consumers would decode it, and any warnings.
+    pub fn preview_record(&self, request: &ProduceRequest) -> Result<(Value, Vec<String>), Failure> {
+        self.run_action(Mode::DryRun, || monitor::preview_record(&self.for_topic(&request.topic)?.context, request))?
+    }
+
+    /// Produces a record, and returns its partition and offset.
+    pub fn produce(&self, request: &ProduceRequest) -> Result<(i32, i64), Failure> {
+        self.run_action(Mode::Execute, || monitor::produce_record(&self.for_topic(&request.topic)?.context, request))?
+    }
+
+    /// The console lists the topics of all environments on the cluster, but writes only to those of its own.
+    fn for_topic(&self, topic: &str) -> Result<Arc<Loaded>, Failure> {
+        let loaded = self.loaded();
+        loaded.context.require_own_topic(topic)?;
+        Ok(loaded)
+    }
+
+    /// Resets the offsets of a group to a point such as `earliest`, and restarts its service.
+    pub fn reset_offsets(
+        &self,
+        group: &str,
+        to: &str,
+        mode: Mode,
+        observer: &dyn Observer,
+    ) -> Result<OffsetChange, Failure> {
+        let context = &self.loaded().context;
+        context.require_own_group(group)?;
+        let options = ChangeOptions { dry_run: mode == Mode::DryRun, restart: true, observer };
+        offsets::reset(context, group, Selection::default(), parse("position", to)?, options)
+    }
+
+    /// Replays the dead letters of a service: those of the space-separated `records`, or else all.
+    pub fn replay_dead_letters(
+        &self,
+        service: &str,
+        records: Option<&str>,
+        mode: Mode,
+        observer: &dyn Observer,
+    ) -> Result<DlqReplay, Failure> {
+        let (loaded, dry_run) = (self.loaded(), mode == Mode::DryRun);
+        // A blank selection fails to parse; an empty list would select every dead letter.
+        let places = records.iter().flat_map(|places| places.split(' '));
+        let records: Vec<Place> = places.map(|place| parse("record", place)).collect::<Result<_, _>>()?;
+        let _exclusive = (!dry_run).then(|| lock(&self.replay));
+        let options = DlqReplayOptions { filter: DlqFilter { records: &records, kinds: &[] }, again: false, dry_run };
+        DeadLetterQueue::open(&loaded.context, service)?.replay(options, observer)
+    }
+
+    /// Restarts a process of `topology up`, or every instance of a service.
+    pub fn restart(&self, name: &str, mode: Mode, observer: &dyn Observer) -> Result<String, Failure> {
+        let running = self.state().zip(self.loaded().context.folder.clone());
+        let (state, folder) = running.ok_or_else(|| Failure::environment(UP_EXITED))?;
+        let processes = names::resolve(&names::running(&state), name);
+        if processes.is_empty() {
+            return Err(Failure::usage(format!("`topology up` runs no process named `{name}`")));
+        }
+        if mode == Mode::DryRun {
+            return Ok(format!("would restart {}", processes.join(", ")));
+        }
+        crate::local::control(&folder, supervisor::Action::Restart, &processes, observer).map(|_| String::new())
+    }
+
+    /// Plans an election or a reassignment, passes the plan to `show`, and applies it.
+    pub fn change_replicas(
+        &self,
+        operation: &ReplicaOperation,
+        topic: Option<&String>,
+        mode: Mode,
+        show: impl FnOnce(&Plan),
+    ) -> Result<String, Failure> {
+        let loaded = self.loaded();
+        topic.iter().try_for_each(|name| loaded.context.require_own_topic(name))?;
+        let connection = loaded.context.connection.clone();
+        if mode == Mode::Execute && !matches!(operation, ReplicaOperation::Elect) {
+            *lock(&self.reassignment) = Reassignment::Idle;
+        }
+        let topology = loaded.context.topology.as_deref();
+        let mut plan = operation.plan_for(topology, &connection, &topic.into_iter().cloned().collect())?;
+        if plan.is_empty() {
+            let notices: String = plan.notices.iter().map(|notice| format!("{notice}\n")).collect();
+            return Ok(notices + operation.nothing_to_do());
+        }
+        if plan.throttle().is_some() {
+            interrupt::block_on(async { Ok(provision::note_replaced_throttles(&connection, &mut plan).await?) })?;
+        }
+        let plan = Plan { target: Some(self.config.target.clone()), ..plan };
+        show(&plan);
+        if plan.is_blocked() {
+            return Err(blocked(&plan));
+        }
+        if mode == Mode::DryRun {
+            return Ok(String::new());
+        }
+        let (sender, result) = mpsc::channel();
+        thread::spawn(move || {
+            let applied = replicas::apply(&connection, &plan);
+            drop(sender.send(applied.map(|report| format!("{} of {} steps done", report.done(), report.steps.len()))));
+        });
+        // Copying replicas can take days.
+        let wait =
+            if matches!(operation, ReplicaOperation::Reassign { .. }) { REASSIGNMENT_WAIT } else { Duration::MAX };
+        result.recv_timeout(wait).unwrap_or_else(|_| {
+            *lock(&self.reassignment) = Reassignment::Running(result);
+            Ok(IN_PROGRESS.to_owned())
+        })
+    }
+}
+
+/// Parses a value from a form. `kind` names it in the error.
+pub fn parse<T: FromStr<Err: Display>>(kind: &str, text: &str) -> Result<T, Failure> {
+    text.parse().map_err(|error| invalid(kind, text, error))
+}
+
+pub fn invalid(kind: &str, text: &str, why: impl Display) -> Failure {
+    Failure::usage(format!("`{text}` is not a valid {kind}: {why}"))
+}

@@ -1,0 +1,72 @@
+//! Finds the programs of services with `command`, and derives the variables that generated code would have compiled in.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{Access, access};
+use topology::ir::{Command, Service};
+use topology::{Diagnostic, Topology};
+
+use crate::failure::Failure;
+use crate::internal::project::{Project, Reporter};
+
+const NOT_FOUND: &str = "service::command-not-found";
+
+/// Reports every program that is not installed, at its location in the manifest.
+pub fn check(project: &Project, topology: &Topology, reporter: impl Reporter) -> Result<(), Failure> {
+    let missing = |service: &Service| {
+        let command = service.command().filter(|command| program(&project.root, command).is_none())?;
+        let name = command.words.value.first()?;
+        let (label, help) = if name.contains('/') {
+            let path = directory(&project.root, command).join(name);
+            (format!("`{}` is not an executable file", path.display()), "create the file and make it executable")
+        } else {
+            ("not found in PATH".to_owned(), "install it, or add its directory to PATH")
+        };
+        let message = format!("program `{name}` of {} `{}` is not installed", service.noun(), service.name);
+        Some(Diagnostic::error(NOT_FOUND, message).label(command.words.location, label).help(help))
+    };
+    let findings: Vec<Diagnostic> = topology.services.iter().filter_map(missing).collect();
+    if findings.is_empty() {
+        return Ok(());
+    }
+    reporter.report_findings(&project.sources, &findings);
+    Err(Failure::environment("not every service can be started; nothing was started or changed"))
+}
+
+/// The working directory of a command.
+pub(super) fn directory(root: &Path, command: &Command) -> PathBuf {
+    root.join(&command.directory).components().collect()
+}
+
+/// The executable of a command. Links are not resolved, because a Python virtual environment depends on its link.
+pub(super) fn program(root: &Path, command: &Command) -> Option<PathBuf> {
+    let name = command.words.value.first()?;
+    let is_executable = |path: &PathBuf| path.is_file() && access(path, Access::EXEC_OK).is_ok();
+    if name.contains('/') {
+        return Some(directory(root, command).join(name)).filter(is_executable);
+    }
+    let path = std::env::var_os("PATH")?;
+    std::env::split_paths(&path).filter_map(|folder| std::path::absolute(folder.join(name)).ok()).find(is_executable)
+}
+
+/// Adds the remaining settings of a service to its variables, and the `client` variables with its group and topics.
+pub(super) fn complete(
+    service: &Service,
+    client: Vec<(String, String)>,
+    variables: &mut BTreeMap<String, String>,
+) -> Result<(), Failure> {
+    for setting in &service.settings {
+        let name = format!("TOPOLOGY_SETTING_{}", setting.name.as_str().to_uppercase());
+        let value = variables.remove(&name).or_else(|| std::env::var(&name).ok()).or_else(|| setting.default.clone());
+        let value = value.ok_or_else(|| {
+            Failure::usage(format!("setting `{}` of `{}` has no value", setting.name, service.name))
+                .help(format!("give it a default or a value in the environment's `settings`, or set `{name}`"))
+        })?;
+        variables.insert(name, value);
+    }
+    variables.extend(client);
+    // Python buffers output to a pipe, which would delay its logs and lose the last ones in a crash.
+    variables.insert("PYTHONUNBUFFERED".to_owned(), "1".to_owned());
+    Ok(())
+}

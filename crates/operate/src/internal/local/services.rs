@@ -1,0 +1,283 @@
+//! Builds the process specifications of the services that `up` runs.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
+
+use launch::supervisor::{Port, Probe, Restart};
+use launch::{Kind, ProcessSpec};
+use topology::Topology;
+use topology::ir::{Command, Environment, EnvironmentSetting, Service, ServiceKind};
+use topology::name::ServiceName;
+
+use crate::failure::Failure;
+use crate::internal::connect;
+use crate::internal::local::schemas::SchemaDigests;
+use crate::internal::local::{Endpoints, commands, running};
+use crate::internal::project::Project;
+use crate::program::service_variables;
+use crate::settings::require_values;
+
+/// One process of a service: `billing`, or `billing-2` if there are several instances.
+#[derive(Clone, Debug)]
+pub struct Instance {
+    /// The process's name.
+    pub name: String,
+    pub service: ServiceName,
+    program: Program,
+    number: u32,
+    is_producer: bool,
+    /// A digest of the schemas of the service's topics. A generated executable changes with these schemas, but a
+    /// `command` does not.
+    schemas: u64,
+}
+
+/// The program that an instance runs.
+#[derive(Clone, Debug)]
+enum Program {
+    /// The name of the executable that Cargo builds. It differs from the service's name if another package has that
+    /// name.
+    Built(String),
+    Command(Command),
+}
+
+impl Instance {
+    /// The path of its readiness endpoint; `None` if it has no HTTP port.
+    pub fn ready_path(&self) -> Option<&str> {
+        match &self.program {
+            Program::Built(_) => Some("/ready"),
+            Program::Command(command) => command.ready.as_deref(),
+        }
+    }
+
+    /// Whether it serves the metrics of the runtime.
+    pub fn has_metrics(&self) -> bool {
+        matches!(self.program, Program::Built(_))
+    }
+}
+
+/// Every instance of every service: consumers first, then processors, then producers. `binaries` are the names of the
+/// executables of the generated services, in the order of the manifest.
+pub fn instances(topology: &Topology, binaries: Vec<String>) -> Vec<Instance> {
+    let mut binaries = binaries.into_iter().map(Program::Built);
+    let program = |service: &Service| service.command().cloned().map(Program::Command);
+    let mut services: Vec<(&Service, Program)> = topology
+        .deployed_services()
+        .filter_map(|service| Some((service, program(service).or_else(|| binaries.next())?)))
+        .collect();
+    services.sort_by_key(|(service, _)| match service.kind {
+        ServiceKind::Consumer(_) => 0,
+        ServiceKind::Processor(_) => 1,
+        ServiceKind::Producer(_) => 2,
+    });
+    let digests = SchemaDigests::new(topology);
+    services.into_iter().flat_map(|(service, program)| of_service(service, program, digests.of(service))).collect()
+}
+
+fn of_service(service: &Service, program: Program, schemas: u64) -> impl Iterator<Item = Instance> {
+    let (name, count) = (&service.name, service.instances.get());
+    (1..=count).map(move |number| Instance {
+        name: if count == 1 { name.to_string() } else { format!("{name}-{number}") },
+        service: name.clone(),
+        program: program.clone(),
+        number,
+        is_producer: service.reading().is_none(),
+        schemas,
+    })
+}
+
+/// The inputs that the specifications of all services share.
+#[expect(missing_debug_implementations, reason = "the variables can hold passwords")]
+pub struct SharedInputs<'a> {
+    pub root: &'a Path,
+    /// The executables that Cargo has built, by name.
+    pub executables: &'a BTreeMap<String, PathBuf>,
+    /// The variables with the addresses and credentials of the environment.
+    pub environment: BTreeMap<String, String>,
+    /// The variables of each service's own settings.
+    pub settings: &'a BTreeMap<String, BTreeMap<String, String>>,
+    /// Processes that must be ready before any service.
+    pub infrastructure: Vec<String>,
+}
+
+/// The variables that carry the settings of each service in an environment, by service. `client_variables` adds those
+/// of a service with `command`.
+pub fn settings(
+    topology: &Topology,
+    environment: &Environment,
+    client_variables: fn(&Topology, &Service) -> Vec<(String, String)>,
+) -> Result<BTreeMap<String, BTreeMap<String, String>>, Failure> {
+    let variable = |name: &str| std::env::var(name).ok();
+    let mut settings: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
+    let mut unset = Vec::new();
+    for EnvironmentSetting { service, setting, value, .. } in &environment.settings {
+        if !topology.deployed_services().any(|launched| launched.name.as_str() == service) {
+            continue;
+        }
+        let missing = value.variables().filter(|name| variable(name).is_none());
+        unset.extend(missing.map(|name| format!("`{name}` (`{setting}` of `{service}`)")));
+        if let Ok(filled) = value.fill(variable) {
+            let name = format!("TOPOLOGY_SETTING_{}", setting.to_uppercase());
+            settings.entry(service.clone()).or_default().insert(name, filled);
+        }
+    }
+    if unset.is_empty() {
+        for service in topology.services.iter().filter(|service| service.command().is_some()) {
+            let variables = settings.entry(service.name.to_string()).or_default();
+            commands::complete(service, client_variables(topology, service), variables)?;
+        }
+        return Ok(settings);
+    }
+    let unset = unset.join(", ");
+    Err(Failure::usage(format!("service settings need environment variables that are not set: {unset}"))
+        .help("set them, and run the command again"))
+}
+
+/// The variables that every service gets: the addresses and credentials of the environment, its prefix and its state directory.
+pub fn shared_variables(
+    project: &Project,
+    (topology, environment): (&Topology, &Environment),
+    endpoints: &Endpoints,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let mut variables = if let Some(connection) = connect::external(project, environment, endpoints)? {
+        service_variables(&connection)
+    } else {
+        let mut all = service_variables(&connect::local_with_login(environment, endpoints));
+        all.retain(|name, _| name.starts_with("TOPOLOGY_SCHEMA_REGISTRY_"));
+        all
+    };
+    variables.insert("TOPOLOGY_BOOTSTRAP_SERVERS".to_owned(), endpoints.bootstrap_servers.join(","));
+    variables.extend(crate::local::prefix_variables(topology));
+    if let Some(url) = &endpoints.registry_url {
+        variables.insert("TOPOLOGY_SCHEMA_REGISTRY_URL".to_owned(), url.clone());
+    }
+    let state = running::folder(project).environment(environment.name.as_str()).state();
+    // A project can use an older runtime, which reads only the second variable.
+    for name in ["TOPOLOGY_STATE_DIR", "TOPOLOGY_STATE_FOLDER"] {
+        variables.insert(name.to_owned(), state.to_string_lossy().into_owned());
+    }
+    Ok(variables)
+}
+
+/// Fails if a generated service would not start with its settings. Services inherit the variables of the first `up`.
+pub fn require_settings(project: &Project, topology: &Topology, environment: &Environment) -> Result<(), Failure> {
+    let Some(state) = running::state(project)? else {
+        return require_values(topology.generated_services(), environment, &connect::lookup);
+    };
+    let inherited = |name: &str| launch::proc::environment_variable(state.supervisor.pid, name);
+    require_values(topology.generated_services(), environment, &inherited).map_err(|failure| {
+        let help =
+            format!("{}; a variable takes effect only after `topology down`", failure.remedy().unwrap_or_default());
+        failure.help(help)
+    })
+}
+
+/// One specification for each instance. `port` returns the assigned port of a process.
+pub fn specs(
+    instances: &[Instance],
+    shared: &SharedInputs<'_>,
+    port: impl Fn(&str) -> Option<u16>,
+) -> Result<Vec<ProcessSpec>, Failure> {
+    let readers: Vec<String> =
+        instances.iter().filter(|instance| !instance.is_producer).map(|instance| instance.name.clone()).collect();
+    instances.iter().map(|instance| spec(instance, shared, &readers, port(&instance.name))).collect()
+}
+
+fn spec(
+    instance: &Instance,
+    shared: &SharedInputs<'_>,
+    readers: &[String],
+    port: Option<u16>,
+) -> Result<ProcessSpec, Failure> {
+    let mut spec = invocation(instance, shared)?;
+    spec.service = Some(instance.service.to_string());
+    // Only a producer can finish; a service that consumes runs indefinitely.
+    spec.restart = if instance.is_producer { Restart::OnFailure } else { Restart::UnlessStopped };
+    spec.env = shared.environment.clone();
+    spec.env.extend(shared.settings.get(instance.service.as_str()).cloned().unwrap_or_default());
+    set_identity(&mut spec, instance.number, port.zip(instance.ready_path()));
+    spec.depends_on.clone_from(&shared.infrastructure);
+    if instance.is_producer {
+        spec.depends_on.extend_from_slice(readers);
+    }
+    spec.fingerprint = fingerprint(&spec)?;
+    if matches!(instance.program, Program::Command(_)) {
+        spec.fingerprint += &format!("-{:016x}", instance.schemas);
+    }
+    Ok(spec)
+}
+
+/// A specification with the program, the arguments and the working directory of an instance.
+fn invocation(instance: &Instance, shared: &SharedInputs<'_>) -> Result<ProcessSpec, Failure> {
+    let SharedInputs { root, executables, .. } = shared;
+    let new = |program: &PathBuf| ProcessSpec::new(&instance.name, Kind::Service, program);
+    match &instance.program {
+        Program::Built(name) => {
+            let program = executables.get(name).ok_or_else(|| no_executable(&instance.service, name))?;
+            Ok(ProcessSpec { cwd: Some(root.to_path_buf()), ..new(program) })
+        }
+        Program::Command(command) => {
+            let removed =
+                || Failure::environment(format!("the program of `{}` is no longer installed", instance.service));
+            Ok(ProcessSpec {
+                args: command.words.value.iter().skip(1).cloned().collect(),
+                cwd: Some(commands::directory(root, command)),
+                probe: Probe::Alive,
+                ..new(&commands::program(root, command).ok_or_else(removed)?)
+            })
+        }
+    }
+}
+
+/// Sets what distinguishes an instance from the others of its service: its number, starting at 1, and its port with the
+/// readiness path.
+fn set_identity(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
+    spec.env.insert("TOPOLOGY_INSTANCE".to_owned(), (number - 1).to_string());
+    if let Some((port, path)) = http {
+        spec.env.insert("TOPOLOGY_HTTP_LISTEN".to_owned(), format!("127.0.0.1:{port}"));
+        spec.probe = Probe::Http { url: format!("http://127.0.0.1:{port}{path}") };
+        spec.ports = vec![Port { label: "http".to_owned(), number: port }];
+    }
+}
+
+/// Copies the specification of a running instance for another instance of the same service.
+pub(super) fn sibling(of: &ProcessSpec, name: String, number: u32, port: Option<u16>) -> Result<ProcessSpec, Failure> {
+    let mut spec = ProcessSpec { name, ..of.clone() };
+    set_identity(&mut spec, number, port.zip(probed_path(of)));
+    let schemas = of.fingerprint.find('-').map_or("", |start| &of.fingerprint[start..]);
+    spec.fingerprint = fingerprint(&spec)? + schemas;
+    Ok(spec)
+}
+
+fn probed_path(spec: &ProcessSpec) -> Option<&str> {
+    let Probe::Http { url } = &spec.probe else { return None };
+    let address = url.strip_prefix("http://")?;
+    address.find('/').map(|start| &address[start..])
+}
+
+/// A hash of the executable, the arguments, the files that they name, and the environment variables. They are hashed
+/// because the variables may hold passwords, and fingerprints are written to disk.
+fn fingerprint(spec: &ProcessSpec) -> Result<String, Failure> {
+    let program = &spec.program;
+    let lost = |error: std::io::Error| {
+        Failure::environment(format!("executable `{}` could not be read", program.display())).because(&error)
+    };
+    let metadata = std::fs::metadata(program).map_err(lost)?;
+    let modified = metadata.modified().map_err(lost)?.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let mut hasher = DefaultHasher::new();
+    (program, metadata.len(), modified, &spec.env, &spec.args, &spec.cwd, probed_path(spec)).hash(&mut hasher);
+    // A file may also be the value of an option: `--config=app.toml`.
+    let values = spec.args.iter().filter_map(|argument| Some(argument.split_once('=')?.1));
+    for name in spec.args.iter().map(String::as_str).chain(values) {
+        let file = spec.cwd.as_ref().and_then(|cwd| cwd.join(name).metadata().ok()).filter(std::fs::Metadata::is_file);
+        file.map(|file| (file.len(), file.modified().ok())).hash(&mut hasher);
+    }
+    Ok(format!("{:016x}", hasher.finish()))
+}
+
+/// The failure for a service whose package the workspace does not build.
+pub fn no_executable(service: &ServiceName, executable: &str) -> Failure {
+    Failure::findings(format!("the workspace builds no executable `{executable}`"))
+        .help(format!("keep the package in services/{service}, or delete that directory and run `topology generate`"))
+}

@@ -1,0 +1,160 @@
+//! Finds, loads and checks the project that a command works on.
+
+mod files;
+
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::UNIX_EPOCH;
+
+use topology::ir::{Date, Environment};
+use topology::name::EnvironmentName;
+use topology::source::Sources;
+use topology::{Diagnostic, POLICY_VIOLATION, Severity, Topology, UPDATES_AS_RECORDS};
+
+pub use self::files::{OnDisk, check_paths, read_file, refused};
+use crate::context::ClusterContext;
+use crate::failure::Failure;
+
+const MANIFEST: &str = "topology.yaml";
+
+/// A loaded manifest with its findings.
+#[derive(Debug)]
+pub struct Project {
+    /// The directory of the manifest.
+    pub root: PathBuf,
+    /// The manifest's file name.
+    pub manifest: PathBuf,
+    pub sources: Sources,
+    /// Sorted by location.
+    pub diagnostics: Vec<Diagnostic>,
+    /// The valid parts of the manifest, with the values of the selected environment.
+    pub topology: Option<Topology>,
+}
+
+/// Receives the findings that make a command refuse a manifest.
+pub trait Reporter: Copy {
+    fn report_findings(self, sources: &Sources, diagnostics: &[Diagnostic]);
+}
+
+impl Project {
+    /// Reads the given manifest, or else the nearest one, runs every check, and selects an environment.
+    pub fn load(manifest: Option<&Path>, environment: Option<&str>) -> Result<Self, Failure> {
+        let manifest = find(manifest)?;
+        let text = read_file(&manifest).map_err(|error| {
+            Failure::usage(format!("the manifest `{}` could not be read", manifest.display())).because(&error)
+        })?;
+        let root = folder_of(&manifest)?;
+        let mut loaded = topology::load_project(&manifest.display().to_string(), text, &OnDisk(&root));
+        let diagnostics = topology::check_on(&loaded, today());
+        if let Some(topology) = &mut loaded.topology {
+            let selected = topology.environment(environment).map(|environment| environment.name.clone());
+            topology.select(selected.as_ref().map(EnvironmentName::as_str));
+        }
+        let manifest = PathBuf::from(manifest.file_name().unwrap_or(OsStr::new(MANIFEST)));
+        Ok(Self { root, manifest, sources: loaded.sources, diagnostics, topology: loaded.topology })
+    }
+
+    /// Adds the manifest and the local state directory to a connected cluster.
+    pub fn attach(&self, context: &mut ClusterContext, environment: Option<String>) {
+        context.topology = self.topology.clone().map(Arc::new);
+        context.environment = environment;
+        context.folder = Some(launch::folder::Project::new(&self.root));
+    }
+
+    /// Whether the manifest has any error, including policy violations.
+    pub fn has_errors(&self) -> bool {
+        self.topology.is_none() || self.diagnostics.iter().any(|found| found.severity == Severity::Error)
+    }
+
+    /// The topology if it can run; otherwise reports every finding. Commands that change something start here.
+    ///
+    /// Policy violations are tolerated, so that an exemption that expires overnight does not block operations.
+    pub fn checked(&self, reporter: impl Reporter) -> Result<&Topology, Failure> {
+        let is_fatal = |found: &Diagnostic| found.severity == Severity::Error && found.code != POLICY_VIOLATION;
+        self.topology.as_ref().filter(|_| !self.diagnostics.iter().any(is_fatal)).ok_or_else(|| self.refusal(reporter))
+    }
+
+    /// The topology if it can run and follows its policies. Commands that plan or export it start here.
+    pub fn compliant(&self, reporter: impl Reporter) -> Result<&Topology, Failure> {
+        self.topology.as_ref().filter(|_| !self.has_errors()).ok_or_else(|| self.refusal(reporter))
+    }
+
+    /// The topology if it is [compliant](Self::compliant), and no flow is known to give a wrong result. `up` and `apply` start here.
+    pub fn deployable(&self, reporter: impl Reporter) -> Result<&Topology, Failure> {
+        let topology = self.compliant(reporter)?;
+        if !self.report_wrong_results(reporter) {
+            return Ok(topology);
+        }
+        Err(Failure::findings("a flow would give a wrong result; nothing was changed").help(format!(
+            "change the flow as each finding says, or accept its result with `allow: {{ {UPDATES_AS_RECORDS}: REASON }}` in the processor"
+        )))
+    }
+
+    /// Reports the warnings that block a deployment, and returns whether there are any.
+    pub fn report_wrong_results(&self, reporter: impl Reporter) -> bool {
+        let wrong: Vec<_> = self.diagnostics.iter().filter(|found| found.code == UPDATES_AS_RECORDS).cloned().collect();
+        if !wrong.is_empty() {
+            reporter.report_findings(&self.sources, &wrong);
+        }
+        !wrong.is_empty()
+    }
+
+    fn refusal(&self, reporter: impl Reporter) -> Failure {
+        reporter.report_findings(&self.sources, &self.diagnostics);
+        Failure::findings("the manifest has errors; nothing was changed")
+    }
+}
+
+/// The current day in UTC, for the expiry of exemptions.
+pub fn today() -> Option<Date> {
+    Date::of_unix_time(UNIX_EPOCH.elapsed().ok()?.as_secs().try_into().ok()?)
+}
+
+/// The project directory, without reading the manifest; `None` if there is no manifest.
+pub fn root(manifest: Option<&Path>) -> Option<PathBuf> {
+    folder_of(&find(manifest).ok()?).ok()
+}
+
+fn find(manifest: Option<&Path>) -> Result<PathBuf, Failure> {
+    manifest.map_or_else(find_upwards, |path| Ok(path.to_owned()))
+}
+
+fn folder_of(manifest: &Path) -> Result<PathBuf, Failure> {
+    let root = match manifest.parent() {
+        Some(parent) if parent != Path::new("") => parent,
+        _ => Path::new("."),
+    };
+    let root = worktree::Files::NAMED.resolve(root).and_then(|root| root.canonicalize());
+    root.map_err(|error| Failure::environment("the project directory is not accessible").because(&error))
+}
+
+/// The environment with this name, or else the first.
+pub fn environment<'a>(topology: &'a Topology, name: Option<&str>) -> Result<&'a Environment, Failure> {
+    topology.environment(name).ok_or_else(|| {
+        let names: Vec<&str> = topology.environments.iter().map(|known| known.name.as_str()).collect();
+        let wanted = name.unwrap_or_default();
+        Failure::usage(format!("the manifest has no environment `{wanted}`"))
+            .help(format!("choose one of: {}", names.join(", ")))
+    })
+}
+
+/// Removes the byte order mark with which Windows programs begin a UTF-8 file.
+pub fn without_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
+    bytes.strip_prefix("\u{feff}".as_bytes()).map(<[u8]>::to_vec).unwrap_or(bytes)
+}
+
+fn find_upwards() -> Result<PathBuf, Failure> {
+    let start = std::env::current_dir()
+        .map_err(|error| Failure::environment("the current directory is not accessible").because(&error))?;
+    // A broken link counts, so that it is reported and the manifest of another project is not used instead.
+    let found = start.ancestors().map(|folder| folder.join(MANIFEST)).find(|path| path.is_file() || path.is_symlink());
+    let Some(found) = found else {
+        return Err(Failure::usage(format!("no {MANIFEST} in the current directory or its parents")).help(
+            "change to the project directory, pass `--manifest FILE`, or create a project with `topology new \
+                 NAME`",
+        ));
+    };
+    // Findings show this path, so it is relative if possible.
+    Ok(if found.parent() == Some(&start) { PathBuf::from(MANIFEST) } else { found })
+}

@@ -1,0 +1,113 @@
+//! Plans the changes to a cluster, with the same safety checks as `topology plan`.
+//!
+//! [`provision::plan()`] compares only metadata. [`PlanRequest::plan`] also reads records and committed offsets, to
+//! find changes that would lose records or state, and [`PlanRequest::require_deployable`] fails if there are any.
+//!
+//! ```no_run
+//! # use topology_operate::{failure::Failure, plan::PlanRequest};
+//! # async fn check(request: PlanRequest<'_>, connection: provision::Connection) -> Result<(), Failure> {
+//! let report = request.plan(&connection).await?;
+//! println!("{}", report.plan.to_text(false));
+//! request.require_deployable(&report.plan)
+//! # }
+//! ```
+//!
+//! `compare` runs the checks in order:
+//! * `internal_partitions`: the partition count of a new internal topic that must match existing ones.
+//! * `state`: state stores that must be converted or rebuilt.
+//! * `partitioning`: join inputs that are not co-partitioned.
+//! * `abandoned`: unread records in internal topics that a flow no longer uses.
+//! * `growth`, `history`: partitions that are added under state, or were added before it.
+//! * `wire_format`: external topics that have a schema but are declared without one.
+//!
+//! They read through `sample`, `backlog` and `read`. `origin` identifies the project, `inputs` plans again after a run
+//! has waited for others, and `saved` checks a saved plan against a fresh one.
+
+pub(crate) mod compare;
+mod internal_partitions;
+pub(crate) mod state;
+mod partitioning;
+mod abandoned;
+mod growth;
+mod history;
+mod wire_format;
+mod sample;
+mod backlog;
+mod read;
+mod origin;
+pub(crate) mod inputs;
+pub(crate) mod saved;
+
+use std::path::Path;
+
+use provision::claims::Deletion;
+use provision::{Connection, Desired, Observed, Plan};
+use topology::Topology;
+use topology::ir::Environment;
+use topology::source::Sources;
+
+pub use self::state::{StateStore, StateStores};
+use crate::failure::Failure;
+
+/// The manifest and the environment to plan for.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PlanRequest<'a> {
+    /// The manifest, with the environment [selected](Topology::select). [`topology::check()`] must find no error in it.
+    pub topology: &'a Topology,
+    /// The selected environment.
+    pub environment: &'a Environment,
+    /// The files of the manifest.
+    pub sources: &'a Sources,
+    /// The canonical path of the project directory, which distinguishes two manifests with the same name.
+    pub root: &'a Path,
+    /// Lists the state stores of the manifest.
+    pub stores: StateStores,
+    /// The deletions that are allowed, as with `--delete` or `--destroy`. Default: none.
+    pub deletion: Option<Deletion>,
+}
+
+/// A plan, and the two states that it compares.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct PlanReport {
+    /// The steps, with the problems and notices of all checks.
+    pub plan: Plan,
+    /// The state that the manifest declares.
+    pub desired: Desired,
+    /// The state of the cluster and the registry.
+    pub observed: Observed,
+}
+
+impl<'a> PlanRequest<'a> {
+    /// A request that deletes nothing.
+    pub fn new(
+        topology: &'a Topology,
+        environment: &'a Environment,
+        sources: &'a Sources,
+        root: &'a Path,
+        stores: StateStores,
+    ) -> Self {
+        Self { topology, environment, sources, root, stores, deletion: None }
+    }
+
+    /// Observes the cluster, plans, and runs every check. It changes no resource.
+    ///
+    /// The checks that read records need the Read ACL. Without it they are skipped, in most cases with a notice.
+    ///
+    /// # Panics
+    ///
+    /// If it reads records on a current-thread Tokio runtime, because librdkafka's calls block.
+    pub async fn plan(&self, connection: &Connection) -> Result<PlanReport, Failure> {
+        compare::compare(self, compare::goal(self), connection).await
+    }
+
+    /// Fails if `topology plan` would fail for this plan: it has a problem, or a service would refuse its state or lose
+    /// results, and the manifest does not allow that.
+    pub fn require_deployable(&self, plan: &Plan) -> Result<(), Failure> {
+        if plan.is_blocked() {
+            return Err(compare::blocked(plan));
+        }
+        state::refuse_incompatible_state(self, plan)
+    }
+}

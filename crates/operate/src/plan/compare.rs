@@ -1,0 +1,95 @@
+//! Derives the desired state from a manifest, and compares it with a cluster.
+
+use provision::claims::Deletion;
+use provision::desired::DesiredEnvironment;
+use provision::plan::{Change, Notice};
+use provision::{Connection, Desired, Observed, Plan};
+use topology::platform::Platform;
+use topology::source::Sources;
+use topology::{Diagnostic, Topology};
+
+use super::{
+    PlanReport, PlanRequest, abandoned, growth, history, internal_partitions, origin, partitioning, state, wire_format,
+};
+use crate::failure::Failure;
+
+/// The resources that the manifest declares, including ACLs.
+pub fn declared(request: &PlanRequest<'_>) -> Desired {
+    Desired::for_environment(request.topology, request.environment).with_access(request.topology, request.sources)
+}
+
+/// The desired state after a plan, with the manifest as its owner.
+pub fn goal(request: &PlanRequest<'_>) -> Desired {
+    let PlanRequest { topology, environment, root, .. } = *request;
+    let owned = || declared(request).claimed_by(topology);
+    let origin = origin::of(root);
+    let (goal, origin) = match request.deletion.clone() {
+        None => (owned(), origin),
+        Some(Deletion { accepted, everything: false }) => (owned().deleting(accepted), origin),
+        Some(Deletion { accepted, everything: true }) => {
+            (Desired::nothing_of(topology, accepted), origin.destroying(owned()))
+        }
+    };
+    Desired { origin: Some(origin), environment: Some(DesiredEnvironment::of(topology, environment)), ..goal }
+}
+
+/// Like [`PlanRequest::plan`], for a desired state that the caller has derived.
+pub async fn compare(
+    request: &PlanRequest<'_>,
+    desired: Desired,
+    connection: &Connection,
+) -> Result<PlanReport, Failure> {
+    let (plan, observed) = observe_and_plan(request, &desired, connection).await?;
+    Ok(PlanReport { plan, desired, observed })
+}
+
+/// Observes the cluster, plans for `desired`, and runs every check.
+pub(super) async fn observe_and_plan(
+    request: &PlanRequest<'_>,
+    desired: &Desired,
+    connection: &Connection,
+) -> Result<(Plan, Observed), provision::Error> {
+    let PlanRequest { topology, environment, .. } = *request;
+    let (observed, claims) = provision::observe_with_claims(connection, desired).await?;
+    let (aligned, mismatches) = internal_partitions::aligned(topology, desired, &observed);
+    let mut plan = provision::plan_with_claims(&aligned, &observed, &claims);
+    drop(claims);
+    Box::pin(provision::validate(connection, &mut plan)).await?;
+    if !plan.destroys {
+        plan.notices.extend(state::outdated(request, &observed, connection).await);
+        let hidden = state::hidden_by_rename(topology, &plan);
+        plan.problems.extend(hidden.into_iter().chain(mismatches));
+        plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
+        Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
+        Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;
+        plan.problems.extend(Box::pin(history::problems(topology, &observed, connection)).await);
+        Box::pin(wire_format::check(topology, &observed, connection, &mut plan)).await;
+    }
+    let is_strimzi = environment.profile.as_ref().is_some_and(|profile| profile.value == Platform::Strimzi);
+    if is_strimzi && plan.steps.iter().any(|step| matches!(step.change, Change::GrantRight(_))) {
+        plan.notices.push(Notice::AclsOfStrimzi);
+    }
+    provision::measure(connection, &mut plan).await?;
+    plan.target = Some(provision::Target::new(None, connection));
+    Ok((plan, observed))
+}
+
+/// Compares the schemas with their registered versions, which are added to `sources`. Returns the incompatibilities,
+/// hazards and deployment orders.
+pub fn schema_findings(
+    topology: &Topology,
+    desired: &Desired,
+    observed: &Observed,
+    sources: &mut Sources,
+) -> Vec<Diagnostic> {
+    let Some(registry) = &observed.registry else { return Vec::new() };
+    let mut found = provision::contracts::diagnostics(topology, sources, desired, registry);
+    found.extend(provision::contracts::deployment_orders(topology, desired, registry));
+    found
+}
+
+/// The failure of a plan that cannot be applied.
+pub fn blocked(plan: &Plan) -> Failure {
+    Failure::findings(format!("{} of the differences cannot be applied", plan.problems.len()))
+        .help("resolve the problems that the plan lists, then plan again")
+}

@@ -1,0 +1,181 @@
+//! Checks that stages can decode their changelogs. No topic config or subject reveals a change of state format.
+
+mod identity;
+mod pending;
+mod recorded;
+mod store;
+
+use codec::state_schema::WRITER_KEY;
+use provision::plan::Notice;
+use provision::{Connection, Observed, Plan};
+use records::Record;
+use topology::Topology;
+use topology::compatibility::{STATE_CHANGED, allows_state_change, allows_stranded_results};
+
+pub(super) use self::pending::hidden_by_rename;
+pub use self::store::{StateStore, StateStores};
+use super::sample::{self, CHECKPOINT};
+use crate::failure::Failure;
+use crate::plan::PlanRequest;
+
+/// A notice for each stage whose state is converted or must be rebuilt.
+pub(super) async fn outdated(request: &PlanRequest<'_>, observed: &Observed, connection: &Connection) -> Vec<Notice> {
+    let PlanRequest { topology, environment, .. } = *request;
+    let stores = (request.stores)(topology);
+    let (latest, denied) = sample::records(stores.iter().map(|store| store.changelog()), observed, connection).await;
+    let identities = identity::declared(topology, environment, &stores);
+    let (recorded, mut notices) = (Box::pin(identity::recorded(&latest, observed, connection)).await, Vec::new());
+    for store in stores.iter().map(Box::as_ref) {
+        let own = identities.get(store.changelog());
+        let edit =
+            own.zip(recorded.get(store.changelog())).and_then(|(own, records)| identity::check(store, own, records));
+        let partitions = latest.get(store.changelog()).into_iter().flat_map(|partitions| partitions.values());
+        let tails = partitions.map(|records| ChangelogTail::of(records));
+        let mut values = tails.clone().filter_map(|tail| tail.value);
+        let outdated = if let Some((rows, id)) = store.rows() {
+            let is_current = |tail: ChangelogTail<'_>| match tail.writer {
+                Some(writer) => writer == id.to_be_bytes(),
+                None => tail.value.is_none_or(|value| store.can_read(value)),
+            };
+            if tails.clone().all(is_current) {
+                None
+            } else {
+                Box::pin(recorded::check((topology, store, rows), own, observed, connection)).await
+            }
+        } else {
+            values.clone().any(|value| !store.can_read(value)).then(|| notice(store))
+        };
+        // Several stores can record the same edit. An incompatible schema is the more specific reason, so it takes
+        // precedence.
+        if let Some(edit) =
+            edit.filter(|_| !matches!(outdated, Some(Notice::StateSchemaChanged { incompatibility: Some(_), .. })))
+        {
+            notices.extend((!notices.contains(&edit)).then_some(edit));
+            continue;
+        }
+        let has_identity = recorded.get(store.changelog()).is_some_and(|records| !records.is_empty());
+        if let Some(own) = own.filter(|_| !has_identity && identity::is_used(latest.get(store.changelog()))) {
+            for notice in identity::adoption(store, own) {
+                notices.extend((!notices.contains(&notice)).then_some(notice));
+            }
+        }
+        notices.extend(outdated.or_else(|| {
+            let (processor, stage) = (store.service().name.to_string(), store.stage().name.to_string());
+            values
+                .any(|value| store.lacks_retractions(value))
+                .then_some(Notice::RetractionsMissing { processor, stage })
+        }));
+    }
+    let may_have_records =
+        |topic: &str| latest.contains_key(topic) || stores.iter().all(|store| store.changelog() != topic);
+    let topics = observed.topics.keys().map(String::as_str);
+    let changelogs: Vec<&str> =
+        topics.filter(|topic| topic.ends_with("-changelog") && may_have_records(topic)).collect();
+    notices.extend(Box::pin(pending::stranded(topology, (observed, &changelogs), connection)).await);
+    notices.extend(denied);
+    notices
+}
+
+/// Fails if a service would refuse its state, unless the manifest allows that. `apply` does not check this, because a rebuild needs
+/// the new schemas and topics.
+pub(super) fn refuse_incompatible_state(request: &PlanRequest<'_>, plan: &Plan) -> Result<(), Failure> {
+    let topology = request.topology;
+    refuse_incompatible_schemas(topology, &(request.stores)(topology), plan)?;
+    for notice in &plan.notices {
+        if let Notice::ResultsStranded { processor, remedy, .. } = notice
+            && topology
+                .services
+                .iter()
+                .any(|own| own.name.as_str() == processor && !allows_stranded_results(topology, own))
+        {
+            return Err(Failure::findings(format!("processor `{processor}` would lose results")).help(format!(
+                "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}`, run `topology apply`, and {remedy}"
+            )));
+        }
+        let Notice::RebuildRequired { processor, stage, .. } = notice else { continue };
+        let flows = topology.processors().filter(|(service, _)| service.name.as_str() == processor);
+        let mut stages = flows.flat_map(|(_, processor)| &processor.flow);
+        if stages.any(|own| own.name.as_str() == stage && !allows_state_change(topology, own)) {
+            return Err(Failure::findings(format!("stage `{stage}` of `{processor}` has to be rebuilt")).help(format!(
+                "revert the edit; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{processor}`, and run `topology apply` and \
+                 `topology replay {processor}` before you deploy it"
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn refuse_incompatible_schemas(
+    topology: &Topology,
+    stores: &[Box<dyn StateStore + '_>],
+    plan: &Plan,
+) -> Result<(), Failure> {
+    let is_incompatible = |store: &dyn StateStore| {
+        plan.notices.iter().any(|notice| {
+            matches!(notice, Notice::StateSchemaChanged { service, stage, incompatibility: Some(_) }
+                if service == store.service().name.as_str() && stage.as_ref().is_none_or(|stage| stage == store.stage().name.as_str()))
+        })
+    };
+    let mut stores = stores.iter().map(Box::as_ref);
+    let Some(store) = stores.find(|store| is_incompatible(*store) && !allows_state_change(topology, store.stage()))
+    else {
+        return Ok(());
+    };
+    let (service, command) =
+        (&store.service().name, if store.service().is_aggregate() { "aggregates rebuild" } else { "replay" });
+    Err(Failure::findings(format!("the new version of `{service}` cannot read its state")).help(format!(
+        "make the schema change compatible; or add `allow: {{ {STATE_CHANGED}: REASON }}` to `{service}`, and run `topology apply` \
+         and `topology {command} {service}` before you deploy it"
+    )))
+}
+
+/// The end of a changelog partition.
+struct ChangelogTail<'r> {
+    /// The id of the schemas of the last commit, if the writer recorded one.
+    writer: Option<&'r [u8]>,
+    value: Option<&'r [u8]>,
+}
+
+impl<'r> ChangelogTail<'r> {
+    fn of(records: &'r [Record]) -> Self {
+        let last = |is_chosen: fn(&[u8]) -> bool| {
+            let mut chosen = records.iter().rev().filter(|record| is_chosen(record.key.as_deref().unwrap_or_default()));
+            chosen.find_map(|record| record.value.as_deref())
+        };
+        Self { writer: last(|key| key == WRITER_KEY), value: last(|key| !key.starts_with(CHECKPOINT)) }
+    }
+}
+
+fn notice(store: &dyn StateStore) -> Notice {
+    let (service, stage) = (store.service(), store.stage());
+    if service.is_aggregate() {
+        return Notice::StateOutdated { aggregate: service.name.to_string() };
+    }
+    Notice::StageOutdated { processor: service.name.to_string(), stage: stage.name.to_string() }
+}
+
+/// Fails before anything is changed if a new version of a service cannot read its state, so that the old version keeps running.
+pub fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
+    for notice in &plan.notices {
+        if let Notice::ResultsStranded { processor, remedy, .. } = notice {
+            let message =
+                format!("the new version of `{processor}` would lose results; nothing was changed or restarted");
+            return Err(Failure::findings(message).help(format!("run `topology apply`, then {remedy}")));
+        }
+    }
+    let repair = plan.notices.iter().find_map(|notice| match notice {
+        Notice::StateOutdated { aggregate } => Some((aggregate, "aggregates rebuild")),
+        Notice::StageOutdated { processor, .. } | Notice::RebuildRequired { processor, .. } => {
+            Some((processor, "replay"))
+        }
+        Notice::StateSchemaChanged { service, stage, incompatibility: Some(_) } => {
+            Some((service, if stage.is_some() { "replay" } else { "aggregates rebuild" }))
+        }
+        _ => None,
+    });
+    let Some((service, command)) = repair else { return Ok(()) };
+    Err(Failure::findings(format!(
+        "the new version of `{service}` cannot read its state; nothing was changed or restarted"
+    ))
+    .help(format!("run `topology apply`, then `topology {command} {service} --restart`, then `topology up` again")))
+}

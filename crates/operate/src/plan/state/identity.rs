@@ -1,0 +1,77 @@
+//! Checks the identity of each store against the one that its changelog has recorded, as the service does when it starts.
+
+use std::collections::BTreeMap;
+
+use codec::state_identity::{KEY, StateIdentity};
+use provision::plan::Notice;
+use provision::{Connection, Observed};
+use records::Record;
+use topology::Topology;
+use topology::compatibility::StateIdentities;
+use topology::ir::Environment;
+
+use crate::plan::StateStore;
+use crate::plan::sample::{self, CHECKPOINT, Sample};
+
+/// The key of the checkpoint that a store's own task writes with every commit.
+const STORE_CHECKPOINT: &[u8] = b"\xff\xfftopology-offsets";
+
+/// The identity of each store that has one, by its changelog.
+pub(super) fn declared<'s>(
+    topology: &Topology,
+    environment: &Environment,
+    stores: &'s [Box<dyn StateStore + '_>],
+) -> BTreeMap<&'s str, StateIdentity> {
+    let (mut services, mut all) = (BTreeMap::<_, StateIdentities>::new(), BTreeMap::new());
+    for store in stores {
+        let (service, stage) = (store.service(), store.stage());
+        let identities =
+            services.entry(&service.name).or_insert_with(|| topology.state_identities(service, Some(environment)));
+        let own = identities.values().find(|identity| identity.stage == stage.name.as_str());
+        all.extend(own.map(|own| (store.changelog(), own.clone())));
+    }
+    all
+}
+
+/// The last identity record in each sampled partition, by changelog. A service repeats that record often enough for the
+/// sample to have it, unless only other tasks write to the changelog; then the first partition is searched.
+pub(super) async fn recorded(
+    latest: &Sample,
+    observed: &Observed,
+    connection: &Connection,
+) -> BTreeMap<String, Vec<Vec<u8>>> {
+    let mut all = BTreeMap::new();
+    for (topic, partitions) in latest {
+        let last =
+            partitions.values().filter_map(|tail| tail.iter().rfind(|record| record.key.as_deref() == Some(KEY)));
+        all.insert(topic.clone(), last.filter_map(|record| record.value.clone()).collect::<Vec<_>>());
+    }
+    let unknown = latest.iter().filter(|(topic, partitions)| all[*topic].is_empty() && sample::is_partial(partitions));
+    let found = sample::search(KEY, unknown.map(|(topic, _)| topic.as_str()).collect(), observed, connection).await;
+    all.extend(found.into_iter().map(|(topic, value)| (topic, vec![value])));
+    all
+}
+
+/// Whether the sample of a changelog shows that the task of its store has run.
+pub(super) fn is_used(sample: Option<&BTreeMap<i32, Vec<Record>>>) -> bool {
+    let mut keys = sample.into_iter().flat_map(BTreeMap::values).flatten().filter_map(|record| record.key.as_deref());
+    keys.any(|key| key == STORE_CHECKPOINT || !key.starts_with(CHECKPOINT))
+}
+
+/// The notices for a store whose state has no identity.
+pub(super) fn adoption(store: &dyn StateStore, own: &StateIdentity) -> Vec<Notice> {
+    let (processor, stage) = (store.service().name.to_string(), store.stage().name.to_string());
+    let mut notices = vec![Notice::StateIdentityNotChecked { processor: processor.clone() }];
+    notices.extend(own.deletes_empty_groups().then_some(Notice::EmptyGroupsRemain { processor, stage }));
+    notices
+}
+
+/// The notice for the first recorded identity that the store cannot continue from.
+pub(super) fn check(store: &dyn StateStore, own: &StateIdentity, records: &[Vec<u8>]) -> Option<Notice> {
+    let edit = records.iter().find_map(|record| own.adopt_record(record, None).err())?;
+    Some(Notice::RebuildRequired {
+        processor: store.service().name.to_string(),
+        stage: edit.stage,
+        reason: edit.reason,
+    })
+}
