@@ -183,7 +183,7 @@ fn reset_text(ResetReport { change, emptied }: &ResetReport) -> String {
 
 fn repartition_text(RepartitionReport { processor, dry_run, topics, .. }: &RepartitionReport) -> String {
     if topics.is_empty() {
-        return format!("nothing to move: the state of {processor} already has the current partition count\n");
+        return format!("nothing to move: no changelog of {processor} records a different partition count\n");
     }
     let mut table = Table::new(&["CHANGELOG", "PARTITIONS", "MOVED ENTRIES"]);
     for moved in topics {
