@@ -26,29 +26,30 @@ use std::time::Duration;
 
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use operate::internal::connect::Overrides;
 use provision::connection::Url;
 
-pub(crate) use self::access::{AccessArgs, AccessCommand, Deed, WhoCanArgs, WhyArgs};
+pub(crate) use self::access::{AccessArgs, AccessCommand, TopicOperation, WhoCanArgs, WhyArgs};
 pub(crate) use self::aggregates::{
     AggregatesArgs, AggregatesCommand, AggregatesRebuildArgs, AggregatesSendArgs, AggregatesVerifyArgs, HistoryArgs,
 };
 pub(crate) use self::cluster::{
-    ClusterArgs, ClusterCommand, ClusterDownArgs, ClusterFaultArgs, ClusterFolder, ClusterServeArgs, ClusterShape,
-    ClusterStatusArgs, ClusterUpArgs, CoordinatorKind, FaultCommand, RequestArgs,
+    BrokerOptions, ClusterArgs, ClusterCommand, ClusterDownArgs, ClusterFaultArgs, ClusterServeArgs, ClusterStatusArgs,
+    ClusterUpArgs, CoordinatorKind, DataDirArgs, FaultCommand, RequestArgs,
 };
 pub(crate) use self::console::ConsoleArgs;
 pub(crate) use self::cost::CostArgs;
-pub(crate) use self::dlq::{Chosen, DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqShowArgs};
+pub(crate) use self::dlq::{DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqSelection, DlqShowArgs};
 pub(crate) use self::env::{ClientKind, EnvArgs, EnvFormat};
 pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput, ExportPrevious};
-pub(crate) use self::offsets::{MoveArgs, OffsetsArgs, OffsetsCommand};
+pub(crate) use self::offsets::{OffsetChangeArgs, OffsetsArgs, OffsetsCommand};
 pub(crate) use self::processors::{
     FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsRepartitionArgs,
     ProcessorsResetArgs,
 };
 pub(crate) use self::provisioning::{
-    AdoptArgs, ApplyArgs, DestroyArgs, DoctorArgs, DriftArgs, Execution, Pace, PlanArgs, PlanFormat, ReleaseArgs,
-    RunsArgs, RunsCommand, RunsListing, UndoArgs,
+    AdoptArgs, ApplyArgs, DestroyArgs, DoctorArgs, DriftArgs, ExecutionArgs, PlanArgs, PlanFormat, ReleaseArgs,
+    RunsArgs, RunsCommand, RunsListing, ThrottleArgs, UndoArgs,
 };
 pub(crate) use self::query::QueryArgs;
 pub(crate) use self::registry::{HttpArgs, RegistryArgs, RegistryCommand, ServeArgs, UserArgs, UserRole};
@@ -236,7 +237,7 @@ pub(crate) struct LintArgs {
     /// and report the deployment order of the services.
     #[arg(long, value_name = "REVISION")]
     pub(crate) against: Option<String>,
-    /// If there are no errors, also print this to stdout, as YAML or with `--format json` as JSON.
+    /// If there are no errors, also print this information to stdout: as YAML, or as JSON with `--format json`.
     #[arg(long, value_enum, value_name = "WHAT")]
     pub(crate) emit: Option<Emit>,
     /// Apply the safe fixes to the manifest and its included files, then report the remaining findings.
@@ -301,8 +302,14 @@ pub(crate) struct Endpoints {
     pub(crate) registry_url: Option<Url>,
 }
 
+impl Endpoints {
+    pub(crate) fn overrides(&self) -> Overrides<'_> {
+        Overrides { bootstrap_servers: self.bootstrap_servers.as_deref(), registry_url: self.registry_url.as_ref() }
+    }
+}
+
 #[derive(Debug, Args)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own, and any may be with any other")]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent command-line flag")]
 pub(crate) struct UpArgs {
     /// Build the services with optimisations.
     #[arg(long)]
@@ -326,7 +333,7 @@ pub(crate) struct UpArgs {
     /// With `--wait`: how long to wait, including the build. Default: 15m.
     #[arg(long, value_name = "DURATION", requires = "wait", value_parser = duration)]
     pub(crate) timeout: Option<Duration>,
-    /// Run as the background process of `--detach`, and give the services this long to become ready.
+    /// Run as the background process of `--detach`, with this timeout for the services to become ready.
     #[arg(long, hide = true, value_name = "DURATION", conflicts_with = "detach", value_parser = duration)]
     pub(crate) supervise: Option<Duration>,
 }
@@ -425,14 +432,14 @@ fn servers(text: &str) -> Result<String, String> {
             .rsplit_once(':')
             .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0))
     };
-    // To the console, an empty variable means none.
+    // The console treats an empty variable as unset.
     match text.split(',').map(str::trim).find(|server| !text.is_empty() && !is_address(server)) {
         Some(other) => Err(format!("`{other}` is not a broker address; expected HOST:PORT, such as kafka:9092")),
         None => Ok(text.to_owned()),
     }
 }
 
-/// A number of bytes.
+/// Parses a size, such as `4MiB`, into bytes.
 pub(crate) fn size(text: &str) -> Result<usize, String> {
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let factor = match text[digits.len()..].to_ascii_lowercase().as_str() {
@@ -453,7 +460,7 @@ pub(crate) fn size(text: &str) -> Result<usize, String> {
         .ok_or_else(|| "the size must be at least 1 byte and fit in memory".to_owned())
 }
 
-/// A duration whose milliseconds fit a Kafka `long`.
+/// Parses a duration whose milliseconds fit in a Kafka `long`.
 fn duration(text: &str) -> Result<Duration, String> {
     let parsed = codec::duration::parse(text).and_then(codec::duration::fit_long);
     parsed.map_err(|error| format!("the value {error}; use ms, s, m, h, d or w, such as `30s` or `1h30m`"))

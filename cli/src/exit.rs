@@ -1,20 +1,20 @@
-//! The exit status as a type. It is a contract: scripts and CI read it.
+//! The exit codes, which scripts and CI depend on.
 
 use std::process::ExitCode;
 
-/// What the process tells its caller.
+/// The result of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ExitStatus {
-    /// 0: done; nothing to report.
+    /// 0: success.
     Clean,
-    /// 1: findings of severity error, stale generated files, or code that rustc rejects: the project must change.
+    /// 1: the project has errors: lint errors, stale generated files, or code that does not compile.
     Findings,
-    /// 2: the command line makes no sense. clap uses the same number.
+    /// 2: a usage error. clap uses the same code.
     Usage,
-    /// 2 with `plan --detailed-exitcode`: there is something to do (Terraform's number for it).
+    /// 2 with `plan --detailed-exitcode`: there are changes, as in Terraform.
     Changes,
     /// 3: an environment error: network, disk, a missing program, a process that died.
-    World,
+    Environment,
 }
 
 impl From<ExitStatus> for ExitCode {
@@ -23,7 +23,7 @@ impl From<ExitStatus> for ExitCode {
             ExitStatus::Clean => 0,
             ExitStatus::Findings => 1,
             ExitStatus::Usage | ExitStatus::Changes => 2,
-            ExitStatus::World => 3,
+            ExitStatus::Environment => 3,
         })
     }
 }

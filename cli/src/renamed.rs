@@ -1,7 +1,8 @@
-//! The code of services that have left the manifest, or have another name there.
+//! Handles the code of services that were renamed or removed from the manifest.
 //!
 //! The code belongs to the user: it moves with its service, or generation stops before anything is written. Only
-//! unmodified stubs are removed. A stub beside the old code would commit records that it has not handled.
+//! unmodified stubs are removed. A new stub beside the old code would commit the offsets of records that it has not
+//! handled.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,36 +17,36 @@ use worktree::Files;
 use crate::disk::{self, Written};
 use crate::failure::Failure;
 
-/// The folder that holds a folder for each service.
+/// The directory with one package for each service.
 const SERVICES: &str = "services";
 
-/// A package whose generated library the manifest no longer leads to.
-struct Left {
+/// A package that depends on a generated library that the manifest no longer produces.
+struct OrphanedPackage {
     folder: String,
     names: PackageNames,
 }
 
-/// A package that gets the names of a service. Its folder may be the right one already.
+/// A package that is renamed for a service. It may already be in the right directory.
 struct Move<'a> {
-    from: Left,
+    from: OrphanedPackage,
     to: &'a ServiceCrates,
 }
 
-/// Moves the code of renamed services, and removes stubs of services that are gone.
+/// Moves the code of renamed services, and removes the stubs of removed services.
 ///
 /// # Errors
 ///
-/// If code is left that only a person can say something about. Nothing was written then.
-pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failure> {
+/// If code remains that only the user can decide about. Nothing is written in that case.
+pub(crate) fn reconcile(root: &Path, topology: &Topology) -> Result<Written, Failure> {
     let crates = service_crates(topology);
-    let mut left = left(root, &crates)?;
+    let mut orphans = orphans(root, &crates)?;
     let mut moves = Vec::new();
     for (service, crates) in topology.generated_services().zip(&crates) {
-        if let Some(here) = left.remove(&crates.binary_folder) {
-            is_told(service, &here)?;
+        if let Some(here) = orphans.remove(&crates.binary_folder) {
+            require_offsets_decision(service, &here)?;
             moves.push(Move { from: here, to: crates });
         } else if let Some(was) = &service.was
-            && let Some(there) = left.remove(&format!("{SERVICES}/{was}"))
+            && let Some(there) = orphans.remove(&format!("{SERVICES}/{was}"))
         {
             if !disk::files(root, &crates.binary_folder)?.is_empty() {
                 return Err(two_folders(&there.folder, &crates.binary_folder));
@@ -55,7 +56,7 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
     }
     let scaffolds = lock::scaffolds(&disk::read(&root.join(lock::PATH))?.unwrap_or_default());
     let mut stubs = Vec::new();
-    for folder in left.into_keys() {
+    for folder in orphans.into_keys() {
         match stub(root, &folder, &scaffolds)? {
             Some(files) => stubs.extend(files),
             None => {
@@ -68,7 +69,7 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
     }
     let mut written = Written::default();
     for step in moves {
-        step.carry_out(root, &mut written)?;
+        step.apply(root, &mut written)?;
     }
     for path in stubs {
         disk::remove(root, &path, SERVICES)?;
@@ -77,8 +78,8 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
     Ok(written)
 }
 
-/// The packages under `services/` that need a generated library of a service that is not in the manifest, by folder.
-fn left(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Left>, Failure> {
+/// The orphaned packages under `services/`, by directory.
+fn orphans(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, OrphanedPackage>, Failure> {
     let excluded = rename::excluded(&disk::read(&root.join("Cargo.toml"))?.unwrap_or_default());
     let is_gone = |library: &str| {
         let is_shared = ["events", "runtime", "codec"].iter().any(|shared| library == format!("generated/{shared}"));
@@ -93,14 +94,14 @@ fn left(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Left>,
         }
         let Some(package) = disk::read(&root.join(&folder).join("Cargo.toml"))? else { continue };
         if let Some(names) = PackageNames::read(&package, is_gone).filter(|_| !excluded.contains(&folder)) {
-            found.insert(folder.clone(), Left { folder, names });
+            found.insert(folder.clone(), OrphanedPackage { folder, names });
         }
     }
     Ok(found)
 }
 
-/// Asks whether a service goes on as the one whose code it has, unless the manifest says it.
-fn is_told(service: &Service, here: &Left) -> Result<(), Failure> {
+/// Fails unless the manifest says whether a service resumes from the offsets of the service whose code it has.
+fn require_offsets_decision(service: &Service, here: &OrphanedPackage) -> Result<(), Failure> {
     let earlier = here.names.service();
     let has_new_group = service.reading().is_some_and(|reading| reading.group_named.is_none()) && service.was.is_none();
     if !has_new_group {
@@ -134,7 +135,7 @@ fn stub(root: &Path, folder: &str, scaffolds: &BTreeMap<String, String>) -> Resu
     Ok(Some(files))
 }
 
-/// The Rust package of a service that now has `command` or is external.
+/// The failure for the Rust package of a service that now has `command` or is external.
 fn no_longer_generated(topology: &Topology, folder: &str) -> Option<Failure> {
     let name = folder.trim_start_matches("services/");
     topology.services.iter().find(|service| service.name.as_str() == name)?;
@@ -147,39 +148,40 @@ fn no_longer_generated(topology: &Topology, folder: &str) -> Option<Failure> {
     )))
 }
 
-/// Code that no service of the manifest claims.
+/// The failure for code that belongs to no service of the manifest.
 fn unclaimed(root: &Path, crates: &[ServiceCrates], folder: &str) -> Failure {
     let name = folder.trim_start_matches("services/");
     let is_new = |crates: &&ServiceCrates| !root.join(&crates.binary_folder).exists();
     let new: Vec<String> = crates.iter().filter(is_new).map(|crates| format!("`{}`", crates.service)).collect();
-    let heir = match new.as_slice() {
+    let rename_hint = match new.as_slice() {
         [only] => {
             format!("If it was renamed to {only}, set `was: {name}` there to keep its code and committed offsets.")
         }
         _ => format!("If it was renamed, set `was: {name}` on the new service to keep its code and committed offsets."),
     };
     Failure::findings(format!("`{name}` is not in the manifest any more, but its code is in {folder}; nothing was written")).help(format!(
-        "{heir} Otherwise delete {folder}, or keep it out of the build with `exclude = [\"{folder}\"]` under [workspace] in \
+        "{rename_hint} Otherwise delete {folder}, or keep it out of the build with `exclude = [\"{folder}\"]` under [workspace] in \
          Cargo.toml."
     ))
 }
 
 impl Move<'_> {
-    /// Moves the folder and gives its files their new names. What fails halfway is finished by the next run.
-    fn carry_out(self, root: &Path, written: &mut Written) -> Result<(), Failure> {
+    /// Moves the directory and updates the package names in its files. If this fails halfway, the next run completes
+    /// it.
+    fn apply(self, root: &Path, written: &mut Written) -> Result<(), Failure> {
         let (from, to) = (&self.from.folder, &self.to.binary_folder);
         let names = PackageNames::of(self.to);
         if from != to {
             Files::of(root)
                 .rename(from, to)
-                .map_err(|error| Failure::world(format!("{from} could not be moved to {to}")).because(&error))?;
+                .map_err(|error| Failure::environment(format!("{from} could not be moved to {to}")).because(&error))?;
             written.moved.push((from.clone(), to.clone()));
             change(root, "Cargo.toml", |text| rename::workspace(text, from, to))?;
         }
         for path in &sources(root, to)? {
             change(root, path, |text| rename::source(text, &self.from.names, &names))?;
         }
-        // The last, because it tells the next run that something is left to do.
+        // `Cargo.toml` is updated last, because its old content tells the next run that the move is incomplete.
         let package = format!("{to}/Cargo.toml");
         change(root, &package, |text| rename::cargo_toml(text, &self.from.names, &names))?;
         if from == to {
@@ -196,7 +198,7 @@ fn sources(root: &Path, folder: &str) -> Result<Vec<String>, Failure> {
     Ok(files)
 }
 
-/// Gives a file another text, if that differs. A file that is no text stays as it is.
+/// Edits a file, and writes it only if it changes. Files that are not text are skipped.
 fn change(root: &Path, path: &str, edit: impl Fn(&str) -> String) -> Result<(), Failure> {
     let Ok(text) = Files::of(root).read_text(path) else { return Ok(()) };
     let new = edit(&text);
@@ -204,5 +206,5 @@ fn change(root: &Path, path: &str, edit: impl Fn(&str) -> String) -> Result<(), 
         return Ok(());
     }
     disk::rewrite(&root.join(path), &new)
-        .map_err(|error| Failure::world(format!("`{path}` could not be written")).because(&error))
+        .map_err(|error| Failure::environment(format!("`{path}` could not be written")).because(&error))
 }

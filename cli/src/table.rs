@@ -1,11 +1,11 @@
-//! A table of text for terminals: columns as wide as their widest cell, the last one without padding.
+//! Formats a table for terminals. Each column is as wide as its widest cell, and the last has no padding.
 
 use std::fmt;
 
-/// A wider cell makes its own row longer, and no other.
-const WIDEST: usize = 200;
+/// The maximum width of a column. A wider cell makes only its own row longer.
+const MAX_WIDTH: usize = 200;
 
-/// A header and rows of as many cells.
+/// A header, and rows with the same number of cells.
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
     rows: Vec<Vec<String>>,
@@ -26,7 +26,7 @@ impl fmt::Display for Table {
         let columns = self.rows.iter().map(Vec::len).max().unwrap_or(0);
         let width =
             |column: usize| self.rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max();
-        let widths: Vec<usize> = (0..columns).map(|column| width(column).unwrap_or(0).min(WIDEST)).collect();
+        let widths: Vec<usize> = (0..columns).map(|column| width(column).unwrap_or(0).min(MAX_WIDTH)).collect();
         for row in &self.rows {
             let cells: Vec<String> =
                 row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}", width = *width)).collect();

@@ -5,30 +5,27 @@
 
 use std::collections::BTreeSet;
 
+use operate::internal::connect::{self, Declared};
 use provision::connection::Url;
 use provision::plan::Change;
 use provision::{Connection, Plan};
+use topology::ir::Environment;
 
 use crate::args::Endpoints;
+use crate::command::Scope;
 use crate::failure::Failure;
+use crate::project::Project;
 use crate::terminal::Terminal;
 
 const SERVERS: Override = Override { variable: "TOPOLOGY_BOOTSTRAP_SERVERS", flag: "--bootstrap-servers" };
 const REGISTRY: Override = Override { variable: "TOPOLOGY_SCHEMA_REGISTRY_URL", flag: "--registry-url" };
 
-/// The cluster of a command, and whether the way it was selected is in doubt.
+/// The cluster of a command, and any variables that contradict the selected environment.
 #[derive(Clone, Debug)]
 pub(crate) struct Target {
     named: provision::Target,
     cluster: Option<Conflict>,
     registry: Option<Conflict>,
-}
-
-/// The addresses of an environment that was selected explicitly; empty where it is local and does not run.
-#[derive(Debug, Default)]
-pub(crate) struct Declared {
-    pub(crate) bootstrap_servers: Vec<String>,
-    pub(crate) registry_url: Option<String>,
 }
 
 /// A variable that overrides an environment, and its flag.
@@ -48,7 +45,7 @@ struct Conflict {
 }
 
 impl Target {
-    /// A target that nothing contradicts.
+    /// A target without conflicts.
     pub(crate) fn new(environment: Option<&str>, connection: &Connection) -> Self {
         Self { named: provision::Target::new(environment, connection), cluster: None, registry: None }
     }
@@ -72,7 +69,8 @@ impl Target {
         let declared_servers = Some(declared.bootstrap_servers.join(",")).filter(|servers| !servers.is_empty());
         self.cluster = servers.filter(|_| !is_declared).map(|value| conflict(SERVERS, value, declared_servers));
         self.named.ambiguous = self.cluster.is_some();
-        // A flag that repeats the variable confirms the shell's other cluster, and with it the shell's registry.
+        // A flag that repeats the variable's value confirms that cluster, and with it the registry in the other
+        // variable.
         let is_shell_confirmed =
             servers.is_none() && !is_declared && endpoints.bootstrap_servers == std::env::var(SERVERS.variable).ok();
         let urls =
@@ -88,7 +86,7 @@ impl Target {
         self
     }
 
-    /// Notes that the variable replaces the addresses of the environment, however that was selected.
+    /// Records that the variable overrides the addresses of the environment, with or without `--env`.
     pub(crate) fn noting_override(mut self, declared: &Declared, endpoints: &Endpoints) -> Self {
         if SERVERS.inherited(endpoints.bootstrap_servers.as_deref()).is_some() && !self.is_at(declared) {
             self.named.overridden_by = Some(SERVERS.variable.to_owned());
@@ -100,22 +98,27 @@ impl Target {
         normalized(&self.named.bootstrap_servers).is_subset(&normalized(&declared.bootstrap_servers))
     }
 
-    /// The same plan, naming this target.
-    pub(crate) fn label(&self, plan: Plan) -> Plan {
-        Plan { target: Some(self.named.clone()), ..plan }
+    /// The target as a plan records it.
+    pub(crate) fn recorded(&self) -> provision::Target {
+        self.named.clone()
     }
 
-    /// The environment, the bootstrap servers and the cluster id, as a phrase.
+    /// Sets the target of a plan.
+    pub(crate) fn label(&self, plan: Plan) -> Plan {
+        Plan { target: Some(self.recorded()), ..plan }
+    }
+
+    /// Describes the environment, the bootstrap servers and the cluster id.
     pub(crate) fn describe(&self, cluster_id: &str) -> String {
         self.named.describe(cluster_id)
     }
 
-    /// Fails if the cluster is in doubt.
+    /// Fails if a variable contradicts the cluster of `--env`.
     pub(crate) fn permit_deletion(&self) -> Result<(), Failure> {
         self.cluster.as_ref().map_or(Ok(()), |conflict| Err(conflict.refusal("this command deletes data")))
     }
 
-    /// Fails if a step deletes data on a cluster or registry that is in doubt.
+    /// Fails if a step deletes data on a cluster or registry for which a variable contradicts `--env`.
     pub(crate) fn permit(&self, plan: &Plan) -> Result<(), Failure> {
         for step in plan.destructive_steps() {
             let is_of_registry = matches!(step.change, Change::DeleteSubject(_) | Change::DeleteVersion(_));
@@ -128,7 +131,8 @@ impl Target {
 }
 
 impl Override {
-    /// The value, if it comes from the variable. The parsed arguments do not tell, and the flag may repeat the variable.
+    /// The value, if it comes from the variable. The parsed arguments do not show its source, and the flag may have the
+    /// same value as the variable.
     fn inherited(self, value: Option<&str>) -> Option<&str> {
         let mut options = std::env::args_os().take_while(|word| word != "--");
         let is_typed = options.any(|word| word.to_string_lossy().split('=').next() == Some(self.flag));
@@ -152,8 +156,28 @@ impl Conflict {
     }
 }
 
-/// Addresses without differences of spelling.
+/// Normalises addresses, so that different spellings compare equal.
 fn normalized(addresses: &[impl AsRef<str>]) -> BTreeSet<String> {
     let normalize = |address: &str| address.trim_end_matches('/').to_lowercase().replace("localhost:", "127.0.0.1:");
     addresses.iter().map(|address| normalize(address.as_ref())).collect()
+}
+
+/// Selects the connection, and names its target. Warns if a variable contradicts `--env`.
+pub(crate) fn connect(
+    project: &Project,
+    environment: &Environment,
+    overrides: &Endpoints,
+    scope: &Scope,
+) -> Result<(Connection, Target), Failure> {
+    let chosen = connect::connection(project, environment, overrides.overrides())?;
+    let target = Target::new(Some(environment.name.as_str()), &chosen);
+    if overrides.bootstrap_servers.is_none() && overrides.registry_url.is_none() {
+        return Ok((chosen, target));
+    }
+    let declared = connect::declared(project, environment);
+    let target = target.noting_override(&declared, overrides);
+    if scope.global.env.is_none() {
+        return Ok((chosen, target));
+    }
+    Ok((chosen, target.checked_against(&declared, overrides, scope.terminal)))
 }

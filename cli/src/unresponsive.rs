@@ -1,4 +1,4 @@
-//! Names the unresponsive brokers while a command is slow.
+//! Reports unresponsive brokers while a command is slow.
 //!
 //! A frozen broker keeps its connections open but never responds. Each request to it has to time out, and some requests
 //! cannot go to another broker.
@@ -20,7 +20,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(8);
 /// An operation that fails after this long may have hit a request timeout.
 const SLOW_FAILURE: Duration = Duration::from_secs(4);
 
-/// As [`interrupt::block_on`], for work on a cluster.
+/// Like [`interrupt::block_on`], but reports unresponsive brokers.
 pub(crate) fn block_on<T>(
     connection: &Connection,
     terminal: Terminal,
@@ -29,36 +29,36 @@ pub(crate) fn block_on<T>(
     interrupt::block_on(work(connection, terminal, future))
 }
 
-/// Runs work on a cluster to its end, and names the brokers that do not answer meanwhile, each once.
+/// Runs an operation to completion, and meanwhile reports each unresponsive broker once.
 pub(crate) async fn work<T, E>(
     connection: &Connection,
     terminal: Terminal,
     work: impl Future<Output = Result<T, E>>,
 ) -> Result<T, E> {
-    let (began, mut told) = (Instant::now(), BTreeSet::new());
+    let (began, mut reported) = (Instant::now(), BTreeSet::new());
     let watching = async {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            tell(connection, terminal, &mut told).await;
+            report_brokers(connection, terminal, &mut reported).await;
         }
     };
     let done = tokio::select! {
         done = work => done,
-        () = watching => unreachable!("it watches for ever"),
+        () = watching => unreachable!("the loop never ends"),
     };
     if done.is_err() && began.elapsed() > SLOW_FAILURE {
-        tell(connection, terminal, &mut told).await;
+        report_brokers(connection, terminal, &mut reported).await;
     }
     done
 }
 
-async fn tell(connection: &Connection, terminal: Terminal, told: &mut BTreeSet<String>) {
+async fn report_brokers(connection: &Connection, terminal: Terminal, reported: &mut BTreeSet<String>) {
     for broker in provision::silent(connection).await {
         // A failed login is not the broker's fault, and the command reports it as its error.
         let is_login = matches!(broker.reason, Reason::Authentication(_));
-        if !is_login && told.insert(broker.server.clone()) {
+        if !is_login && reported.insert(broker.server.clone()) {
             terminal.step("No response", &broker.to_string());
-            terminal.say("             restart it, or try again after its partitions have failed over");
+            terminal.info("             restart it, or try again after its partitions have failed over");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `build`: the services, with rustc's errors in expressions shown in the manifest.
+//! `build`: builds the services, and shows compiler errors in expressions at their location in the manifest.
 
 use launch::proc::identity::RunId;
 
@@ -7,15 +7,13 @@ use crate::cargo::{self, Profile};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::generation;
-use crate::interrupt;
-use crate::project::Project;
+use crate::{generation, interrupt};
 
 pub(crate) fn run(args: &BuildArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     generation::report(&generation::write(&project, topology)?, scope.terminal);
-    let id = RunId::new().map_err(|error| Failure::world("the build could not be started").because(&error))?;
+    let id = RunId::new().map_err(|error| Failure::environment("the build could not be started").because(&error))?;
     let build = cargo::build(&project, topology, Profile::from_release(args.release), &id, scope.terminal);
     let built = interrupt::block_on(build)?;
     for (name, path) in &built.executables {

@@ -4,26 +4,25 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use export::client::{ClientSettings, Role};
+use operate::internal::connect::lookup;
+use operate::internal::local::{Endpoints, running};
 use provision::connection::{self, Url};
 use topology::Topology;
 use topology::ir::{AuthVariable, AuthVariableKind, Cluster, Environment, Registry, Service};
 
 use crate::args::{ClientKind, EnvArgs, EnvFormat};
 use crate::command::Scope;
-use crate::connect::lookup;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::local::{Endpoints, running};
-use crate::project::{self, Project};
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &EnvArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     let state = running::state(&project)?;
     let mut global = scope.global.clone();
     global.env = global.env.or_else(|| state.as_ref().map(|state| state.environment.clone()));
-    let environment = project::environment(topology, &global)?;
+    let environment = global.environment(topology)?;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     operate::context::require_in_environment(topology, &args.service)?;
     let service = service(topology, &args.service)?;
@@ -73,8 +72,11 @@ fn role(args: &EnvArgs, service: &Service) -> Result<Option<Role>, Failure> {
 fn addresses(environment: &Environment, running: Option<&Endpoints>) -> Result<(String, Option<String>), Failure> {
     let running = || {
         running.ok_or_else(|| {
-            Failure::world(format!("environment `{}` is not running, so its addresses are not known", environment.name))
-                .help("start it with `topology up --detach --wait`, or select another one with `--env`")
+            Failure::environment(format!(
+                "environment `{}` is not running, so its addresses are not known",
+                environment.name
+            ))
+            .help("start it with `topology up --detach --wait`, or select another one with `--env`")
         })
     };
     let servers = match &environment.cluster {
@@ -122,7 +124,8 @@ fn authentication(
     Ok(values)
 }
 
-/// Other commands follow the variables that override an environment. This one prints their values, so it must not read them.
+/// Warns if a variable overrides an address. Other commands use these variables, but `env` prints their values, so it
+/// must not read them.
 fn warn_of_override(variable: &str, printed: Option<&str>, terminal: Terminal) {
     if lookup(variable).is_some_and(|value| !value.is_empty() && Some(value.as_str()) != printed) {
         terminal

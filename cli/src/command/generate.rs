@@ -14,7 +14,7 @@ use crate::project::Project;
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &GenerateArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
     if args.check {
         return check(&project, topology, scope.terminal);
@@ -40,7 +40,7 @@ fn check(project: &Project, topology: &Topology, terminal: Terminal) -> Result<E
         terminal.result(&format!("{difference}\n"));
     }
     if differences.is_empty() {
-        terminal.say(&format!("{} generated files are up to date", listed.len()));
+        terminal.info(&format!("{} generated files are up to date", listed.len()));
         return Ok(ExitStatus::Clean);
     }
     let help = if differences.iter().any(|difference| difference.kind == DifferenceKind::Extra) {

@@ -5,20 +5,19 @@ use topology::effective::Effective;
 use topology::fix::Change;
 
 use crate::args::{Emit, LintArgs, LintFormat};
-use crate::baseline;
 use crate::command::Scope;
-use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::project::{self, OnDisk, Project};
+use crate::project::{OnDisk, Project};
 use crate::render::{Summary, github, json, sarif};
 use crate::terminal::Terminal;
+use crate::{baseline, disk};
 
 pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let mut project = Project::load(&scope.global)?;
+    let mut project = scope.global.project()?;
     if args.fix {
         fix(&project, scope.terminal)?;
-        project = Project::load(&scope.global)?;
+        project = scope.global.project()?;
     }
     if let Some(revision) = &args.against {
         baseline::add_findings(&mut project, revision, Promise::default())
@@ -31,8 +30,9 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let (sources, diagnostics) = (&project.sources, project.diagnostics.as_slice());
     let terminal = scope.terminal;
     if let Some(topology) = project.topology.as_ref().filter(|_| !project.has_errors()) {
-        // All environments are checked, but an unknown `--env` is still a usage error. After an error, it may be one that is unread.
-        project::environment(topology, &scope.global)?;
+        // All environments are checked, but an unknown `--env` is still a usage error. With errors in the manifest, the
+        // environment may exist but have failed to load.
+        scope.global.environment(topology)?;
     }
     if args.emit == Some(Emit::Resolved) {
         return emit_resolved(&project, args.format, scope);
@@ -40,7 +40,7 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     match args.format {
         LintFormat::Human => {
             terminal.findings(sources, diagnostics);
-            terminal.say(&Summary::of(diagnostics).to_string());
+            terminal.info(&Summary::of(diagnostics).to_string());
         }
         LintFormat::Json => terminal.result(&format!("{:#}\n", json::render(sources, diagnostics))),
         LintFormat::Sarif => {
@@ -55,10 +55,10 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
 /// Writes the safe fixes, one file at a time, and prints each.
 fn fix(project: &Project, terminal: Terminal) -> Result<(), Failure> {
     let fixed = topology::fix::fix(&project.manifest.to_string_lossy(), &OnDisk(&project.root))
-        .map_err(|error| Failure::world("the manifest could not be read").because(&error))?;
+        .map_err(|error| Failure::environment("the manifest could not be read").because(&error))?;
     for (path, file) in &fixed {
         disk::rewrite(&project.root.join(path), &file.text).map_err(|error| {
-            Failure::world(format!("`{path}` could not be fixed, and is unchanged"))
+            Failure::environment(format!("`{path}` could not be fixed, and is unchanged"))
                 .because(&error)
                 .help("make the file and its directory writable, and run the command again")
         })?;
@@ -70,11 +70,11 @@ fn fix(project: &Project, terminal: Terminal) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Prints the effective values to stdout, and the findings to stderr. They are printed despite policy violations, which they help
-/// to understand.
+/// Prints the effective values to stdout, and the findings to stderr. The values are printed despite policy violations,
+/// because they help to explain those violations.
 fn emit_resolved(project: &Project, format: LintFormat, scope: &Scope) -> Result<ExitStatus, Failure> {
     let topology = project.checked(scope.terminal)?;
-    let effective = Effective::of(topology, project::environment(topology, &scope.global)?, &project.sources);
+    let effective = Effective::of(topology, scope.global.environment(topology)?, &project.sources);
     let text = match format {
         LintFormat::Human => effective.to_yaml(),
         LintFormat::Json => format!("{:#}\n", serde_json::json!(effective)),

@@ -1,26 +1,27 @@
-//! `logs`: what processes wrote, and go on writing.
+//! `logs`: prints and follows the logs of processes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use launch::folder::EnvironmentFolder;
 use launch::logs::{Follow, tail};
+use operate::internal::local::names::{self, Process};
+use operate::internal::local::running;
+use operate::local::failed;
 
 use crate::args::LogsArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::local::names::{self, Process};
-use crate::local::{failed, running, services};
-use crate::project::{self, Project};
+use crate::project::Project;
 use crate::terminal::Terminal;
+use crate::{executables, interrupt};
 
-/// How often it is looked whether another process has begun to write.
-const LOOK: Duration = Duration::from_millis(500);
+/// The interval between checks for the log of a new process.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     running::check_links(&project)?;
     let logs = Logs::find(&project, scope)?;
     let shown = logs.wanted(&args.names)?;
@@ -35,7 +36,7 @@ pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         return Ok(ExitStatus::Clean);
     }
     match interrupt::block_on(follow(&logs, &args.names, &shown, terminal)) {
-        // Ctrl-C is how following ends.
+        // Ctrl-C is the normal way to stop.
         Err(failure) if failure.is_interrupt() => Ok(ExitStatus::Clean),
         other => other,
     }
@@ -44,13 +45,13 @@ pub(crate) fn run(args: &LogsArgs, scope: &Scope) -> Result<ExitStatus, Failure>
 /// The logs of an environment.
 struct Logs {
     folder: EnvironmentFolder,
-    /// What runs; where nothing does, what the manifest would run.
+    /// The running processes, or else those that the manifest declares.
     processes: Vec<Process>,
     is_running: bool,
 }
 
 impl Logs {
-    /// The running environment's, unless `--env` names another: logs outlive their run.
+    /// Selects the running environment, unless `--env` names another. Logs remain after their environment has stopped.
     fn find(project: &Project, scope: &Scope) -> Result<Self, Failure> {
         let state = running::folder(project);
         let running = running::state(project)?;
@@ -60,29 +61,30 @@ impl Logs {
             return Ok(Self { folder, processes: names::running(&running), is_running: true });
         }
         let topology = project.checked(scope.terminal)?;
-        let folder = state.environment(project::environment(topology, &scope.global)?.name.as_str());
-        Ok(Self { folder, processes: names::declared(&services::instances(topology)), is_running: false })
+        let folder = state.environment(scope.global.environment(topology)?.name.as_str());
+        Ok(Self { folder, processes: names::declared(&executables::instances(topology)), is_running: false })
     }
 
-    /// The processes whose logs are asked for: of what runs now. The log of one that is gone is shown by its own name.
-    fn wanted(&self, asked: &[String]) -> Result<Vec<String>, Failure> {
+    /// The processes that the names select. A service name selects only the running instances, if the environment is
+    /// running; the log of a removed instance needs the instance's own name.
+    fn wanted(&self, requested: &[String]) -> Result<Vec<String>, Failure> {
         let files = self.files();
-        if asked.is_empty() {
+        if requested.is_empty() {
             let running = self.processes.iter().map(|process| process.name.clone());
             return Ok(if self.is_running { running.collect() } else { files.into_iter().collect() });
         }
         let mut wanted: Vec<String> = Vec::new();
-        for name in asked {
-            let mut meant = names::meant(&self.processes, name);
-            meant.retain(|process| self.is_running || files.contains(process));
-            if meant.is_empty() && files.contains(name) {
-                meant.push(name.clone());
+        for name in requested {
+            let mut selected = names::resolve(&self.processes, name);
+            selected.retain(|process| self.is_running || files.contains(process));
+            if selected.is_empty() && files.contains(name) {
+                selected.push(name.clone());
             }
-            if meant.is_empty() {
+            if selected.is_empty() {
                 return Err(self.unknown(name, &files));
             }
-            meant.retain(|process| !wanted.contains(process));
-            wanted.extend(meant);
+            selected.retain(|process| !wanted.contains(process));
+            wanted.extend(selected);
         }
         Ok(wanted)
     }
@@ -98,10 +100,10 @@ impl Logs {
             .help(format!("available: {known}"))
     }
 
-    /// Every log that may be or become one of those that are asked for: a service can get more instances.
-    fn candidates(&self, asked: &[String]) -> BTreeSet<String> {
+    /// Every log file that the names select, including those of instances that were added after this command started.
+    fn candidates(&self, requested: &[String]) -> BTreeSet<String> {
         let mut files = self.files();
-        files.retain(|file| asked.is_empty() || asked.iter().any(|name| self.may_be(file, name)));
+        files.retain(|file| requested.is_empty() || requested.iter().any(|name| self.may_be(file, name)));
         files
     }
 
@@ -122,22 +124,27 @@ impl Logs {
     }
 }
 
-/// Shows what comes, also from processes that begin later.
-async fn follow(logs: &Logs, asked: &[String], shown: &[String], terminal: Terminal) -> Result<ExitStatus, Failure> {
+/// Prints new lines, including those of processes that start later.
+async fn follow(
+    logs: &Logs,
+    requested: &[String],
+    shown: &[String],
+    terminal: Terminal,
+) -> Result<ExitStatus, Failure> {
     let cannot = |error: launch::Error| failed("the logs could not be followed", &error);
-    let mut followed = logs.candidates(asked);
+    let mut followed = logs.candidates(requested);
     followed.extend(shown.iter().cloned());
     let from_now: Vec<&String> = followed.iter().collect();
     let mut follow = Follow::new(&logs.folder, &from_now).map_err(cannot)?;
-    let mut look = tokio::time::interval(LOOK);
+    let mut ticks = tokio::time::interval(POLL_INTERVAL);
     loop {
         tokio::select! {
             line = follow.next() => {
                 let (name, line) = line.map_err(cannot)?;
                 show(terminal, shown, &name, &line);
             }
-            _ = look.tick() => {
-                for name in logs.candidates(asked) {
+            _ = ticks.tick() => {
+                for name in logs.candidates(requested) {
                     if followed.insert(name.clone()) {
                         follow.add(&logs.folder, &name);
                     }
@@ -147,7 +154,7 @@ async fn follow(logs: &Logs, asked: &[String], shown: &[String], terminal: Termi
     }
 }
 
-/// Shows a line, with its process's name unless it is the only one that was asked for.
+/// Prints a line, prefixed with the name of its process unless only that process was selected.
 fn show(terminal: Terminal, shown: &[String], name: &str, line: &str) {
     match shown {
         [only] if only == name => terminal.result(&format!("{line}\n")),

@@ -19,9 +19,9 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::progress::ProgressLine;
 use crate::render::record::harmless;
+use crate::reports;
 use crate::session::{self, Session};
 use crate::table::Table;
-use crate::{project, reports};
 
 pub(crate) fn run(command: ProcessorsCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     match command {
@@ -61,34 +61,34 @@ fn reset(args: &ProcessorsResetArgs, scope: &Scope) -> Result<(), Failure> {
     let (session, name, terminal) = (Session::open(scope, &args.endpoints)?, &args.processor, scope.terminal);
     let (topology, service) = find(&session.context, name)?;
     let reset = ProcessorReset::new(&session.context, topology, service, args.to)?;
-    let options = reports::options(args.moving, &terminal);
+    let options = reports::options(args.change, &terminal);
     let mut report = reset.plan(options)?;
     if !options.dry_run {
         session.permit_deletion(terminal)?;
         let count = report.emptied.len();
         let question = format!("Delete the state of `{name}` ({count} topics)?");
         if count > 0 && !args.yes && !terminal.confirm(&question, "pass `--yes` to delete without a prompt")? {
-            terminal.say("nothing was changed");
+            terminal.info("nothing was changed");
             return Ok(());
         }
         report = reset.apply(options)?;
     }
-    reports::print(&report, reset_text, args.moving.format, terminal);
+    reports::print(&report, reset_text, args.change.format, terminal);
     Ok(())
 }
 
 fn repartition(args: &ProcessorsRepartitionArgs, scope: &Scope) -> Result<(), Failure> {
     let (session, terminal) = (Session::open(scope, &args.endpoints)?, scope.terminal);
     let (project, topology) = session.checked(terminal)?;
-    let (service, options) = (session::processor(topology, &args.processor)?, reports::options(args.moving, &terminal));
+    let (service, options) = (session::processor(topology, &args.processor)?, reports::options(args.change, &terminal));
     let repartition = Repartition::plan(&session.context, service, options)?;
     if !options.dry_run {
         session.permit_deletion(terminal)?;
     }
-    // Built first, so that the instances are not down while it compiles.
+    // The build comes first, so that the instances are not down while it runs.
     let (executables, mut progress) = (Executables::build(project, &[service], scope)?, ProgressLine::new(terminal));
     let report = repartition.run(&executables.program(service)?, args.no_move, |current| progress.update(current))?;
-    reports::print(&report, repartition_text, args.moving.format, terminal);
+    reports::print(&report, repartition_text, args.change.format, terminal);
     Ok(())
 }
 
@@ -109,7 +109,7 @@ fn instances(
     let Some(folder) = context.folder.as_ref().filter(|_| is_local) else {
         return Ok(Instances::Named(args.at.clone()));
     };
-    let environment = project::environment(topology, &scope.global)?;
+    let environment = scope.global.environment(topology)?;
     let state = local::state(folder)?.filter(|state| state.environment == environment.name.as_str());
     Ok(Instances::Supervised(state.map(|state| local::addresses(&state, &args.processor)).unwrap_or_default()))
 }
@@ -183,7 +183,7 @@ fn reset_text(ResetReport { change, emptied }: &ResetReport) -> String {
 
 fn repartition_text(RepartitionReport { processor, dry_run, topics, .. }: &RepartitionReport) -> String {
     if topics.is_empty() {
-        return format!("nothing to move: the state of {processor} has recorded no other partition count\n");
+        return format!("nothing to move: no changelog of {processor} records a different partition count\n");
     }
     let mut table = Table::new(&["CHANGELOG", "PARTITIONS", "MOVED ENTRIES"]);
     for moved in topics {

@@ -3,6 +3,7 @@
 //! Any instance answers for all of them, so one address is enough.
 
 use operate::instance::{StateQuery, StateReport, StoreSummary};
+use operate::internal::local::running;
 use operate::local;
 use serde_json::Value;
 use topology::ir::Processor;
@@ -11,8 +12,6 @@ use crate::args::{Format, QueryArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::local::running;
-use crate::project::Project;
 use crate::render::record::{harmless, text};
 use crate::table::Table;
 use crate::{reports, session};
@@ -31,15 +30,15 @@ pub(crate) fn run(args: &QueryArgs, scope: &Scope) -> Result<ExitStatus, Failure
     };
     reports::print(&report, text, args.format, scope.terminal);
     if args.format == Format::Human && report.is_truncated() {
-        scope.terminal.say("there are more keys: raise `--limit`, or narrow the query with `--prefix`");
+        scope.terminal.info("there are more keys: raise `--limit`, or narrow the query with `--prefix`");
     }
     Ok(ExitStatus::Clean)
 }
 
 /// The address of an instance that `up` runs, preferably a ready one.
 fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
-    let project = Project::load(&scope.global)?;
-    running::check_environment(&project, &scope.global)?;
+    let project = scope.global.project()?;
+    running::check_environment(&project, scope.global.env.as_deref())?;
     if let Some(topology) = &project.topology
         && !session::processor(topology.as_declared(), name)?.processor().is_some_and(Processor::has_state)
     {
@@ -47,7 +46,7 @@ fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
             .help("only stateful stages, such as aggregations, tables and joins, can be queried"));
     }
     let state = running::state(&project)?.ok_or_else(|| {
-        Failure::world("no local environment is running")
+        Failure::environment("no local environment is running")
             .help("start it with `topology up`, or pass `--at` to query an instance elsewhere")
     })?;
     let help = if state.processes.values().any(|process| process.service.as_deref() == Some(name)) {
@@ -56,7 +55,7 @@ fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
         "run `topology up` to build and start the services that are new in the manifest".to_owned()
     };
     let address = local::addresses(&state, name).into_iter().next();
-    address.ok_or_else(|| Failure::world(format!("`{name}` is not running")).help(help))
+    address.ok_or_else(|| Failure::environment(format!("`{name}` is not running")).help(help))
 }
 
 fn stores(processor: &str, stores: &[StoreSummary<'_>]) -> String {

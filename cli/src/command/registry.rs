@@ -1,11 +1,11 @@
-//! `registry serve`: the schema registry as a process of its own. `registry user`: a line for its file of users.
-//! [`transfer`] copies a registry to a folder, in the form of [`folder`], and back.
+//! `registry`: `serve` runs the schema registry, and `user` prints an entry for its user file. [`transfer`] exports and
+//! imports the contents of a registry.
 
-mod folder;
 mod transfer;
 
 use std::io::Read as _;
 
+use operate::internal::connect;
 use registry::{ApiLevel, HttpSettings, Role, TlsFiles};
 use tracing_subscriber::EnvFilter;
 
@@ -27,13 +27,12 @@ pub(crate) fn run(terminal: Terminal, command: RegistryCommand) -> Result<ExitSt
 fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
     let filter = EnvFilter::try_from_env("TOPOLOGY_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
     // At the level `trace`, the HTTP client logs the bytes of requests, including their credentials.
-    let filter = filter.add_directive("ureq_proto=off".parse().expect("it is a directive"));
+    let filter = filter.add_directive("ureq_proto=off".parse().expect("the directive is valid"));
     // The level of this target decides whether it logs the queries of URLs.
-    let filter = filter.add_directive("ureq::util=off".parse().expect("it is a directive"));
+    let filter = filter.add_directive("ureq::util=off".parse().expect("the directive is valid"));
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).with_ansi(false).init();
-    let no_registry = crate::args::Endpoints { bootstrap_servers: None, registry_url: None };
-    let connection =
-        args.login_from_env.then(|| crate::connect::named(&args.bootstrap_servers, &no_registry)).transpose()?;
+
+    let connection = args.login_from_env.then(|| connect::named(&args.bootstrap_servers, None)).transpose()?;
     let mut config = registry::Config::new(args.bootstrap_servers);
     config.client_properties.extend(connection.iter().flat_map(operate::context::properties));
     let credentials = connection.map(|connection| connection.credentials().clone()).unwrap_or_default();
@@ -63,7 +62,7 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
         };
         registry::serve_with_credentials(config, credentials, shutdown)
             .await
-            .map_err(|error| Failure::world("the schema registry stopped with an error").because(&error))
+            .map_err(|error| Failure::environment("the schema registry stopped with an error").because(&error))
     })?;
     Ok(ExitStatus::Clean)
 }
@@ -85,9 +84,9 @@ fn http(args: HttpArgs) -> HttpSettings {
 }
 
 fn user(terminal: Terminal, args: &UserArgs) -> Result<ExitStatus, Failure> {
-    let unread = |error: std::io::Error| Failure::world("the password could not be read").because(&error);
+    let unread = |error: std::io::Error| Failure::environment("the password could not be read").because(&error);
     let mut password = String::new();
-    // One byte more than a password may have, and its line break, are enough to refuse it.
+    // The limit exceeds the longest valid password and its line break, so a longer password is still rejected.
     std::io::stdin().take(128).read_to_string(&mut password).map_err(unread)?;
     let role = match args.role {
         UserRole::Read => Role::Read,

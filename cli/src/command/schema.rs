@@ -1,12 +1,12 @@
-//! `schema`: schemas as files, in git and in a registry, without a cluster.
+//! `schema`: works with schemas in files, in Git and in a registry, without a cluster.
 //!
-//! * [`text`]: where a schema is, and its text with everything that it refers to.
-//! * [`check`] and [`diff`]: two schemas, or those of the project with those of another time or place.
-//! * [`print`]: canonical text and fingerprints.
-//! * [`format`]: files laid out.
-//! * [`explain`]: what a compatibility rule means.
+//! * [`source`]: reads a schema and its references.
+//! * [`check`] and [`diff`]: compare two schemas, or the project's schemas with a revision or a registry.
+//! * [`mod@print`]: prints canonical forms and fingerprints.
+//! * [`mod@format`]: formats files.
+//! * [`explain`]: explains a compatibility rule.
 
-mod text;
+mod source;
 mod check;
 pub(super) mod diff;
 mod print;

@@ -12,7 +12,6 @@ use crate::command::Scope;
 use crate::executables::Executables;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::project::Project;
 use crate::render::record::harmless;
 use crate::reports;
 use crate::table::Table;
@@ -24,12 +23,12 @@ const MAX_SHOWN: usize = 20;
 const MAX_WIDTH: usize = 60;
 
 pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let project = Project::load(&scope.global)?;
+    let project = scope.global.project()?;
     // A test must have the same result in every environment.
     let topology = &*project.checked(scope.terminal)?.with_environment(None);
     if args.allow_empty && topology.processors().all(|(_, processor)| processor.tests.is_empty()) {
         match args.format {
-            Format::Human => scope.terminal.say("the manifest has no tests"),
+            Format::Human => scope.terminal.info("the manifest has no tests"),
             Format::Json => scope.terminal.result(&reports::json(&TestReport::new(&[], &project.sources))),
         }
         return Ok(ExitStatus::Clean);
@@ -53,8 +52,8 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let report = TestReport::new(&results, &project.sources);
     let TestSummary { passed, failed } = report.summary;
     match args.format {
-        Format::Human if failed == 0 => scope.terminal.say(&format!("{passed} passed")),
-        Format::Human => scope.terminal.say(&format!("{passed} passed, {failed} failed")),
+        Format::Human if failed == 0 => scope.terminal.info(&format!("{passed} passed")),
+        Format::Human => scope.terminal.info(&format!("{passed} passed, {failed} failed")),
         Format::Json => scope.terminal.result(&reports::json(&report)),
     }
     Ok(if failed > 0 { ExitStatus::Findings } else { ExitStatus::Clean })

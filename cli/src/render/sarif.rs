@@ -1,10 +1,12 @@
-//! Findings as SARIF 2.1.0, which code-scanning services read.
+//! Renders findings as SARIF 2.1.0, which code-scanning services read.
 //!
-//! GitHub rejects a document in which a result has no location, and resolves each URI against the root of the repository.
+//! GitHub rejects a document in which a result has no location, and resolves each URI against the root of the
+//! repository.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use operate::internal::git;
 use schema::Span;
 use serde_json::{Value, json};
 use topology::explain::Rule;
@@ -12,12 +14,10 @@ use topology::source::{FileId, Location, Sources};
 use topology::{Diagnostic, Severity};
 
 use super::github::in_workspace;
-use crate::git;
 
 /// The paths of the sources that are files, unlike the schemas of a revision or a registry.
 type Paths = BTreeMap<FileId, String>;
 
-/// The document.
 pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic], rules: &[&'static Rule]) -> Value {
     let used: Vec<&&Rule> = rules.iter().filter(|rule| diagnostics.iter().any(|d| d.code == rule.code)).collect();
     let labelled = diagnostics.iter().flat_map(|diagnostic| &diagnostic.labels).map(|label| label.location.file);

@@ -1,5 +1,6 @@
 //! `aggregates send`: sends a command to an aggregate through any running instance.
 
+use operate::internal::local::running;
 use operate::{instance, local};
 use serde_json::Value;
 
@@ -7,8 +8,6 @@ use crate::args::AggregatesSendArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::local::running;
-use crate::project::Project;
 use crate::render::record::harmless;
 use crate::session;
 
@@ -27,7 +26,7 @@ pub(crate) fn run(args: &AggregatesSendArgs, scope: &Scope) -> Result<ExitStatus
         (Some(true), _) => {
             let id = harmless(&args.id);
             // Without `--command-id`, a duplicate can only be a retry of this same request.
-            scope.terminal.say(&match &args.command_id {
+            scope.terminal.info(&match &args.command_id {
                 Some(command) if body["repeated"] == true => format!(
                     "already accepted: command `{}` brought `{id}` to version {version}; this duplicate has no effect",
                     harmless(command)
@@ -43,20 +42,20 @@ pub(crate) fn run(args: &AggregatesSendArgs, scope: &Scope) -> Result<ExitStatus
         (Some(false), Some(reason)) => Err(Failure::findings(format!("rejected: {}", harmless(reason)))
             .help(format!("the aggregate is at version {version}"))),
         _ if status < 500 => Err(instance::error_response(Failure::usage, &address, status, &body)),
-        _ => Err(instance::error_response(Failure::world, &address, status, &body)),
+        _ => Err(instance::error_response(Failure::environment, &address, status, &body)),
     }
 }
 
 /// The address of an instance that `up` runs.
 fn supervised(args: &AggregatesSendArgs, scope: &Scope) -> Result<String, Failure> {
-    let project = Project::load(&scope.global)?;
-    running::check_environment(&project, &scope.global)?;
+    let project = scope.global.project()?;
+    running::check_environment(&project, scope.global.env.as_deref())?;
     if let Some(topology) = &project.topology {
         session::aggregate(topology.as_declared(), &args.aggregate)?;
     }
     let state = running::state(&project)?;
     state.and_then(|state| local::addresses(&state, &args.aggregate).into_iter().next()).ok_or_else(|| {
-        Failure::world(format!("`{}` is not running", args.aggregate))
+        Failure::environment(format!("`{}` is not running", args.aggregate))
             .help("start it with `topology up`, or pass `--at` to use an instance elsewhere")
     })
 }

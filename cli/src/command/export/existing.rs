@@ -1,7 +1,7 @@
 //! Reads the existing files that an export depends on: the previous export, and the `.dockerignore` of a build context.
 //!
-//! `export` reads no other file besides the manifest and its sources. A path is checked before its type is, so that a link
-//! which leaves the repository is refused whatever it leads to.
+//! `export` reads no other file besides the manifest and its sources. A path is checked before its file type, so that a
+//! symbolic link out of the repository is refused whatever its target is.
 
 use std::path::Path;
 
@@ -41,7 +41,7 @@ pub(super) fn directory(folder: &Path, is_selected: fn(&str) -> bool) -> Result<
     }
     let entries = Files::NAMED
         .list(folder)
-        .map_err(|error| Failure::world(format!("`{}` could not be read", folder.display())).because(&error))?;
+        .map_err(|error| Failure::environment(format!("`{}` could not be read", folder.display())).because(&error))?;
     let mut files = Vec::new();
     for Entry { name, .. } in entries {
         let (path, name) = (folder.join(&name), name.to_string_lossy().into_owned());

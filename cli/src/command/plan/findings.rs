@@ -1,6 +1,8 @@
 //! Collects the findings that accompany a plan: those of `lint`, of `--against`, and of the comparison with the registered schemas.
 
+use operate::internal::plan;
 use provision::render::Findings;
+use provision::{Desired, Observed};
 use topology::compatibility::{Comparison, Promise};
 use topology::name::EnvironmentName;
 use topology::source::Sources;
@@ -10,7 +12,6 @@ use crate::args::{PlanArgs, PlanFormat};
 use crate::baseline;
 use crate::command::Scope;
 use crate::failure::Failure;
-use crate::planning::{self, Compared};
 use crate::project::Project;
 use crate::terminal::Terminal;
 
@@ -23,7 +24,7 @@ pub(super) struct PlanFindings<'p> {
     since_revision: Vec<Diagnostic>,
     /// The findings of `--against` that the manifest allows. Only the Markdown plan shows them.
     allowed: Vec<Diagnostic>,
-    /// The findings about registered schemas that `--against` does not have.
+    /// The findings about registered schemas, without those that `--against` has reported.
     since_registered: Vec<Diagnostic>,
     /// The values of manifest tests that do not match their topics. Only the Markdown plan shows them.
     invalid_tests: Vec<Diagnostic>,
@@ -44,11 +45,11 @@ impl<'p> PlanFindings<'p> {
         Ok(Self { project, args, sources, since_revision, allowed, since_registered: Vec::new(), invalid_tests })
     }
 
-    pub(super) fn add_registered(&mut self, compared: &Compared) {
-        let mut found = planning::schema_findings(self.project, compared, &mut self.sources);
+    pub(super) fn add_registered(&mut self, topology: &Topology, desired: &Desired, observed: &Observed) {
+        let mut found = plan::schema_findings(topology, desired, observed, &mut self.sources);
         let location = |finding: &Diagnostic| finding.labels.first().map(|label| label.location);
         // Registered subjects have the prefix of the environment, and those of a revision do not.
-        let prefixed = format!("`{}", self.project.topology.as_ref().map_or("", Topology::prefix));
+        let prefixed = format!("`{}", topology.prefix());
         let identity = |it: &Diagnostic| (it.severity, it.message.replace(&prefixed, "`"), location(it));
         found.retain(|new| {
             let is_same = |old: &Diagnostic| identity(old) == identity(new);
@@ -62,13 +63,15 @@ impl<'p> PlanFindings<'p> {
         terminal.findings(&self.sources, &[&self.since_revision[..], &self.since_registered].concat());
     }
 
-    /// Shows the findings if errors of the manifest, or a failure to read the cluster, prevent a plan. A review needs them most then.
+    /// Prints the findings when errors in the manifest, or a failure to read the cluster, prevent a plan. That is when
+    /// a reviewer needs them most.
     pub(super) fn show_without_plan(&self, scope: &Scope) {
         self.show_changes(scope.terminal);
         let Some(topology) = self.project.topology.as_ref().filter(|_| self.args.format == PlanFormat::Markdown) else {
             return;
         };
-        // An error can hide the environment from the topology, but the marker of the comment must still name it.
+        // After an error, the topology may lack the environment, but the marker of the pull request comment must still
+        // name it.
         let environment: Option<EnvironmentName> = match &scope.global.env {
             Some(name) => name.parse().ok(),
             None => topology.environment(None).map(|default| default.name.clone()),

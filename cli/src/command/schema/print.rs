@@ -1,10 +1,10 @@
-//! `schema canonical` and `schema fingerprint`: what registries store of a schema, and how it is known.
+//! `schema canonical` and `schema fingerprint`: print the form of a schema that registries store, and its fingerprints.
 
 use schema::identity::Identity;
 use schema::{Document, Strictness};
 use topology::source::Sources;
 
-use super::{diff, text};
+use super::{diff, source};
 use crate::args::{CanonicalForm, Format, SchemaCanonicalArgs, SchemaFingerprintArgs, SchemaTextArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
@@ -44,7 +44,7 @@ pub(crate) fn fingerprint(args: &SchemaFingerprintArgs, scope: &Scope) -> Result
 
 fn document(place: &str, args: &SchemaTextArgs, scope: &Scope) -> Result<Document, Failure> {
     let mut sources = Sources::default();
-    let read = text::read(place, args, Strictness::Lenient, &mut sources)?;
+    let read = source::read(place, args, Strictness::Lenient, &mut sources)?;
     match read.document {
         Some(document) => Ok(document),
         None => Err(diff::unreadable(&sources, scope, &[&read])),
@@ -58,7 +58,7 @@ fn parsing(document: &Document) -> Result<String, Failure> {
     }
 }
 
-/// The names by which a schema is known, without references, metadata and rules, which a file does not have.
+/// The fingerprints of a schema. They do not cover references, metadata and rules, which a file does not have.
 fn rows(document: &Document) -> Vec<(&'static str, String)> {
     let stored = Identity::of(&document.canonical(), [], None, None);
     let normalized = Identity::of(&document.normalized(), [], None, None);

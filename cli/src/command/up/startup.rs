@@ -1,7 +1,7 @@
-//! Records how far the supervisor's startup is, for the `up --detach` that waits for it.
+//! Records the progress of the supervisor's startup, for the `up --detach` that waits for it.
 //!
-//! A supervisor records [`Startup::InProgress`] before it opens its control socket, so the record is current whenever the
-//! socket answers.
+//! A supervisor records [`Startup::InProgress`] before it opens its control socket, so the record is current whenever
+//! the socket accepts a connection.
 
 use launch::folder::Project as StateFolder;
 
@@ -28,7 +28,7 @@ impl Startup {
     pub(super) fn record(self, folder: &StateFolder) -> Result<(), Failure> {
         let path = folder.startup_file();
         disk::replace(&path, self.as_str())
-            .map_err(|error| Failure::world(format!("`{}` could not be written", path.display())).because(&error))
+            .map_err(|error| Failure::environment(format!("`{}` could not be written", path.display())).because(&error))
     }
 
     fn as_str(self) -> &'static str {

@@ -174,8 +174,8 @@ impl Encoders {
     }
 
     /// Generates a sample value.
-    pub fn sample(&self, name: &str, dice: &mut Dice) -> Result<Value, ValidationError> {
-        dice.one_of(&self.choices).encoder.sample(name, dice)
+    pub fn sample(&self, name: &str, rng: &mut Dice) -> Result<Value, ValidationError> {
+        rng.one_of(&self.choices).encoder.sample(name, rng)
     }
 
     /// Whether the type is a plain string.
@@ -212,7 +212,8 @@ fn message(topology: &Topology, schema: SchemaId) -> Option<String> {
     }
 }
 
-/// The encoder of a subject, if the subject exists, and whether it has the declared schema. Otherwise it has the latest.
+/// The encoder of a subject, if the subject exists, and whether it uses the declared schema rather than the latest
+/// version.
 fn registered(
     context: &ClusterContext,
     desired: &Desired,

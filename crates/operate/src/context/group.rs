@@ -144,7 +144,8 @@ impl ClusterContext {
         }
     }
 
-    /// Fails for a service that is not generated. It reads no retry topic, even if one is left from an earlier version.
+    /// Fails for a service that is not generated. Such a service reads no retry topic, even if one remains from an
+    /// earlier version.
     pub(crate) fn require_retry_support(&self, name: &str) -> Result<(), Failure> {
         let mut others = self.services().iter().filter(|service| service.command().is_some() || service.is_external());
         if others.all(|service| service.name.as_str() != name) {
@@ -158,18 +159,13 @@ impl ClusterContext {
 
     /// Whether a group belongs to a stateful processor.
     pub fn is_stateful(&self, group: &Group) -> bool {
-        self.declared_service(group).and_then(Service::processor).is_some_and(Processor::has_state)
-    }
-
-    /// The service of this manifest that has a group.
-    pub(crate) fn declared_service(&self, group: &Group) -> Option<&Service> {
-        self.services().iter().find(|service| Some(service.name.as_str()) == group.owner.service.as_deref())
+        self.service_of(&group.owner).and_then(Service::processor).is_some_and(Processor::has_state)
     }
 
     /// Fetches the state and the members of a group.
     pub fn group_status(&self, group: &GroupId) -> Result<GroupStatus, Failure> {
         let status = self.group_statuses(std::slice::from_ref(group))?.pop();
-        status.ok_or_else(|| Failure::world(format!("the cluster returned no description of group `{group}`")))
+        status.ok_or_else(|| Failure::environment(format!("the cluster returned no description of group `{group}`")))
     }
 
     /// Fetches the state and the members of several groups, in the given order.
@@ -178,13 +174,13 @@ impl ClusterContext {
         match statuses.iter().find_map(|status| Some((&status.group, status.problem.as_ref()?))) {
             None => Ok(statuses),
             Some((group, problem)) => {
-                Err(Failure::world(format!("cannot fetch the offsets of group `{group}`: {problem}")))
+                Err(Failure::environment(format!("cannot fetch the offsets of group `{group}`: {problem}")))
             }
         }
     }
 
     fn observed(&self, owner: Owner, status: GroupStatus) -> Result<Group, Failure> {
-        let service = self.services().iter().find(|service| Some(service.name.as_str()) == owner.service.as_deref());
+        let service = self.service_of(&owner);
         let committed = status.partitions.iter().map(|one| ((one.topic.clone(), one.partition), one.committed));
         let committed: BTreeMap<PartitionId, Option<i64>> = committed.collect();
         let topics = self.source_topics(service);
@@ -192,7 +188,7 @@ impl ClusterContext {
         let committed_topics = committed.keys().map(|(topic, _)| topic);
         let mut partitions = Vec::new();
         for topic in known.iter().chain(committed_topics).collect::<BTreeSet<_>>() {
-            // Commits outlive their topic.
+            // Committed offsets can outlive their topic.
             let numbers = self.client.of(topic)?.unwrap_or_default();
             let of_topic = numbers.into_iter().map(|number| (topic.clone(), number));
             let is_included = |partition: &PartitionId| known.contains(topic) || committed.contains_key(partition);

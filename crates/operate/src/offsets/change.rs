@@ -82,7 +82,7 @@ pub(crate) fn change(
     while_inactive(context, &group, options, || {
         let group = context.group(name)?;
         let offsets = plan(&group)?;
-        let metadata = match context.declared_service(&group) {
+        let metadata = match context.service_of(&group.owner) {
             Some(_) if context.is_stateful(&group) => str::to_owned,
             Some(_) => retire_all,
             None => retired_changelogs,
@@ -92,7 +92,8 @@ pub(crate) fn change(
     })
 }
 
-/// Commits offsets that are detached from every earlier changelog. Those that were not recreated can no longer be used.
+/// Commits offsets whose metadata retires every earlier changelog. A changelog that was not recreated can no longer be
+/// used.
 pub(crate) fn commit(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<(), Failure> {
     commit_with(retire_all, context, group, offsets)
 }
@@ -103,7 +104,7 @@ fn retire_all(earlier: &str) -> String {
     retired.to_metadata("")
 }
 
-/// For a group that the manifest does not declare, and which may still use its changelogs.
+/// Retires no further changelogs. This is for a group that the manifest does not declare, which may still use them.
 fn retired_changelogs(earlier: &str) -> String {
     RetiredChangelogs::of(earlier).to_metadata("")
 }
@@ -119,8 +120,10 @@ fn commit_with(
     }
     match Partitions::connect(&context.cluster, Some(group.id()))?.commit_replacing_metadata(offsets, metadata)? {
         Commit::Done => Ok(()),
-        Commit::Refused => Err(Failure::world(format!("a consumer joined group `{}` before the commit", group.id()))
-            .help("stop it and run the command again; nothing was changed")),
+        Commit::Refused => {
+            Err(Failure::environment(format!("a consumer joined group `{}` before the commit", group.id()))
+                .help("stop it and run the command again; nothing was changed"))
+        }
     }
 }
 

@@ -118,7 +118,7 @@ impl ServiceProgram<'_> {
             Failure::findings(format!("`{name}` did not finish the test within {} s", PROCESS_TIMEOUT.as_secs()))
                 .help("look for an expression that does not terminate")
         })?;
-        let ended = ended.map_err(|error| Failure::world(format!("cannot start `{name}`")).because(&error))?;
+        let ended = ended.map_err(|error| Failure::environment(format!("cannot start `{name}`")).because(&error))?;
         let has_stopped = matches!(output.failures.last(), Some((_, RecordFailure::Stopped(_))));
         if ended.status.success() && (acknowledged == lines.len() || has_stopped) {
             return Ok(state);
@@ -129,8 +129,9 @@ impl ServiceProgram<'_> {
     }
 }
 
-/// Replaces a dead letter by the given record that caused it. Downstream of a `key_by`, a dead letter comes from an
-/// internal topic, which a test cannot name. The step is that of its header, or else the current `step`.
+/// Replaces the content of a dead letter with the given record that caused it. Downstream of a `key_by`, a dead letter
+/// comes from an internal topic, which a test cannot name. The given record is identified by the step header, or else
+/// by the current `step`.
 fn as_given(record: OutputRecord, step: Option<usize>, script: &Script) -> OutputRecord {
     let is_letter = record.topic.ends_with(&FailureRole::DeadLetters.suffix());
     let step = record.header(STEP_HEADER).parse().ok().or(step).filter(|_| is_letter);

@@ -1,5 +1,6 @@
-//! Schemas against what a registry has: a file against a subject, or every schema of the manifest.
+//! Checks a file against a registered subject, or every schema of the manifest against the registry.
 
+use operate::internal::connect;
 use provision::Desired;
 use provision::connection::Timeouts;
 use provision::registry::{Client, Refusal, SchemaVersion};
@@ -8,20 +9,18 @@ use schema::{Document, Referenced, Source, Strictness};
 use topology::compatibility::{Audience, Texts, findings, version_not_compared};
 use topology::source::{FileId, Sources};
 
-use super::Checked;
+use super::CheckResult;
 use crate::args::SchemaCheckArgs;
 use crate::command::Scope;
-use crate::command::schema::text;
-use crate::connect;
+use crate::command::schema::source;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::project::{self, Project};
 
-/// Every schema of the manifest against the versions that its subject has.
-pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, Failure> {
-    let project = Project::load(&scope.global)?;
+/// Checks every schema of the manifest against the versions of its subject.
+pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResult, Failure> {
+    let project = scope.global.project()?;
     let topology = project.checked(scope.terminal)?;
-    let environment = project::environment(topology, &scope.global)?;
+    let environment = scope.global.environment(topology)?;
     let client = match &args.registry_url {
         Some(url) => connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default())?,
         None => connect::registry(&project, environment)?,
@@ -45,35 +44,35 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, 
     }
     let mut sources = project.sources.clone();
     let diagnostics = provision::contracts::diagnostics(topology, &mut sources, &desired, &registry);
-    Ok(Checked { sources, diagnostics, level: None })
+    Ok(CheckResult { sources, diagnostics, level: None })
 }
 
-/// A file against the versions of a subject, at the level that the registry holds it to.
-pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, Failure> {
+/// Checks a file against the versions of a subject, by default at the subject's compatibility level.
+pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<CheckResult, Failure> {
     let Some(subject) = &args.subject else {
         return Err(Failure::usage("the subject is missing").help("name it with `--subject`, such as orders-value"));
     };
     let mut sources = Sources::default();
-    let new = text::read(file, &args.text, Strictness::Strict, &mut sources)?;
+    let new = source::read(file, &args.text, Strictness::Strict, &mut sources)?;
     let client = if let Some(url) = &args.registry_url {
         connect::registry_at(url, args.ca_file.as_deref(), Timeouts::default())?
     } else {
-        let project = Project::load(&scope.global)?;
+        let project = scope.global.project()?;
         let topology = project.checked(scope.terminal)?;
-        connect::registry(&project, project::environment(topology, &scope.global)?)?
+        connect::registry(&project, scope.global.environment(topology)?)?
     };
     let refused = |refusal| Failure::from(client.error(&format!("describe subject `{subject}`"), refusal));
     let mut diagnostics = new.diagnostics;
-    let held = client.effective_config(subject).map_err(refused)?;
-    let level = args.level.map(Level::from).or(held.compatibility).unwrap_or(Level::Backward);
-    let policy = args.policy.map(Policy::from).or(held.policy).unwrap_or_default();
+    let config = client.effective_config(subject).map_err(refused)?;
+    let level = args.level.map(Level::from).or(config.compatibility).unwrap_or(Level::Backward);
+    let policy = args.policy.map(Policy::from).or(config.policy).unwrap_or_default();
     if let Some(document) = &new.document {
-        let question = Question { subject, level, group: held.group.as_deref() };
-        let older = versions(&client, &question, &mut sources).map_err(refused)?;
+        let query = VersionQuery { subject, level, group: config.group.as_deref() };
+        let older = versions(&client, &query, &mut sources).map_err(refused)?;
         if older.is_empty() && level != Level::None {
             scope
                 .terminal
-                .say(&format!("subject `{subject}` has no versions at {}: nothing to compare with", client.url()));
+                .info(&format!("subject `{subject}` has no versions at {}: nothing to compare with", client.url()));
         }
         let mut versions = Vec::new();
         for Version { number, read, .. } in &older {
@@ -87,14 +86,14 @@ pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<
         let audience = Audience { subject: format!("subject `{subject}`"), ..Audience::default() };
         diagnostics.extend(findings(&report, Texts { new: &new.files, old: &old }, &audience));
     }
-    Ok(Checked { sources, diagnostics, level: Some(level) })
+    Ok(CheckResult { sources, diagnostics, level: Some(level) })
 }
 
-/// Which versions of a subject are looked at.
-struct Question<'a> {
+/// Selects the versions of a subject to compare with.
+struct VersionQuery<'a> {
     subject: &'a str,
     level: Level,
-    /// The property that parts versions into groups: those of the latest one's group count.
+    /// The compatibility group: only versions with the latest version's value of this metadata property are compared.
     group: Option<&'a str>,
 }
 
@@ -102,13 +101,13 @@ struct Question<'a> {
 struct Version {
     number: u32,
     files: Vec<FileId>,
-    /// Its schema, or why that cannot be understood here.
+    /// The parsed schema, or why it cannot be parsed.
     read: Result<Document, String>,
 }
 
-/// The live versions that the level looks at, oldest first.
-fn versions(client: &Client, question: &Question<'_>, sources: &mut Sources) -> Result<Vec<Version>, Refusal> {
-    let Question { subject, level, group } = *question;
+/// The versions that the compatibility level covers, without soft-deleted ones, oldest first.
+fn versions(client: &Client, query: &VersionQuery<'_>, sources: &mut Sources) -> Result<Vec<Version>, Refusal> {
+    let VersionQuery { subject, level, group } = *query;
     let property = |version: &SchemaVersion| {
         let properties = version.metadata.as_ref()?.get("properties")?;
         properties.get(group?)?.as_str().map(str::to_owned)

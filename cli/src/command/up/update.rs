@@ -1,0 +1,126 @@
+//! Runs an `up` while another is running: builds and applies, then has the supervisor restart the changed processes.
+
+use std::time::{Duration, Instant};
+
+use launch::Kind;
+use launch::control::Client;
+use launch::proc::identity::RunId;
+use launch::state::ProcessRecord;
+use launch::status::Status;
+use launch::supervisor::{Action, Others};
+use operate::internal::local::{Endpoints, running};
+use operate::internal::plan;
+use operate::local::failed;
+use provision::Plan;
+use provision::plan::Notice;
+
+use super::Job;
+use crate::exit::ExitStatus;
+use crate::failure::Failure;
+use crate::humanize::seconds;
+use crate::interrupt::Signals;
+use crate::terminal::Terminal;
+use crate::{cargo, supervision};
+
+/// How long a processor may take to stop, or the cluster to restart.
+const ACTION_TIMEOUT: Duration = Duration::from_mins(1);
+
+pub(super) async fn run(job: Job<'_>, client: Client, mut signals: Signals) -> Result<ExitStatus, Failure> {
+    tokio::select! {
+        done = reconcile(job, client) => done,
+        name = signals.next() => Err(Failure::interrupt(name)),
+    }
+}
+
+pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> {
+    let began = Instant::now();
+    let terminal = job.terminal;
+    let cannot = |error: launch::Error| failed("the running environment could not be changed", &error);
+    let status = client.status().await.map_err(cannot)?;
+    let name = job.environment.name.as_str();
+    if status.environment != name {
+        return Err(Failure::usage(format!("environment `{}` is running, not `{name}`", status.environment))
+            .help("stop it with `topology down` first: one project runs one environment at a time"));
+    }
+    let Some(endpoints) = Endpoints::from_record(&status.endpoints) else {
+        return Err(
+            Failure::environment("the running `up` is still starting").help("run the command again once it is up")
+        );
+    };
+    let run = RunId::new().map_err(cannot)?;
+    start_cluster(&client, &status, terminal).await?;
+    let build = cargo::build(job.project, job.topology, job.profile, &run, terminal);
+    let (planned, built) = tokio::try_join!(job.plan(&endpoints), build)?;
+    plan::refuse_unreadable_state(&planned.plan)?;
+    let planned = if stop_outgoing_flows(&client, &status, &planned.plan, terminal).await? {
+        let planned = Box::pin(job.plan(&endpoints)).await;
+        planned.inspect_err(|_| {
+            terminal.info("     attention: the processor stays stopped until `topology up` succeeds");
+        })?
+    } else {
+        planned
+    };
+    job.apply(&planned).await?;
+
+    let ours: Vec<u16> =
+        status.processes.iter().flat_map(|process| &process.record.ports).map(|port| port.number).collect();
+    let folder = running::folder(job.project).environment(name);
+    let ports = job.ports(&ours).map_err(cannot)?;
+    let infrastructure = job.infrastructure(&folder, &run, &ports).await?;
+    let services = job.services(&built, &infrastructure, &ports)?;
+    let console = job.console(&infrastructure, &ports)?;
+    let mut specs = infrastructure.processes;
+    specs.extend(services);
+    specs.extend(console);
+
+    let unready = |error: launch::Error| failed("not all processes are ready", &error);
+    let changes = client
+        .reconcile(specs, Others::Stop, job.ready_timeout, supervision::notices(terminal))
+        .await
+        .map_err(unready)?;
+    supervision::report_changes(&changes, terminal);
+    terminal.step("Unchanged", &format!("{} processes", changes.unchanged.len()));
+    terminal.step("Up", &format!("to date after {}", seconds(began.elapsed())));
+    Ok(ExitStatus::Clean)
+}
+
+/// Stops the processors whose running flow uses an internal topic that the new flow abandons, and returns whether there
+/// were any. Whether such a topic has unread records is known only once nothing writes to it.
+async fn stop_outgoing_flows(
+    client: &Client,
+    status: &Status,
+    plan: &Plan,
+    terminal: Terminal,
+) -> Result<bool, Failure> {
+    let is_outgoing = |record: &&ProcessRecord| {
+        plan.notices.iter().any(|notice| {
+            matches!(notice, Notice::AbandonedTopicInUse { processor, .. } if record.service.as_ref() == Some(processor))
+        })
+    };
+    let records = status.processes.iter().map(|process| &process.record);
+    let names: Vec<String> = records.filter(is_outgoing).map(|record| record.name.clone()).collect();
+    if names.is_empty() {
+        return Ok(false);
+    }
+    let cannot = |error: launch::Error| failed("the processor could not be stopped", &error);
+    let changes =
+        client.act(Action::Stop, names, ACTION_TIMEOUT, supervision::notices(terminal)).await.map_err(cannot)?;
+    supervision::report_changes(&changes, terminal);
+    Ok(true)
+}
+
+/// Restarts the brokers and the registry if they have exited, because the plan needs them.
+async fn start_cluster(client: &Client, status: &Status, terminal: Terminal) -> Result<(), Failure> {
+    let records = status.processes.iter().map(|process| &process.record);
+    let is_infrastructure = |kind: Kind| !matches!(kind, Kind::Service | Kind::Console);
+    let is_down = |record: &&ProcessRecord| is_infrastructure(record.kind) && record.phase.is_over();
+    let down: Vec<String> = records.filter(is_down).map(|record| record.name.clone()).collect();
+    if down.is_empty() {
+        return Ok(());
+    }
+    let cannot = |error: launch::Error| failed("the cluster could not be started again", &error);
+    let changes =
+        client.act(Action::Start, down, ACTION_TIMEOUT, supervision::notices(terminal)).await.map_err(cannot)?;
+    supervision::report_changes(&changes, terminal);
+    Ok(())
+}
