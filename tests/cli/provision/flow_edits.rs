@@ -88,7 +88,7 @@ fn a_new_internal_topic_gets_the_partition_count_of_its_sub_topology() {
 }
 
 #[test]
-fn renaming_a_source_is_refused_with_an_edit_that_would_drop_pending_results() {
+fn an_edit_that_would_drop_results_is_refused_after_the_source_is_renamed() {
     let shop = Shop::new();
     let producer: BaseProducer = shop.config().create().expect("a valid client config");
     for topic in ["clicks", "shop-report-totals-changelog"] {
@@ -98,14 +98,14 @@ fn renaming_a_source_is_refused_with_an_edit_that_would_drop_pending_results() {
     let mut offsets = TopicPartitionList::new();
     let mut offset = offsets.add_partition("clicks", 0);
     offset.set_offset(Offset::Offset(1)).expect("a valid offset");
-    offset.set_metadata(" pending2=counts:the rows of stage `totals`,");
+    offset.set_metadata("host - changelogs1= pending2=counts:the rows of stage `totals`,");
     shop.consumer().commit(&offsets, CommitMode::Sync).expect("the group has no members");
 
     shop.edit("clicks: {", "visits: { was: clicks,");
     shop.edit("source: clicks", "source: visits");
-    shop.edit("from: totals, sink", "from: all, sink");
-    let refused = shop.apply().expect_code(1).transcript();
-    assert!(refused.contains("topic `visits` is renamed together with an edit of `report`"), "{refused}");
-    shop.edit("from: all, sink", "from: totals, sink");
     shop.apply().expect_code(0);
+    binary::run(shop.folder.path(), &["plan"]).expect_code(0);
+    shop.edit("from: totals, sink", "from: all, sink");
+    let refused = binary::run(shop.folder.path(), &["plan"]).expect_code(1).transcript();
+    assert!(refused.contains("the rows of stage `totals` would stay in topic `counts`"), "{refused}");
 }

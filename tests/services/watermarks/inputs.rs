@@ -108,7 +108,7 @@ fn describe_shows_the_watermarks(cluster: &Cluster, service: Service, earliest: 
     service.stop();
     assert_eq!(watermarks(&[]), [] as [Value; 0]);
     let unanswered = describe(&["--at", &address]).expect_code(3);
-    assert!(unanswered.stderr.contains("no instance of `tally` answers"), "{}", unanswered.transcript());
+    assert!(unanswered.stderr.contains("no instance of `tally` responds"), "{}", unanswered.transcript());
 }
 
 pub(crate) fn a_partition_that_is_added_while_running_loses_nothing() {

@@ -57,8 +57,7 @@ pub(super) async fn observe_and_plan(
     Box::pin(provision::validate(connection, &mut plan)).await?;
     if !plan.destroys {
         plan.notices.extend(state::outdated(request, &observed, connection).await);
-        let hidden = state::hidden_by_rename(topology, &plan);
-        plan.problems.extend(hidden.into_iter().chain(mismatches));
+        plan.problems.extend(mismatches);
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
         Box::pin(growth::check(topology, &observed, connection, &mut plan)).await;

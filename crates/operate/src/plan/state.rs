@@ -12,7 +12,6 @@ use records::Record;
 use topology::Topology;
 use topology::compatibility::{STATE_CHANGED, allows_state_change, allows_stranded_results};
 
-pub(super) use self::pending::hidden_by_rename;
 pub use self::store::{StateStore, StateStores};
 use super::sample::{self, CHECKPOINT};
 use crate::failure::Failure;

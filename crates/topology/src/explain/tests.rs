@@ -86,7 +86,7 @@ fn summaries_and_reasons_are_sentences() {
 fn every_code_in_the_sources_is_explained() {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut written: BTreeSet<_> = retired::RULES.iter().map(|rule| rule.code.to_owned()).collect();
-    for folder in ["src", "../schema/src", "../../codegen/src", "../../cli/src/local"] {
+    for folder in ["src", "../schema/src", "../../codegen/src", "../operate/src/internal/local"] {
         collect(&here.join(folder), &mut written);
     }
     let explained: BTreeSet<_> = rules().map(|rule| rule.code.to_owned()).collect();

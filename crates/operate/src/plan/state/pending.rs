@@ -2,10 +2,9 @@
 //! partition is assigned.
 
 use codec::offset_metadata::{RetiredChangelogs, changelog_id};
-use provision::plan::{Change, Notice, Problem};
-use provision::{Connection, Observed, Plan};
+use provision::plan::Notice;
+use provision::{Connection, Observed};
 use topology::Topology;
-use topology::compatibility::allows_stranded_results;
 
 /// A notice for each processor that would strand results, or use a retired changelog. If this principal cannot read the
 /// offsets, the check is left to the service.
@@ -46,24 +45,4 @@ pub(super) async fn stranded(
         Some(Notice::ResultsStranded { remedy: own.remedy(), processor: own.service, reason })
     });
     notices.collect()
-}
-
-/// A problem for each processor with stranded results whose source topic this plan renames. The copied offsets have no
-/// metadata, so the service would not detect the edit.
-pub(in crate::plan) fn hidden_by_rename(topology: &Topology, plan: &Plan) -> Vec<Problem> {
-    let problem = |notice: &Notice| {
-        let Notice::ResultsStranded { processor, reason, .. } = notice else { return None };
-        let service = topology.services.iter().find(|service| service.name.as_str() == processor)?;
-        let topic = service.reads_as_group().map(|topic| &topology[topic.value].name).find(|topic| {
-            plan.steps.iter().any(|step| matches!(&step.change, Change::CopyRecords(copy) if copy.topic == **topic))
-        })?;
-        (!allows_stranded_results(topology, service)).then(|| Problem {
-            about: format!("topic/{topic}"),
-            what: format!("topic `{topic}` is renamed together with an edit of `{processor}` after which {reason}"),
-            why: "The offsets of the new topic do not record the earlier flow, so the service could not refuse this edit.".into(),
-            help: format!("rename the topic first, and edit the flow once `{processor}` has processed records of the new topic"),
-            details: Vec::new(),
-        })
-    };
-    plan.notices.iter().filter_map(problem).collect()
 }
