@@ -56,7 +56,7 @@ pub struct RuleSet {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Rule {
-    /// The name, unique in its rule set.
+    /// The name, unique among the rules of its phase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// The description of the rule.

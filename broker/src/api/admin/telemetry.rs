@@ -38,8 +38,8 @@ pub(crate) struct Instance {
     last_get: Option<Timestamp>,
     last_push: Option<Timestamp>,
     terminated: bool,
-    /// Whether the last push failed because of an outdated subscription, in which case the client may fetch a new one
-    /// without being throttled.
+    /// Whether the last push failed because of an outdated subscription or an unsupported compression type. The
+    /// client may then fetch a new subscription without being throttled.
     may_refresh: bool,
 }
 

@@ -260,8 +260,7 @@ impl Sessions {
         }
     }
 
-    /// Returns a new session id. Ids are scattered, so that an id that is invented or left from an earlier run is
-    /// unlikely to match.
+    /// Returns a new session id. Ids are scattered, so that an invented id is unlikely to match.
     fn new_id(&mut self) -> i32 {
         loop {
             self.last_id = self.last_id.wrapping_add(0x3c6e_f372) & i32::MAX;

@@ -1,4 +1,4 @@
-//! Parses the tokens of a filter. Precedence, from lowest to highest: `||`, `&&`, comparisons, `!`.
+//! Parses the tokens of a filter. Precedence, from lowest to highest: `||`, `&&`, `!`, comparisons.
 
 use serde_json::Value;
 
