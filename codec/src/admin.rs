@@ -24,8 +24,8 @@ pub struct Request<O> {
     /// The operation.
     #[serde(flatten)]
     pub operation: O,
-    /// Whether the CLI accepts [`Progress`] and an [`ErrorReply`] from every operation. Version 0.1 does not: it takes
-    /// every line of a history operation for a result, and reads errors from stderr.
+    /// Whether the CLI accepts [`Progress`] and an [`ErrorReply`] from every operation. Version 0.1 does not: it treats
+    /// every line of a history operation as a result, and reads errors from stderr.
     #[serde(default)]
     pub status_replies: bool,
 }
@@ -40,7 +40,7 @@ pub enum Reply<T> {
     Output(T),
 }
 
-/// How much of a topic set has been read, in offsets. Sent every second.
+/// The number of offsets that an operation has read from its topics. Sent every second.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Progress {
@@ -81,7 +81,7 @@ impl ErrorReply {
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ReplayRequest {
-    /// The output topics that are tables, which are compared as the changelogs are.
+    /// The output topics that are tables. They are compared in the same way as the changelogs.
     pub tables: Vec<String>,
     /// Whether to replace the rows that differ.
     pub swap: bool,
@@ -92,7 +92,7 @@ impl Operation for ReplayRequest {
     type Output = ReplayOutput;
 }
 
-/// A line of a replay with all its fields. A reader of [`ReplayOutput`] ignores the others.
+/// A replay's output line with all its fields. Deserializing only [`ReplayOutput`] ignores the additional fields.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ReplayMessage {
     /// The result.
@@ -148,9 +148,9 @@ pub struct TopicDiff {
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RepartitionRequest {
-    /// Whether to check and count, and write nothing.
+    /// Whether to only validate and count, without writing.
     pub dry_run: bool,
-    /// Whether to accept the new partition count with all state where it is.
+    /// Whether to accept the new partition count without moving any state.
     pub no_move: bool,
 }
 
@@ -168,7 +168,7 @@ pub struct MovedState {
     pub before: i32,
     /// The new partition count.
     pub after: i32,
-    /// The number of entries that are in another partition now.
+    /// The number of entries that moved to another partition.
     pub entries: u64,
 }
 

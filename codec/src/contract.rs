@@ -1,15 +1,15 @@
-//! What a type travels as: its schemas as a registry has them, and its bytes behind the id.
+//! The schemas of a key or value type as the registry stores them, and its payload encoding.
 //!
-//! [`Event`] is what the runtime asks of a key or value with a schema, whatever the format. Avro records have it by
-//! being [`Record`]s; types of Protobuf and JSON Schema bring their own bytes, so that this crate depends on neither
-//! of the two libraries.
+//! The runtime requires [`Event`] of every key or value that has a schema, in any format. Every Avro [`Record`]
+//! implements it. Protobuf and JSON Schema types implement it in generated code, so that this crate depends on neither
+//! `prost` nor `serde_json` for them.
 
 use std::error::Error;
 use std::fmt;
 
 use crate::{DecodeError, Record, from_bytes};
 
-/// How a schema is written, and so what its records are.
+/// The format of a schema, which determines how its records are encoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SchemaFormat {
     /// Avro's binary encoding.
@@ -21,7 +21,7 @@ pub enum SchemaFormat {
 }
 
 impl SchemaFormat {
-    /// What registries call it.
+    /// The `schemaType` in the Schema Registry API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Avro => "AVRO",
@@ -31,57 +31,58 @@ impl SchemaFormat {
     }
 }
 
-/// A schema that records are of.
+/// A schema with everything that is needed to look it up or register it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contract {
-    /// How it is written.
+    /// The schema format.
     pub format: SchemaFormat,
-    /// The name of its records: the full name of an Avro record or a Protobuf message, the title of a JSON Schema.
+    /// The record name: the full name of an Avro record or a Protobuf message, or the title of a JSON Schema.
     pub name: &'static str,
-    /// The text that is registered.
+    /// The schema text that is registered.
     pub text: &'static str,
-    /// The names that the text refers to.
+    /// The names of its direct schema references.
     pub refers_to: &'static [&'static str],
-    /// Every text that it refers to, itself or through others, each after those that it refers to.
+    /// Its direct and transitive schema references, in dependency order.
     pub references: &'static [Reference],
-    /// Where a Protobuf message is in its file: among the file's messages, then among those of each message around it.
+    /// The message indexes of the Protobuf wire format: the position of the message in its file, outermost message
+    /// first.
     pub indexes: &'static [u32],
-    /// The schema with the definition of every type, where `text` leaves types to its references (Avro).
+    /// For Avro, the self-contained schema, which also defines the types that `text` takes from its references.
     pub definition: &'static str,
 }
 
-/// A text that a schema refers to.
+/// A schema that another schema references.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reference {
-    /// Its name in the texts that refer to it, which is also its subject.
+    /// The reference name, which is also its subject.
     pub name: &'static str,
-    /// The text that is registered.
+    /// The schema text that is registered.
     pub text: &'static str,
-    /// The names that it refers to itself.
+    /// The names of its own direct references.
     pub refers_to: &'static [&'static str],
 }
 
 impl Contract {
-    /// An Avro schema that holds every type it uses.
+    /// Creates the contract of an Avro schema without references.
     pub const fn avro(name: &'static str, text: &'static str) -> Self {
         Self { format: SchemaFormat::Avro, name, text, refers_to: &[], references: &[], indexes: &[], definition: text }
     }
 }
 
-/// A generated type that is a key or value of its own: one schema's, or an enum over several.
+/// A generated key or value type: the type of one schema, or an enum over several schemas.
 pub trait Event: Sized + Send + Sync + 'static {
-    /// The schemas that its records may be of; one, unless it is an enum over several.
+    /// The schemas that its records can have. Only an enum over several schemas has more than one.
     const CONTRACTS: &'static [Contract];
 
-    /// Which of the schemas this value is of.
+    /// The index of this value's schema in [`Self::CONTRACTS`].
     fn contract(&self) -> usize {
         0
     }
 
-    /// Appends its bytes, without any framing.
+    /// Appends the encoded value, without the wire-format header.
     fn write(&self, out: &mut Vec<u8>);
 
-    /// Reads a value of one of the schemas from all of `bytes`.
+    /// Decodes all of `bytes` with the schema at the index `contract`.
     fn read(contract: usize, bytes: &[u8]) -> Result<Self, ReadError>;
 }
 
@@ -97,26 +98,26 @@ impl<T: Record> Event for T {
     }
 }
 
-/// Why bytes are not a value of their schema.
+/// Why a payload cannot be decoded with its schema.
 #[derive(Debug)]
 pub enum ReadError {
-    /// They are not Avro of this schema.
+    /// Avro decoding failed.
     Avro(DecodeError),
-    /// They are not this Protobuf message.
+    /// Protobuf decoding failed.
     Protobuf(Box<dyn Error + Send + Sync>),
-    /// They are not JSON of this shape.
+    /// JSON deserialization failed.
     Json(Box<dyn Error + Send + Sync>),
-    /// The type has no schema of this number.
+    /// The type has no schema at this index.
     UnknownContract(usize),
 }
 
 impl ReadError {
-    /// What Protobuf's decoder says.
+    /// Wraps an error of the Protobuf decoder.
     pub fn protobuf(error: impl Error + Send + Sync + 'static) -> Self {
         Self::Protobuf(Box::new(error))
     }
 
-    /// What the JSON reader says.
+    /// Wraps an error of the JSON deserializer.
     pub fn json(error: impl Error + Send + Sync + 'static) -> Self {
         Self::Json(Box::new(error))
     }
@@ -128,7 +129,7 @@ impl fmt::Display for ReadError {
             Self::Avro(_) => f.write_str("its Avro bytes cannot be decoded"),
             Self::Protobuf(_) => f.write_str("its Protobuf bytes cannot be decoded"),
             Self::Json(_) => f.write_str("its JSON cannot be decoded"),
-            Self::UnknownContract(number) => write!(f, "the type has no schema number {number}"),
+            Self::UnknownContract(number) => write!(f, "the type has no schema at index {number}"),
         }
     }
 }

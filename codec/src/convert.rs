@@ -1,7 +1,7 @@
-//! Logical types to and from those of other crates, each behind a feature of the crate's name.
+//! Converts logical types to and from the types of other crates, each behind a feature with that crate's name.
 //!
-//! What is more exact than a type becomes the last value that is not after it, as with the system's clock; what is out
-//! of range is an error.
+//! A value that is more precise than the target type is rounded down, as in the conversion from `SystemTime`. A value
+//! that is out of range is an error.
 
 #[cfg(feature = "chrono")]
 mod chrono;
@@ -12,7 +12,7 @@ mod uuid;
 
 use std::fmt;
 
-/// A value is out of the range of the type that it should become.
+/// A value is outside the range of the target type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OutOfRangeError;
 

@@ -1,13 +1,13 @@
-//! Reads values from a slice.
+//! Decodes Avro values from a byte slice.
 //!
-//! The input is hostile until it has been read: a length is compared with the bytes that follow before anything is
-//! allocated, records nest to a limit, and items without bytes (an array of nulls) come out of a fixed budget. So the
-//! time and the memory of decoding are proportional to the length of the input.
+//! The input is untrusted. Lengths are checked against the remaining input before anything is allocated, nesting depth
+//! is limited, and so is the number of zero-length items (as in an array of nulls). Decoding therefore takes time and
+//! memory proportional to the length of the input.
 //!
-//! * `number`: numbers of a variable length, and the lengths of what follows.
-//! * `text`: texts and bytes, owned or as parts of the input.
+//! * `number`: varints and length prefixes.
+//! * `text`: strings and bytes, owned or borrowed.
 //! * `branch`: enums and unions.
-//! * `collection`: arrays and maps, owned or to be read later.
+//! * `collection`: arrays and maps, owned or lazily decoded.
 
 mod number;
 mod text;
@@ -16,23 +16,23 @@ mod collection;
 
 use crate::error::DecodeError;
 
-/// How deep records that contain themselves may nest, unless told otherwise.
+/// The default maximum nesting depth of recursive records.
 const DEPTH_LIMIT: u32 = 128;
 
-/// How much stack the nesting may take, unless told otherwise: half of what a Rust thread has.
+/// The default stack budget for nesting, in bytes: half the default stack of a Rust thread.
 const STACK_LIMIT: usize = 1 << 20;
 
-/// What one level takes beside values of the record's size, and how many of those it holds at once. Measured with
-/// records of 3 to 303 fields; without optimisation each field has a place of its own on the stack.
+/// One nesting level uses about `FRAME` bytes of stack, plus `VALUES` times the size of the record. Measured with
+/// records of 3 to 303 fields; in a debug build, each field has its own stack slot.
 const FRAME: usize = if cfg!(debug_assertions) { 2_048 } else { 512 };
 const VALUES: usize = if cfg!(debug_assertions) { 24 } else { 8 };
 
-/// How many items without bytes one input may hold.
-const EMPTY_ITEMS: u64 = 65_536;
+/// The maximum number of zero-length items in one input.
+const MAX_EMPTY_ITEMS: u64 = 65_536;
 
 /// A position in a slice of encoded values.
 ///
-/// Its methods read one value each. After an error the position is unspecified.
+/// Each method reads one value. After an error, the position is unspecified.
 #[derive(Clone, Debug)]
 pub struct Cursor<'a> {
     rest: &'a [u8],
@@ -41,22 +41,22 @@ pub struct Cursor<'a> {
     depth_limit: u32,
     stack_left: usize,
     empty_items_left: u64,
-    /// Whether what is read now is only checked, and read again when somebody wants to see it.
-    only_checks: bool,
+    /// Whether values are only being validated, because a view decodes them again on access.
+    is_validating: bool,
 }
 
 impl<'a> Cursor<'a> {
-    /// The start of these bytes.
+    /// Creates a cursor at the start of `bytes`.
     ///
-    /// Records that contain themselves may nest 128 levels deep, or less deep if they are so large that the levels
-    /// would take more than about 1 MiB of stack.
+    /// Recursive records may nest 128 levels deep. The limit is lower for records so large that the levels would need
+    /// more than about 1 MiB of stack.
     #[inline]
     pub fn new(bytes: &'a [u8]) -> Self {
         Self { stack_left: STACK_LIMIT, ..Self::with_depth_limit(bytes, DEPTH_LIMIT) }
     }
 
-    /// The start of these bytes, with a limit of one's own on how deep records that contain themselves may nest. It
-    /// is the caller's promise that the thread has the stack for it.
+    /// Creates a cursor with a custom nesting limit for recursive records. The caller must ensure that the thread has
+    /// enough stack for that depth.
     #[inline]
     pub fn with_depth_limit(bytes: &'a [u8], depth_limit: u32) -> Self {
         Self {
@@ -65,14 +65,14 @@ impl<'a> Cursor<'a> {
             depth_left: depth_limit,
             depth_limit,
             stack_left: usize::MAX,
-            empty_items_left: EMPTY_ITEMS,
-            only_checks: false,
+            empty_items_left: MAX_EMPTY_ITEMS,
+            is_validating: false,
         }
     }
 
-    /// The start of bytes that were read before, within the limits: they need no others.
+    /// Creates a cursor without nesting limits, for bytes that have already been validated.
     #[inline]
-    pub(crate) fn again(bytes: &'a [u8]) -> Self {
+    pub(crate) fn validated(bytes: &'a [u8]) -> Self {
         Self::with_depth_limit(bytes, u32::MAX)
     }
 
@@ -88,7 +88,7 @@ impl<'a> Cursor<'a> {
         self.rest
     }
 
-    /// Whether everything has been read, as an error if not.
+    /// Returns an error if any input remains.
     #[inline]
     pub fn finish(&self) -> Result<(), DecodeError> {
         match self.rest.len() {
@@ -97,13 +97,13 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// A `null`, which takes no bytes.
+    /// Reads a `null`, which has no bytes.
     #[inline]
     pub fn null(&mut self) -> Result<(), DecodeError> {
         Ok(())
     }
 
-    /// A `boolean`.
+    /// Reads a `boolean`.
     #[inline]
     pub fn boolean(&mut self) -> Result<bool, DecodeError> {
         match self.array_of_bytes::<1>()? {
@@ -113,31 +113,32 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// A `float`.
+    /// Reads a `float`.
     #[inline]
     pub fn float(&mut self) -> Result<f32, DecodeError> {
         self.array_of_bytes().map(f32::from_le_bytes)
     }
 
-    /// A `double`.
+    /// Reads a `double`.
     #[inline]
     pub fn double(&mut self) -> Result<f64, DecodeError> {
         self.array_of_bytes().map(f64::from_le_bytes)
     }
 
-    /// A `fixed` of `N` bytes.
+    /// Reads a `fixed` of `N` bytes.
     #[inline]
     pub fn fixed<const N: usize>(&mut self) -> Result<[u8; N], DecodeError> {
         self.array_of_bytes()
     }
 
-    /// Runs `read` one level deeper. Generated code wraps the records in it that can contain themselves.
+    /// Runs `read` one nesting level deeper. Generated code decodes recursive records through this method.
     #[inline]
     pub fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T, DecodeError>) -> Result<T, DecodeError> {
         self.nested_with(size_of::<T>(), read)
     }
 
-    /// Runs `read` one level deeper, and no deeper than an `Owned` could be read: so each view has an owned value.
+    /// Like [`nested`](Self::nested), but also applies the limit of `Owned`, so that every view can be converted to its
+    /// owned value.
     #[inline]
     pub fn nested_view<Owned, T>(
         &mut self,

@@ -16,7 +16,7 @@ const UNITS: [(&[&str], u64); 6] = [
     (&["w", "week", "weeks"], 604_800_000),
 ];
 
-/// Why a string is not a duration. The message is a predicate that follows the value: "`7` has no unit".
+/// Why a string is not a duration. The message is written to follow the value: "`7` has no unit".
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ParseDurationError {
     /// The string does not start with a digit.
@@ -86,7 +86,7 @@ pub fn sum_of_parts(text: &str, factor: impl Fn(&str) -> Option<u64>) -> Result<
     }
 }
 
-/// The part of `factor` that the digits after a decimal point stand for, if it is a whole number.
+/// Multiplies `factor` by the fraction `0.digits`; `None` unless the result is an integer.
 fn fraction_of(factor: u64, digits: &str) -> Option<u64> {
     digits.bytes().rev().try_fold(0, |part: u64, digit| {
         let tenfold = factor.checked_mul(u64::from(digit - b'0'))?.checked_add(part)?;

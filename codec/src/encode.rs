@@ -1,34 +1,34 @@
-//! Writes values to a buffer.
+//! Encodes Avro values into a buffer.
 //!
-//! Each function appends one value. They cannot fail: what a type cannot encode, it cannot hold.
+//! Each function appends one value. None can fail, because every value of these Rust types has an encoding.
 
 use std::collections::BTreeMap;
 
-/// A `boolean`.
+/// Writes a `boolean`.
 #[inline]
 pub fn boolean(value: bool, out: &mut Vec<u8>) {
     out.push(u8::from(value));
 }
 
-/// An `int`.
+/// Writes an `int`.
 #[inline]
 pub fn int(value: i32, out: &mut Vec<u8>) {
     long(i64::from(value), out);
 }
 
-/// A `long`.
+/// Writes a `long`.
 #[inline]
 pub fn long(value: i64, out: &mut Vec<u8>) {
     let zigzag = ((value << 1) ^ (value >> 63)).cast_unsigned();
     match u8::try_from(zigzag) {
         Ok(byte) if byte < 0x80 => out.push(byte),
-        _ => varint_of_many_bytes(zigzag, out),
+        _ => multi_byte_varint(zigzag, out),
     }
 }
 
-/// Out of line, because most numbers in events (lengths, counts, indices) take one byte.
+/// Not inlined, because most numbers in events (lengths, counts, indexes) have one byte.
 #[inline(never)]
-fn varint_of_many_bytes(mut value: u64, out: &mut Vec<u8>) {
+fn multi_byte_varint(mut value: u64, out: &mut Vec<u8>) {
     let mut bytes = [0; 10];
     let mut length = 0;
     for byte in &mut bytes {
@@ -41,50 +41,50 @@ fn varint_of_many_bytes(mut value: u64, out: &mut Vec<u8>) {
         }
         *byte = low | 0x80;
     }
-    // To append a fixed number of bytes and take some back is quicker than to append any number.
+    // Appending a fixed number of bytes and truncating is faster than a variable-length copy.
     let end = out.len() + length;
     out.extend_from_slice(&bytes);
     out.truncate(end);
 }
 
-/// A `float`.
+/// Writes a `float`.
 #[inline]
 pub fn float(value: f32, out: &mut Vec<u8>) {
     out.extend_from_slice(&value.to_le_bytes());
 }
 
-/// A `double`.
+/// Writes a `double`.
 #[inline]
 pub fn double(value: f64, out: &mut Vec<u8>) {
     out.extend_from_slice(&value.to_le_bytes());
 }
 
-/// A `fixed`.
+/// Writes a `fixed`.
 #[inline]
 pub fn fixed(value: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(value);
 }
 
-/// `bytes`.
+/// Writes `bytes`.
 #[inline]
 pub fn bytes(value: &[u8], out: &mut Vec<u8>) {
     length(value.len(), out);
     out.extend_from_slice(value);
 }
 
-/// A `string`.
+/// Writes a `string`.
 #[inline]
 pub fn string(value: &str, out: &mut Vec<u8>) {
     bytes(value.as_bytes(), out);
 }
 
-/// The index of an enum's symbol or a union's branch.
+/// Writes the index of an enum symbol or a union branch.
 #[inline]
 pub fn index(value: usize, out: &mut Vec<u8>) {
     length(value, out);
 }
 
-/// A union of `null` (branch 0) and one other type.
+/// Writes a union of `null` (branch 0) and one other type.
 #[inline]
 pub fn option<T>(value: Option<&T>, out: &mut Vec<u8>, write: impl FnOnce(&T, &mut Vec<u8>)) {
     match value {
@@ -96,7 +96,7 @@ pub fn option<T>(value: Option<&T>, out: &mut Vec<u8>, write: impl FnOnce(&T, &m
     }
 }
 
-/// A union of one type and `null` (branch 1).
+/// Writes a union of one type and `null` (branch 1).
 #[inline]
 pub fn option_null_last<T>(value: Option<&T>, out: &mut Vec<u8>, write: impl FnOnce(&T, &mut Vec<u8>)) {
     match value {
@@ -108,7 +108,7 @@ pub fn option_null_last<T>(value: Option<&T>, out: &mut Vec<u8>, write: impl FnO
     }
 }
 
-/// An `array`, as one block.
+/// Writes an `array` as one block.
 #[inline]
 pub fn array<T>(items: &[T], out: &mut Vec<u8>, mut write: impl FnMut(&T, &mut Vec<u8>)) {
     if !items.is_empty() {
@@ -120,7 +120,7 @@ pub fn array<T>(items: &[T], out: &mut Vec<u8>, mut write: impl FnMut(&T, &mut V
     index(0, out);
 }
 
-/// A `map`, as one block, in the order of the keys.
+/// Writes a `map` as one block, in key order.
 #[inline]
 pub fn map<T>(entries: &BTreeMap<String, T>, out: &mut Vec<u8>, mut write: impl FnMut(&T, &mut Vec<u8>)) {
     if !entries.is_empty() {

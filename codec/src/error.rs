@@ -1,19 +1,19 @@
-//! What input can break, and at which byte.
+//! Errors from decoding Avro, and from constructing values of generated types.
 
 use std::fmt;
 
-/// Why bytes are not the encoding of a value. Offsets count bytes from the start of the input.
+/// Why Avro decoding failed. Offsets count bytes from the start of the input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DecodeError {
     /// The input ends inside a value.
     EndOfInput {
-        /// Where the value's next bytes should be.
+        /// Where the missing bytes would start.
         offset: usize,
-        /// How many bytes it needs there.
+        /// The number of missing bytes.
         needed: usize,
     },
-    /// A variable-length number does not end within 64 bits.
+    /// A varint is longer than 64 bits.
     VarintTooLong {
         /// Where the number starts.
         offset: usize,
@@ -32,55 +32,55 @@ pub enum DecodeError {
         /// The length.
         length: i64,
     },
-    /// A length says more than the input holds.
+    /// A length exceeds the remaining input.
     LengthBeyondInput {
         /// Where the length starts.
         offset: usize,
-        /// The length in bytes, or the number of items that need a byte each.
+        /// The length in bytes, or the item count of a block.
         length: u64,
-        /// The bytes that follow it.
+        /// The number of remaining bytes.
         remaining: usize,
     },
-    /// A collection claims so many items without bytes that reading them would be an attack.
+    /// The collections have more zero-length items than the limit that protects against denial of service.
     TooManyItems {
         /// Where the collection's block starts.
         offset: usize,
     },
     /// A string is not UTF-8.
     NotUtf8 {
-        /// Where the first byte that does not fit is.
+        /// The position of the first invalid byte.
         offset: usize,
     },
     /// A boolean is neither 0 nor 1.
     NotBoolean {
-        /// Where it is.
+        /// The position of the byte.
         offset: usize,
-        /// What it is.
+        /// The value of the byte.
         byte: u8,
     },
-    /// An enum has no symbol of this index.
+    /// An enum has no symbol at this index.
     UnknownSymbol {
         /// Where the index starts.
         offset: usize,
-        /// The enum.
+        /// The name of the enum.
         name: &'static str,
         /// The index.
         index: i64,
     },
-    /// A union has no branch of this index.
+    /// A union has no branch at this index.
     UnknownBranch {
         /// Where the index starts.
         offset: usize,
-        /// The union.
+        /// The name of the union.
         name: &'static str,
         /// The index.
         index: i64,
     },
     /// Records are nested deeper than the cursor allows.
     TooDeep {
-        /// Where the record starts that is one too many.
+        /// The start of the record that exceeds the limit.
         offset: usize,
-        /// The depth that is allowed.
+        /// The maximum depth.
         limit: u32,
     },
     /// A string is not a UUID.
@@ -92,10 +92,10 @@ pub enum DecodeError {
     DecimalTooLarge {
         /// Where the decimal's bytes start.
         offset: usize,
-        /// How many bytes it has.
+        /// The number of bytes.
         length: usize,
     },
-    /// The input goes on after the value.
+    /// Bytes remain after the value.
     TrailingBytes {
         /// Where the value ends.
         offset: usize,
@@ -105,7 +105,7 @@ pub enum DecodeError {
 }
 
 impl DecodeError {
-    /// The byte of the input at which it shows.
+    /// The byte offset of the error in the input.
     pub fn offset(&self) -> usize {
         match *self {
             Self::EndOfInput { offset, .. }
@@ -152,14 +152,14 @@ impl fmt::Display for DecodeError {
 
 impl std::error::Error for DecodeError {}
 
-/// A text is not a symbol of an enum.
+/// A string is not a symbol of an enum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ParseSymbolError {
     name: &'static str,
 }
 
 impl ParseSymbolError {
-    /// The text is not a symbol of the enum of this name.
+    /// Creates the error for the enum with this name.
     pub const fn new(name: &'static str) -> Self {
         Self { name }
     }
@@ -173,14 +173,14 @@ impl fmt::Display for ParseSymbolError {
 
 impl std::error::Error for ParseSymbolError {}
 
-/// A decimal needs more bytes than a fixed has.
+/// A decimal does not fit into its `fixed` type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DecimalTooLongError {
     size: usize,
 }
 
 impl DecimalTooLongError {
-    /// The decimal does not fit into this many bytes.
+    /// Creates the error for a `fixed` of `size` bytes.
     pub const fn new(size: usize) -> Self {
         Self { size }
     }

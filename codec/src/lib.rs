@@ -1,29 +1,27 @@
-//! What generated event types link: Avro's binary encoding, and what types of all formats have in common; with no Kafka,
-//! and no dependencies but those of features.
+//! The support library of generated event types: Avro's binary encoding, and the traits that types of all formats
+//! share. It does not depend on Kafka, and has dependencies only behind features.
 //!
-//! Generated code writes and reads each field directly, in the order of the schema; this crate holds the pieces that
-//! it is made of. In reading order:
-//! * [`Encode`], [`Decode`], [`Record`]: what a generated type can do.
-//! * [`cursor`]: reads values from a slice, and lets nothing in the input reserve memory or time that it does not
-//!   pay for in bytes.
-//! * [`mod@view`]: records whose texts, bytes and collections are parts of the input.
-//! * [`encode`]: writes values to a buffer.
-//! * [`error`]: what input can break, and at which byte.
+//! Generated code writes and reads each field directly, in schema order, with the functions of this crate. In reading
+//! order:
+//! * [`Encode`], [`Decode`], [`Record`]: the traits of generated Avro types.
+//! * [`cursor`]: decodes values from a slice, in time and memory proportional to its length.
+//! * [`mod@view`]: zero-copy records, whose strings, bytes and collections borrow from the input.
+//! * [`encode`]: encodes values into a buffer.
+//! * [`error`]: decoding errors, with byte offsets.
 //! * [`logical`]: dates, times, timestamps, decimals, UUIDs and durations.
-//! * [`plain`]: the same for Rust's own types.
-//! * [`same`]: equality and hashes of values with floating-point numbers.
-//! * [`contract`]: what every generated key or value has, of whatever format: its schemas and its bytes.
-//! * [`convert`]: logical types to and from those of `chrono`, `rust_decimal` and `uuid`, each behind a feature of that
-//!   name.
+//! * [`plain`]: `Encode` and `Decode` for standard Rust types.
+//! * [`same`]: equality and hashing of values that contain floating-point numbers.
+//! * [`contract`]: the schemas and the encoding of a key or value type, in any format.
+//! * [`convert`]: conversions to and from `chrono`, `rust_decimal` and `uuid`, each behind a feature of that name.
 //! * [`duration`]: the parser of durations such as `1h30m`.
-//! * [`offset_metadata`]: what a processor says about its flow with each committed offset.
-//! * `text`: values as Serde has them, behind the feature `serde`.
+//! * [`offset_metadata`]: the description of its flow that a processor commits with each offset.
+//! * `text`: Serde support, behind the feature `serde`.
 //! * `dynamic`: schemas as data, and conversion between Avro and JSON, behind the feature `dynamic`.
 //! * `admin`: the messages between the CLI and a service binary, behind the feature `admin`.
-//! * `state_schema`, `state_identity` and `placement`: the schemas, the definition and the partition count that changelogs record,
-//!   behind the same feature.
+//! * `state_schema`, `state_identity` and `placement`: the schemas, the definition and the partition count that
+//!   changelogs record, behind the same feature.
 //!
-//! It does not resolve a writer's schema against a reader's.
+//! This crate does not resolve a writer's schema against a reader's.
 //!
 //! The encoding is that of the
 //! [Avro 1.12 specification](https://avro.apache.org/docs/1.12.0/specification/#binary-encoding).
@@ -77,7 +75,7 @@ pub trait Encode {
 
 /// A value that can be read from its Avro encoding.
 pub trait Decode: Sized {
-    /// Reads one value and leaves the cursor behind it.
+    /// Decodes one value and advances the cursor past it.
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError>;
 }
 
@@ -95,7 +93,7 @@ impl<T: Decode> Decode for Box<T> {
     }
 }
 
-/// A generated record: its encoding and the schema that it is the encoding of.
+/// A generated Avro record, with its schema.
 pub trait Record: Encode + Decode + Send + Sync + 'static {
     /// The full name of the record in its schema.
     const NAME: &'static str;
@@ -103,11 +101,12 @@ pub trait Record: Encode + Decode + Send + Sync + 'static {
     const SCHEMA: &'static str;
     /// The CRC-64-AVRO fingerprint of the schema's Parsing Canonical Form.
     const FINGERPRINT: u64;
-    /// What a registry holds: the schema, unless the manifest keeps the types of other files in subjects of their own.
+    /// The schema as it is registered: [`Self::SCHEMA`], unless the manifest registers the types of other files as
+    /// schema references.
     const CONTRACT: Contract = Contract::avro(Self::NAME, Self::SCHEMA);
 }
 
-/// The record that the bytes are the encoding of. Bytes after it are an error.
+/// Decodes a record. Trailing bytes are an error.
 pub fn from_bytes<T: Record>(bytes: &[u8]) -> Result<T, DecodeError> {
     let mut cursor = Cursor::new(bytes);
     let value = T::decode(&mut cursor);
@@ -117,9 +116,9 @@ pub fn from_bytes<T: Record>(bytes: &[u8]) -> Result<T, DecodeError> {
     }
 }
 
-/// The encoding of the record.
+/// Encodes a record into a new vector.
 ///
-/// To encode many records, call [`Encode::encode`] with a buffer that is cleared and used again.
+/// To encode many records, call [`Encode::encode`] with a buffer that you clear and reuse.
 pub fn to_bytes<T: Record>(value: &T) -> Vec<u8> {
     let mut out = Vec::with_capacity(size_of::<T>().max(64));
     value.encode(&mut out);

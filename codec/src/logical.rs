@@ -1,10 +1,10 @@
-//! Avro's logical types: values with a meaning beyond their encoding.
+//! Avro's logical types.
 //!
-//! * [`time`]: dates, times of day and timestamps, each the number that is encoded.
-//! * [`decimal`]: numbers with a fixed number of digits after the point.
+//! * [`time`]: dates, times of day and timestamps, as newtypes of the encoded number.
+//! * [`decimal`]: fixed-point numbers.
 //! * [`uuid`] and [`duration`].
 //!
-//! They are thin on purpose: calendars and time zones belong to the crates for them.
+//! The types are deliberately minimal. For calendars and time zones, convert them to the types of a date library.
 
 pub mod time;
 pub mod decimal;

@@ -1,11 +1,12 @@
-//! What a stateful processor says about its flow in the metadata of each committed offset.
+//! The description of its flow that a stateful processor stores in the metadata of each committed offset.
 //!
-//! Nothing reads the changelog of a stage that was removed, so its identity cannot protect the results that the stage has yet to emit,
-//! or the rows that it has yet to update and delete. The offsets outlast every stage. `lint --against`, `plan` and the service, even a
-//! stateless one, all decide with [`PendingResults::stranded`] whether a flow can continue from them.
+//! Nothing reads the changelog of a removed stage. The identity in that changelog therefore cannot protect the results
+//! that the stage has not emitted yet, or the output rows that it would still update and delete. Committed offsets
+//! outlive every stage, so they record these instead. `lint --against`, `plan` and the service, even a stateless one,
+//! all call [`PendingResults::stranded`] to decide whether a flow can continue from the offsets.
 //!
-//! The metadata has four parts: the address of the instance, the ids of the changelogs, the list that this module writes, and the ids of
-//! `retired` changelogs.
+//! The metadata has four parts: the address of the instance, the changelog ids, the list of pending results that this
+//! module writes, and the ids of `retired` changelogs.
 
 mod retired;
 
@@ -16,18 +17,20 @@ pub use retired::{RetiredChangelogs, changelog_id};
 
 /// Precedes the ids of the changelogs. Each has 16 hexadecimal digits, of which the first 8 are the [`hash`] of its name.
 pub const CHANGELOGS_LABEL: &str = " changelogs1=";
-/// Precedes the list. The number is the version of the format. Earlier releases skip it, because it is not hexadecimal.
+/// Precedes the list of pending results. The number is the format version. Earlier releases skip the label, because it
+/// is not hexadecimal.
 const PENDING_LABEL: &str = " pending2=";
-/// The list of format 1 has no rows, and describes some stages only by their kind, which starts their description in format 2.
+/// The label of format 1, which does not list output rows, and describes some stages only by their kind. In format 2, a
+/// description starts with that kind.
 const FORMAT_1_LABEL: &str = " pending1=";
-/// Starts the description of a store whose rows an output has.
+/// The prefix of the description of a store whose rows are written to an output.
 const ROWS: &str = "the rows of ";
-/// Ends a list that is incomplete.
+/// The suffix of a truncated list.
 const TRUNCATED: &str = "...";
-/// Brokers accept 4096 bytes by default, and the address and the retired changelogs need the rest.
+/// Brokers accept 4096 bytes of metadata by default. The rest is reserved for the address and the retired changelogs.
 const MAX_LENGTH: usize = 3500;
 
-/// Where a flow holds back results, and what it reads and writes.
+/// The stages in which a flow holds back results, and its input and output topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PendingResults {
     /// The name of the processor.
@@ -38,21 +41,22 @@ pub struct PendingResults {
     pub inputs: BTreeSet<String>,
     /// The topics that it writes, including its changelogs.
     pub outputs: BTreeSet<String>,
-    /// Each output, with the description of a stage that holds back results for it, or [whose rows it has](rows_of). Descriptions are
-    /// stored, so they never change.
+    /// Pairs of an output topic and the description of a stage that holds back results for that topic, or [whose rows
+    /// the topic contains](rows_of). Descriptions are stored, so their wording must never change.
     pub holders: BTreeSet<(String, String)>,
-    /// Whether the holders are not known, because an earlier release has generated the code.
+    /// Whether `holders` is unknown, because an earlier release generated the code.
     pub is_unknown: bool,
 }
 
 impl PendingResults {
-    /// Appends the list to the ids of the changelogs, as far as it is known and fits.
+    /// Appends the list of pending results to the changelog ids. The list is omitted if it is unknown, and truncated if
+    /// it is too long.
     pub fn to_metadata(&self, changelog_ids: &str) -> String {
         if self.is_unknown {
             return changelog_ids.to_owned();
         }
         let mut metadata = format!("{changelog_ids}{PENDING_LABEL}");
-        // The entries of sinks come first, because an incomplete list still protects each store by its changelog id.
+        // Sinks come first, because a store that truncation removes is still protected by its changelog id.
         let mut holders = Vec::from_iter(&self.holders);
         holders.sort_by_key(|(topic, _)| topic.ends_with("-changelog"));
         for (topic, holder) in holders {
@@ -81,7 +85,7 @@ impl PendingResults {
         })
     }
 
-    /// The same after a flow with these holders.
+    /// Why this flow cannot replace a flow that has these [holders](Self::holders); `None` if it can.
     pub fn stranded_among<'h>(&self, mut holders: impl Iterator<Item = (&'h str, &'h str)>) -> Option<String> {
         let (topic, holder) = holders.find(|&(topic, holder)| {
             self.outputs.contains(topic) && !self.holders.iter().any(|own| own.0 == topic && own.1.starts_with(holder))
@@ -93,7 +97,7 @@ impl PendingResults {
         })
     }
 
-    /// The step after which the flow can start. Both commands replace the metadata.
+    /// Tells the user how to start the flow anyway. Both suggested commands replace the metadata.
     pub fn remedy(&self) -> String {
         let service = &self.service;
         if self.has_state {
@@ -120,12 +124,12 @@ pub fn ids_after<'m>(label: &str, metadata: &'m str) -> impl Iterator<Item = u64
     (0..ids.len() / 16).filter_map(|at| u64::from_str_radix(ids.get(at * 16..(at + 1) * 16)?, 16).ok())
 }
 
-/// The description of a store whose rows a compacted topic or a table has.
+/// Describes a store whose rows are written to a compacted topic or a table.
 pub fn rows_of(store: &str) -> String {
     format!("{ROWS}{store}")
 }
 
-/// FNV-1a. It is stored, so it never changes.
+/// The 32-bit FNV-1a hash. Its results are stored, so it must never change.
 pub fn hash(bytes: &[u8]) -> u32 {
     bytes.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
 }
@@ -173,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn the_offsets_of_an_earlier_release_need_all_their_changelogs() {
+    fn offsets_of_an_earlier_release_require_all_their_changelogs() {
         assert_eq!(flow(&["a"], &[]).stranded("orders", EARLIER_RELEASE), None);
         assert!(flow(&["b"], &[]).stranded("orders", EARLIER_RELEASE).is_some());
         for metadata in ["", "host -", " changelogs1=ééééééééé", " pending1=,:,é"] {
@@ -192,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_exceeds_the_limit_of_a_broker_needs_all_its_changelogs() {
+    fn a_truncated_list_requires_all_its_changelogs() {
         let holders = (0..1000).map(|number| (format!("topic-{number}"), "a final window".to_owned())).collect();
         let metadata = PendingResults { holders, ..PendingResults::default() }.to_metadata(EARLIER_RELEASE);
         assert!(metadata.len() <= MAX_LENGTH);

@@ -2,40 +2,43 @@
 
 use crate::{Cursor, Decode, Encode};
 
-/// The key of a [`Placement`]. Its prefix is that of recorded offsets, which every release skips in a restore.
+/// The record key of a [`Placement`]. It shares the prefix of recorded offsets, which every release skips during a
+/// restore.
 pub const KEY: &[u8] = b"\xff\xfftopology-offsets-partitions";
 const VERSION: u8 = 1;
 
-/// How the state in one changelog partition is placed. The value of its record is a version byte followed by Avro data.
+/// The partition count by which the keys in a changelog partition are distributed. Its record value is a version byte
+/// followed by Avro data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Placement {
     /// The number of partitions.
     pub count: i32,
-    /// The first count, if state was moved since. That has shown the keys to be placed by murmur2.
+    /// The initial partition count, if the state has been moved since. That move verified that murmur2 partitions the
+    /// keys.
     pub original: Option<i32>,
 }
 
 impl Placement {
-    /// The value of its record.
+    /// Encodes the record value.
     pub fn to_bytes(self) -> Vec<u8> {
         let mut out = vec![VERSION];
         (self.count, self.original).encode(&mut out);
         out
     }
 
-    /// Reads the value of a record; `None` if it is damaged or has a later format.
+    /// Decodes a record value; `None` if it is corrupt or has a later format.
     pub fn read(bytes: &[u8]) -> Option<Self> {
         let mut cursor = Cursor::new(bytes.strip_prefix(&[VERSION])?);
         let (count, original): (i32, Option<i32>) = Decode::decode(&mut cursor).ok()?;
         (count > 0 && original.is_none_or(|original| original > 0)).then_some(Self { count, original })
     }
 
-    /// Whether the inputs, which have `count` partitions now, have had another number since the state was created.
+    /// Whether the partition count of the inputs, now `count`, has changed since the state was created.
     pub fn has_grown(self, count: i32) -> bool {
         self.original.is_some() || self.count != count
     }
 
-    /// The placement after the keys have moved to so many partitions.
+    /// The placement after the keys have moved to `count` partitions.
     #[must_use]
     pub fn moved_to(self, count: i32) -> Self {
         Self { count, original: Some(self.original.unwrap_or(self.count)).filter(|original| count % original == 0) }

@@ -1,7 +1,7 @@
-//! The encodings of Rust's own types: what the state of stream processors is made of.
+//! Implements `Encode` and `Decode` for the standard Rust types that make up the state of stream processors.
 //!
-//! Generated records call the functions of [`encode`](mod@crate::encode) and of [`Cursor`] by themselves; here are the same
-//! for code that knows its types by name only.
+//! Generated records call [`encode`](mod@crate::encode) and [`Cursor`] directly. These implementations serve generic
+//! code.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ impl Decode for u8 {
 }
 
 impl Encode for u64 {
-    /// As eight bytes: hashes are no shorter as a varint.
+    /// Uses eight bytes, because a varint would not shorten a hash.
     #[inline]
     fn encode(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.to_le_bytes());
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn comes_back<T: Encode + Decode + PartialEq + std::fmt::Debug>(value: T) {
+    fn assert_round_trips<T: Encode + Decode + PartialEq + std::fmt::Debug>(value: T) {
         let mut bytes = Vec::new();
         value.encode(&mut bytes);
         let mut cursor = Cursor::new(&bytes);
@@ -149,12 +149,12 @@ mod tests {
     }
 
     #[test]
-    fn values_come_back() {
-        comes_back((-1_i32, i64::MIN));
-        comes_back((u64::MAX, true));
-        comes_back((1.5_f32, -0.25_f64));
-        comes_back(vec![Some("a".to_owned()), None]);
-        comes_back((vec![0_u8, 255], ()));
-        comes_back(BTreeMap::from([("a".to_owned(), 1_i64)]));
+    fn values_round_trip() {
+        assert_round_trips((-1_i32, i64::MIN));
+        assert_round_trips((u64::MAX, true));
+        assert_round_trips((1.5_f32, -0.25_f64));
+        assert_round_trips(vec![Some("a".to_owned()), None]);
+        assert_round_trips((vec![0_u8, 255], ()));
+        assert_round_trips(BTreeMap::from([("a".to_owned(), 1_i64)]));
     }
 }

@@ -1,17 +1,17 @@
-//! Equality and hashes of floating-point numbers that keep the promises of [`Eq`] and [`Hash`].
+//! Equality and hashing of floating-point numbers that satisfy the contracts of [`Eq`] and [`Hash`].
 //!
-//! A value equals itself even if it holds what is not a number; otherwise the numbers are compared as always, so that
-//! zero equals minus zero. With it every generated type can be a key, whatever fields its schema gets.
+//! NaN equals itself. All other numbers compare as usual, so 0.0 equals -0.0. Every generated type can therefore be a
+//! map key, whichever fields are added to its schema.
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 
-/// A value with floating-point numbers in it.
+/// A value that contains floating-point numbers.
 pub trait Same {
-    /// Whether the two are equal, where not-a-number equals itself.
+    /// Compares two values, treating NaN as equal to itself.
     fn same(&self, other: &Self) -> bool;
 
-    /// Feeds the value to a hasher, the same for values that are equal.
+    /// Hashes the value consistently with [`Same::same`].
     fn hash_same<H: Hasher>(&self, state: &mut H);
 }
 
@@ -23,7 +23,7 @@ macro_rules! numbers {
             }
 
             fn hash_same<H: Hasher>(&self, state: &mut H) {
-                // Minus zero and zero make zero.
+                // Adding 0.0 normalizes -0.0 to 0.0.
                 let number = if self.is_nan() { Self::NAN } else { self + 0.0 };
                 number.to_bits().hash(state);
             }
@@ -62,7 +62,8 @@ impl<T: Same> Same for Vec<T> {
 impl<K: Eq + Hash, T: Same> Same for BTreeMap<K, T> {
     fn same(&self, other: &Self) -> bool {
         let mut pairs = self.iter().zip(other);
-        self.len() == other.len() && pairs.all(|((key, value), (other, there))| key == other && value.same(there))
+        self.len() == other.len()
+            && pairs.all(|((key, value), (other, other_value))| key == other && value.same(other_value))
     }
 
     fn hash_same<H: Hasher>(&self, state: &mut H) {
@@ -74,9 +75,9 @@ impl<K: Eq + Hash, T: Same> Same for BTreeMap<K, T> {
     }
 }
 
-/// Whether messages of a type that has no [`Same`] are the same one by one; `bytes` writes one.
+/// Compares two sequences of messages whose type does not implement [`Same`]. `bytes` encodes one message.
 ///
-/// They are where they are equal, or where both hold what is not a number and have the same bytes.
+/// Two messages match if they are equal, or if both contain NaN and have the same encoding.
 pub fn by_bytes<'a, T: PartialEq + 'a>(
     ours: impl IntoIterator<Item = &'a T>,
     theirs: impl IntoIterator<Item = &'a T>,
@@ -97,7 +98,7 @@ pub fn by_bytes<'a, T: PartialEq + 'a>(
     }
 }
 
-/// Feeds messages to a hasher, the same for those that [`by_bytes`] takes for the same.
+/// Hashes messages consistently with [`by_bytes`].
 pub fn hash_bytes<'a, T: 'a, H: Hasher>(
     values: impl IntoIterator<Item = &'a T>,
     bytes: impl Fn(&T) -> Vec<u8>,
@@ -105,7 +106,7 @@ pub fn hash_bytes<'a, T: 'a, H: Hasher>(
 ) {
     for value in values {
         let mut bytes = bytes(value);
-        // Minus zero equals zero, and differs from it in the highest bit of a byte.
+        // -0.0 equals 0.0, but their encodings differ in the highest bit of one byte.
         bytes.iter_mut().for_each(|byte| *byte &= 0x7f);
         bytes.hash(state);
     }

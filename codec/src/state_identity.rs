@@ -1,8 +1,8 @@
-//! The identity of a state store: everything beside its input records that its content depends on.
+//! The identity of a state store: everything that its content depends on, apart from its input records.
 //!
-//! Every changelog partition records the identity of its writer. `lint --against`, `plan` and the service all decide with
-//! [`StateIdentity::adopt`] whether a flow can continue with that state. The schemas of the values are recorded and compared separately,
-//! by [`state_schema`](crate::state_schema).
+//! Every changelog partition records the identity of its writer. `lint --against`, `plan` and the service all call
+//! [`StateIdentity::adopt`] to decide whether a flow can continue with that state. The schemas of the values are
+//! recorded and compared separately, by [`state_schema`](crate::state_schema).
 //!
 //! Definitions are recorded as digests, so the strings that they are hashed from must never change.
 //!
@@ -20,22 +20,24 @@ use serde::{Deserialize, Serialize};
 pub use functions::{FunctionIndex, Reachable};
 pub use source::{included_paths, references, tokens};
 
-/// The key of a [`StateIdentity`]. Its prefix is that of recorded offsets, which earlier releases skip in a restore.
+/// The record key of a [`StateIdentity`]. It shares the prefix of recorded offsets, which earlier releases skip during
+/// a restore.
 pub const KEY: &[u8] = b"\xff\xfftopology-offsets-identity";
 const VERSION: u8 = 1;
 
 /// The property of an aggregation that is `true` if it can retract the last row of a group.
 pub const EMPTY_GROUPS: &str = "whether its groups can become empty";
 
-/// Values by a description that can start a sentence. Only those that both versions have are compared.
+/// Property values, keyed by a description that is used as the subject of an error message. Only properties that both
+/// versions have are compared.
 pub type Properties = BTreeMap<String, String>;
 
-/// What the content of one state store depends on. The value of its record is a version byte followed by JSON.
+/// What the content of one state store depends on. Its record value is a version byte followed by JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateIdentity {
     /// The current name of its stage.
     pub stage: String,
-    /// How its keys and values are encoded. Those of earlier versions stay in the record.
+    /// How its keys and values are encoded. The properties of earlier versions remain in the record.
     pub properties: Properties,
     /// The grace period of its windows, in milliseconds.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -43,10 +45,10 @@ pub struct StateIdentity {
     /// The functions of an aggregation, in the order of their encodings.
     #[serde(default, skip_serializing_if = "is_default")]
     pub fields: Vec<AccumulatorField>,
-    /// The computations that it takes part in, by names that outlast the renaming of a stage.
+    /// The computations that the store takes part in, keyed by names that do not change when a stage is renamed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub dependencies: BTreeMap<String, Dependency>,
-    /// The settings of the service, until it is [resolved](Self::resolve).
+    /// The settings of the service. [`resolve`](Self::resolve) consumes them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub settings: Vec<SettingValue>,
     /// Whether the store had no entries when this was recorded.
@@ -57,7 +59,7 @@ pub struct StateIdentity {
 /// One function in the accumulator of an aggregation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccumulatorField {
-    /// The field of its result; empty if that is the whole value.
+    /// The result field; empty if the result is the whole value.
     pub name: String,
     /// The earlier names of that field.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -71,19 +73,21 @@ pub struct AccumulatorField {
 /// A computation that must give the same result as it did for the existing state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Dependency {
-    /// Why it must.
+    /// Why the result must not change.
     pub kind: DependencyKind,
     /// The current name of the stage whose results would be wrong.
     pub stage: String,
-    /// A digest of its definition, followed by those with the earlier names of renamed fields or topics.
+    /// The digest of its definition, followed by the digests for the earlier names of renamed fields or topics.
     pub digests: Vec<String>,
-    /// Its stages from the first to the last, each with a digest that includes its inputs. They serve only to name the change.
+    /// Its stages in order, each with a digest that covers its inputs. They are used only to name the changed stage in
+    /// an error.
     #[serde(default, skip_serializing_if = "is_default")]
     pub steps: Vec<(String, String)>,
     /// The functions, settings and details of schemas that its expressions use.
     #[serde(default, skip_serializing_if = "is_default")]
     pub properties: Properties,
-    /// The names in its expressions that lead to functions and settings, until it is [resolved](StateIdentity::resolve).
+    /// The identifiers in its expressions that can refer to functions and settings. [`StateIdentity::resolve`] consumes
+    /// them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub names: Option<BTreeSet<String>>,
 }
@@ -92,11 +96,11 @@ pub struct Dependency {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DependencyKind {
-    /// A table has the rows of a topic.
+    /// A table materializes a topic.
     Topic,
     /// An aggregation retracts a row by computing it again.
     Retractions,
-    /// A row is deleted from a table or a compacted topic only if it is computed to be there.
+    /// A row is deleted from a table or a compacted topic only if recomputing it shows that it was written.
     Deletions,
     /// An aggregation compares new values with stored hashes or ranks.
     Comparisons,
@@ -110,7 +114,7 @@ pub struct SettingValue {
     /// Its value, if that is known.
     #[serde(default, skip_serializing_if = "is_default")]
     pub value: Option<String>,
-    /// Its default, unless the value is known to come from elsewhere.
+    /// Its default; `None` if the value is known to come from another source.
     #[serde(default, skip_serializing_if = "is_default")]
     pub default: Option<String>,
     /// Whether it is a secret, of which only a 16-bit digest is recorded.
@@ -128,22 +132,22 @@ pub struct IncompatibleEdit {
 }
 
 impl StateIdentity {
-    /// The value of its record.
+    /// Encodes the record value.
     ///
     /// # Panics
     ///
-    /// Never: all its maps have strings as keys.
+    /// Never: all maps have string keys.
     pub fn to_bytes(&self) -> Vec<u8> {
-        [vec![VERSION], serde_json::to_vec(self).expect("it has only strings, numbers and lists")].concat()
+        [vec![VERSION], serde_json::to_vec(self).expect("an identity has only strings, numbers and lists")].concat()
     }
 
-    /// Reads the value of a record; `None` if it is damaged or has a later format.
+    /// Decodes a record value; `None` if it is corrupt or has a later format.
     pub fn read(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes.strip_prefix(&[VERSION])?).ok()
     }
 
-    /// Completes a declared identity with the functions and the values of the settings that its expressions use. The service does
-    /// that itself, because both can change without a new run of `topology generate`.
+    /// Completes a declared identity with the functions and setting values that its expressions use. The service does
+    /// this at run time, because both can change without another run of `topology generate`.
     #[must_use]
     pub fn resolve(mut self, functions: &FunctionIndex<'_>) -> Self {
         let settings = std::mem::take(&mut self.settings);
@@ -164,12 +168,12 @@ impl StateIdentity {
         self
     }
 
-    /// Checks that a store with this identity can continue with state that has the identity `recorded`. Returns the identity of the
-    /// state from then on, whose fields stay in their recorded order.
+    /// Checks that a store with this identity can continue with state that has the identity `recorded`. Returns the
+    /// identity to record from now on, which preserves the recorded order of the fields.
     ///
     /// # Errors
     ///
-    /// The first reason why results would be wrong.
+    /// Returns the first reason why results would be wrong.
     pub fn adopt(&self, recorded: &Self) -> Result<Self, IncompatibleEdit> {
         // Closed windows leave no entries, so this also applies to an empty store.
         if self.grace > recorded.grace {
@@ -186,11 +190,11 @@ impl StateIdentity {
         Ok(adopted)
     }
 
-    /// As [`adopt`](Self::adopt), with the value of a record. `is_empty` replaces what that says about the store.
+    /// Like [`adopt`](Self::adopt), but takes an encoded record value. `is_empty` overrides the recorded flag.
     ///
     /// # Errors
     ///
-    /// Also if the record cannot be read.
+    /// Fails as `adopt` does, and if the record cannot be decoded.
     pub fn adopt_record(&self, record: &[u8], is_empty: Option<bool>) -> Result<Self, IncompatibleEdit> {
         let unknown =
             "the identity of its state is damaged or was recorded by a later release, so it cannot be checked";
@@ -198,7 +202,7 @@ impl StateIdentity {
         self.adopt(&StateIdentity { is_empty: is_empty.unwrap_or(recorded.is_empty), ..recorded })
     }
 
-    /// Whether it is an aggregation that deletes a group with its last row, which earlier releases did not.
+    /// Whether this aggregation deletes a group when its last row is retracted. Earlier releases did not.
     pub fn deletes_empty_groups(&self) -> bool {
         self.properties.get(EMPTY_GROUPS).is_some_and(|value| value == "true")
     }
@@ -251,7 +255,7 @@ impl Dependency {
             changed(&self.properties, &recorded.properties)?.to_owned()
         } else {
             let is_new = |(_, own): &&(String, String)| recorded.steps.iter().all(|(_, digest)| digest != own);
-            // An added stage can change the digest of the store upstream of it too, by reading its values.
+            // An added stage can also change the digest of an upstream store, by reading its values.
             let is_added = |(own, _): &&(String, String)| recorded.steps.iter().all(|(stage, _)| stage != own);
             match self.steps.iter().filter(is_new).find(is_added).or_else(|| self.steps.iter().find(is_new)) {
                 Some((stage, _)) if *stage != self.stage => format!("stage `{stage}` or its input"),
@@ -290,26 +294,27 @@ impl fmt::Display for IncompatibleEdit {
 
 impl std::error::Error for IncompatibleEdit {}
 
-/// Whether a name is the variable or the type of the settings.
+/// Whether an identifier names the settings variable or a settings type.
 pub fn is_settings(name: &str) -> bool {
     name == "settings" || name.ends_with("Settings")
 }
 
-/// Sixteen hexadecimal digits that identify a sequence of strings, in every release. Line endings make no difference.
+/// Hashes a sequence of strings to 16 hexadecimal digits. The result is the same in every release, and ignores carriage
+/// returns.
 pub fn digest<S: AsRef<str>>(parts: impl IntoIterator<Item = S>) -> String {
     let fold = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-    // FNV-1a. No string has the byte that separates them.
+    // FNV-1a, with the separator 0xff, which never occurs in UTF-8.
     let hash = parts.into_iter().fold(0xcbf2_9ce4_8422_2325, |hash, part| {
         part.as_ref().bytes().filter(|byte| *byte != b'\r').chain([0xff]).fold(hash, fold)
     });
     format!("{:016x}", (hash ^ (hash >> 32)).wrapping_mul(0xd6e8_feb8_6659_fd93))
 }
 
-/// The items at the positions in `order`, followed by those after them.
+/// Permutes the first `order.len()` items by the indexes in `order`, and leaves the remaining items in place.
 ///
 /// # Panics
 ///
-/// If there are fewer items than positions.
+/// If there are fewer items than indexes.
 pub fn reordered<T: Clone>(items: &[T], order: &[usize]) -> Vec<T> {
     order.iter().map(|position| &items[*position]).chain(&items[order.len()..]).cloned().collect()
 }

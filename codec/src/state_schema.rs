@@ -1,7 +1,8 @@
 //! The schemas that a changelog records for the values of its state store.
 //!
-//! A service writes one record for each version of them, before the first value of that version, and reads the others to convert
-//! older and newer values. `topology plan` reads them to check a change. They are JSON, and fields are only added.
+//! A service writes one record for each schema version, before the first value of that version. It reads the records of
+//! other versions to convert older and newer values, and `topology plan` reads them to check a change. The records are
+//! JSON, to which fields may only be added.
 
 mod accumulator;
 mod chunk;
@@ -14,30 +15,33 @@ pub use accumulator::{Accumulator, Function, Mismatch};
 pub use chunk::Chunk;
 pub use field_names::LostField;
 
-/// The start of the key of a [`StateSchema`], with the format version. Its id follows as eight bytes.
+/// The key prefix of a [`StateSchema`], including the format version. The schema id follows as eight bytes.
 pub const SCHEMA_KEY: &[u8] = b"\xff\xfftopology-schema\x01";
 
-/// The key of a record in every commit, whose value is the id of the writer's schema. It saves `plan` from reading the changelog.
+/// The key of a record that every commit writes, whose value is the writer's schema id. With it, `plan` need not scan
+/// the changelog.
 pub const WRITER_KEY: &[u8] = b"\xff\xfftopology-writer\x01";
 
-/// The start of the key of an element of a large collection, with the format version. Its name follows.
+/// The key prefix of an element of a large collection, including the format version. The element's name follows.
 pub const ELEMENT_KEY: &[u8] = b"\xff\xfftopology-item\x01";
 
-/// The id of the schemas that an aggregation had when it first recorded any. They are those of its values without a version.
+/// The id of the first schemas that an aggregation recorded. Unversioned values are decoded with them.
 pub const INITIAL_ID: u64 = 0;
 
-/// The bit in which the fingerprint of an aggregation differs when it retracts the results of another stage. The state is readable
+/// The fingerprint bit that flips when an aggregation retracts the results of another stage. The state is readable
 /// either way; `plan` uses the bit to find results that were accumulated without retractions.
 pub const RETRACTING: u32 = 1 << 31;
 
 /// One version of the schemas of a state store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateSchema {
-    /// What its values start with. Versions that differ only in logical types, or in Protobuf or JSON fields, share it.
+    /// The prefix of every value of this version. Versions that differ only in logical types, or in Protobuf or JSON
+    /// fields, share it.
     pub fingerprint: u32,
-    /// What surrounds the rows in a value.
+    /// The structure that wraps the rows in a value.
     pub layout: Layout,
-    /// Whether its values can be converted to another schema. They cannot if the flow relies on the bytes of a row elsewhere.
+    /// Whether its values can be converted to another schema. This is false if the flow depends on the exact bytes of a
+    /// row elsewhere.
     pub can_evolve: bool,
     /// The type of its rows. A stream-stream join has two, and an aggregation has one for each function.
     pub rows: Vec<RowType>,
@@ -52,11 +56,11 @@ pub struct StateSchema {
 pub enum Layout {
     /// A table, or the results of a foreign-key join.
     Table,
-    /// A table with a history.
+    /// A versioned table.
     VersionedTable,
     /// The buffer of `suppress`.
     Suppress,
-    /// The same downstream of a window.
+    /// The buffer of `suppress` downstream of a window.
     WindowedSuppress,
     /// The state and the timers of `process`.
     Process,
@@ -66,7 +70,7 @@ pub enum Layout {
     StreamJoin,
     /// The accumulators of an aggregation, without a window or in tumbling or hopping windows.
     Aggregation,
-    /// The same in sessions or sliding windows, where each follows its age.
+    /// The accumulators of an aggregation in session or sliding windows, each preceded by its age.
     DatedAggregation,
 }
 
@@ -75,7 +79,7 @@ pub enum Layout {
 pub struct RowType {
     /// Whether a row starts with its length and the index of its schema. Otherwise there is one schema, which is Avro.
     pub is_wrapped: bool,
-    /// In the order of those indexes.
+    /// The schemas, in index order.
     pub schemas: Vec<Definition>,
 }
 
@@ -86,27 +90,28 @@ pub struct Definition {
     pub format: String,
     /// The name of its record, or that of a primitive type.
     pub name: String,
-    /// The schema definition. An Avro definition includes all its named types.
+    /// The schema text. An Avro schema includes all its named types.
     pub text: String,
-    /// The name and the definition of every schema that it refers to, each after its own references.
+    /// The name and the text of every schema reference, in dependency order.
     pub references: Vec<(String, String)>,
 }
 
 impl StateSchema {
-    /// The key of the record of a version.
+    /// The record key of the version with this id.
     pub fn key(id: u64) -> Vec<u8> {
         [SCHEMA_KEY, &id.to_be_bytes()].concat()
     }
 
-    /// Parses the value of a record; `None` if this release cannot.
+    /// Parses a record value; `None` if this release cannot read it.
     pub fn read(value: &[u8]) -> Option<Self> {
         serde_json::from_slice(value).ok()
     }
 
-    /// Puts the functions of an aggregation into another order, which lists their positions. It changes nothing with fewer functions.
+    /// Permutes the functions of an aggregation by the indexes in `order`. Does nothing if there are fewer functions
+    /// than indexes.
     pub fn reorder(&mut self, order: &[usize]) {
         let Some(Accumulator { definition, functions }) = &mut self.accumulator else { return };
-        // The definition starts with one entry for each function, which has no such separator.
+        // The definition starts with one entry for each function, and no entry contains the separator.
         let entries: Vec<&str> = definition.split(", ").collect();
         if [entries.len(), functions.len(), self.rows.len()].iter().all(|length| *length >= order.len()) {
             *definition = reordered(&entries, order).join(", ");
@@ -122,8 +127,9 @@ pub fn are_equivalent(one: u32, other: u32) -> bool {
 }
 
 impl RowType {
-    /// The position of the schema that reads the records of one of the schemas of `writer`. It has their name, or is an Avro schema
-    /// with that name as an alias. The namespace may change only where there is no choice.
+    /// The index of the reader schema for `written`, which is one of the schemas of `writer`. The reader has the same
+    /// name, or is an Avro schema with that name as an alias. The namespace may differ only if both sides have a single
+    /// schema.
     pub fn reader_of(&self, written: &Definition, writer: &Self) -> Option<usize> {
         let is_only = writer.schemas.len() == 1 && self.schemas.len() == 1;
         let matches = |name: &str| {
@@ -140,7 +146,7 @@ impl Definition {
         Self { format: "AVRO".to_owned(), name: name.to_owned(), text: text.to_owned(), references: Vec::new() }
     }
 
-    /// The full names that an Avro record also has.
+    /// The aliases of an Avro record, with their namespaces.
     fn aliases(&self) -> Vec<String> {
         #[derive(Deserialize)]
         struct Named {

@@ -1,11 +1,11 @@
-//! The encoding against the examples of the specification, and against hostile input.
+//! Tests the encoding with the examples of the Avro specification, and with malformed input.
 
 use std::collections::BTreeMap;
 use std::time::{Duration as StdDuration, UNIX_EPOCH};
 
 use super::*;
 
-fn written(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+fn encoded(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     let mut out = Vec::new();
     write(&mut out);
     out
@@ -22,14 +22,14 @@ fn read<'a, T>(
     Ok(value)
 }
 
-fn there_and_back<T: Encode + Decode + PartialEq + std::fmt::Debug>(value: T) -> Vec<u8> {
-    let bytes = written(|out| value.encode(out));
+fn round_trip<T: Encode + Decode + PartialEq + std::fmt::Debug>(value: T) -> Vec<u8> {
+    let bytes = encoded(|out| value.encode(out));
     assert_eq!(read(&bytes, T::decode), Ok(value));
     bytes
 }
 
 #[test]
-fn writes_the_numbers_of_the_specification() {
+fn varints_match_the_specification() {
     let examples: [(i64, &[u8]); 9] = [
         (0, &[0x00]),
         (-1, &[0x01]),
@@ -42,16 +42,16 @@ fn writes_the_numbers_of_the_specification() {
         (i64::MIN, &[0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01]),
     ];
     for (number, bytes) in examples {
-        assert_eq!(written(|out| encode::long(number, out)), bytes);
+        assert_eq!(encoded(|out| encode::long(number, out)), bytes);
         assert_eq!(read(bytes, Cursor::long), Ok(number));
     }
 }
 
 #[test]
-fn every_length_of_number_comes_back() {
+fn varints_of_every_length_round_trip() {
     for shift in 0..64 {
         for number in [1_i64 << shift, (1_i64 << shift).wrapping_sub(1), (1_i64 << shift).wrapping_neg()] {
-            let bytes = written(|out| encode::long(number, out));
+            let bytes = encoded(|out| encode::long(number, out));
             assert_eq!(read(&bytes, Cursor::long), Ok(number));
             assert_eq!(read(&bytes, Cursor::int).ok(), i32::try_from(number).ok());
         }
@@ -59,21 +59,21 @@ fn every_length_of_number_comes_back() {
 }
 
 #[test]
-fn writes_the_string_record_and_union_of_the_specification() {
-    assert_eq!(written(|out| encode::string("foo", out)), [0x06, 0x66, 0x6f, 0x6f]);
+fn strings_records_unions_and_arrays_match_the_specification() {
+    assert_eq!(encoded(|out| encode::string("foo", out)), [0x06, 0x66, 0x6f, 0x6f]);
     // The record {a: 27, b: "foo"}.
-    let record = written(|out| {
+    let record = encoded(|out| {
         encode::long(27, out);
         encode::string("foo", out);
     });
     assert_eq!(record, [0x36, 0x06, 0x66, 0x6f, 0x6f]);
     // The union ["null", "string"].
     let union =
-        |value: Option<&str>| written(|out| encode::option(value.as_ref(), out, |text, out| encode::string(text, out)));
+        |value: Option<&str>| encoded(|out| encode::option(value.as_ref(), out, |text, out| encode::string(text, out)));
     assert_eq!(union(None), [0x00]);
     assert_eq!(union(Some("a")), [0x02, 0x02, 0x61]);
     // The array [3, 27].
-    let array = written(|out| encode::array(&[3, 27], out, |item, out| encode::long(*item, out)));
+    let array = encoded(|out| encode::array(&[3, 27], out, |item, out| encode::long(*item, out)));
     assert_eq!(array, [0x04, 0x06, 0x36, 0x00]);
     assert_eq!(read(&array, |cursor| cursor.array(Cursor::long)), Ok(vec![3, 27]));
 }
@@ -91,9 +91,9 @@ fn reads_blocks_with_sizes() {
 }
 
 #[test]
-fn an_option_keeps_the_order_of_its_branches() {
+fn an_option_preserves_its_branch_order() {
     let last =
-        |value: Option<&i32>| written(|out| encode::option_null_last(value, out, |item, out| encode::int(*item, out)));
+        |value: Option<&i32>| encoded(|out| encode::option_null_last(value, out, |item, out| encode::int(*item, out)));
     assert_eq!(last(None), [0x02]);
     assert_eq!(last(Some(&5)), [0x00, 0x0a]);
     assert_eq!(read(&[0x00, 0x0a], |cursor| cursor.option_null_last("u", Cursor::int)), Ok(Some(5)));
@@ -105,34 +105,34 @@ fn an_option_keeps_the_order_of_its_branches() {
 }
 
 #[test]
-fn refuses_numbers_that_do_not_fit() {
+fn rejects_overflowing_and_truncated_varints() {
     assert_eq!(read(&[0x80; 11], Cursor::long), Err(DecodeError::VarintTooLong { offset: 0 }));
     let eleven_bits = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02];
     assert_eq!(read(&eleven_bits, Cursor::long), Err(DecodeError::VarintTooLong { offset: 0 }));
     assert_eq!(read(&[0x80, 0x80], Cursor::long), Err(DecodeError::EndOfInput { offset: 2, needed: 1 }));
-    let bytes = written(|out| encode::long(1 << 31, out));
+    let bytes = encoded(|out| encode::long(1 << 31, out));
     assert_eq!(read(&bytes, Cursor::int), Err(DecodeError::IntOutOfRange { offset: 0, value: 1 << 31 }));
-    assert_eq!(read(&[0x80, 0x00], Cursor::long), Ok(0), "a longer encoding than needed is read");
+    assert_eq!(read(&[0x80, 0x00], Cursor::long), Ok(0), "a non-minimal encoding is accepted");
 }
 
 #[test]
-fn refuses_lengths_beyond_the_input() {
-    let huge = written(|out| encode::long(i64::MAX, out));
+fn rejects_lengths_beyond_the_input() {
+    let huge = encoded(|out| encode::long(i64::MAX, out));
     assert!(matches!(read(&huge, Cursor::string), Err(DecodeError::LengthBeyondInput { offset: 0, .. })));
     assert!(matches!(read(&huge, |cursor| cursor.array(Cursor::long)), Err(DecodeError::LengthBeyondInput { .. })));
     assert!(matches!(read(&huge, |cursor| cursor.map(Cursor::long)), Err(DecodeError::LengthBeyondInput { .. })));
     assert_eq!(read(&[0x01], Cursor::bytes), Err(DecodeError::NegativeLength { offset: 0, length: -1 }));
-    let lowest = [written(|out| encode::long(i64::MIN, out)), vec![0]].concat();
+    let lowest = [encoded(|out| encode::long(i64::MIN, out)), vec![0]].concat();
     assert!(matches!(read(&lowest, |cursor| cursor.array(Cursor::null)), Err(DecodeError::LengthBeyondInput { .. })));
 }
 
 #[test]
-fn items_without_bytes_come_out_of_a_budget() {
-    let nulls = |count: i64| [written(|out| encode::long(count, out)), vec![0]].concat();
+fn zero_length_items_are_limited() {
+    let nulls = |count: i64| [encoded(|out| encode::long(count, out)), vec![0]].concat();
     assert_eq!(read(&nulls(1_000), |cursor| cursor.array(Cursor::null)).map(|items| items.len()), Ok(1_000));
     assert!(read(&nulls(1_000_000_000), |cursor| cursor.array(Cursor::null)).is_err());
-    // Many blocks that are modest each.
-    let blocks = [written(|out| encode::long(60_000, out)), written(|out| encode::long(60_000, out)), vec![0]].concat();
+    // The limit applies to the sum over all blocks.
+    let blocks = [encoded(|out| encode::long(60_000, out)), encoded(|out| encode::long(60_000, out)), vec![0]].concat();
     assert_eq!(
         read(&blocks, |cursor| cursor.array(Cursor::null)),
         Err(DecodeError::LengthBeyondInput { offset: 3, length: 60_000, remaining: 1 })
@@ -140,7 +140,7 @@ fn items_without_bytes_come_out_of_a_budget() {
 }
 
 #[test]
-fn refuses_what_is_not_text_or_truth() {
+fn rejects_malformed_strings_booleans_and_floats() {
     assert_eq!(read(&[0x06, b'a', 0xff, b'b'], Cursor::string), Err(DecodeError::NotUtf8 { offset: 2 }));
     assert_eq!(read(&[0x02], Cursor::boolean), Err(DecodeError::NotBoolean { offset: 0, byte: 2 }));
     assert_eq!(read(&[0x01], Cursor::boolean), Ok(true));
@@ -161,7 +161,7 @@ fn stops_at_the_depth_limit() {
 }
 
 #[test]
-fn large_records_nest_less_deep() {
+fn large_records_have_a_lower_depth_limit() {
     fn dive(cursor: &mut Cursor<'_>) -> Result<[u8; 4_096], DecodeError> {
         cursor.nested(|cursor| if cursor.boolean()? { dive(cursor) } else { Ok([0; 4_096]) })
     }
@@ -170,13 +170,13 @@ fn large_records_nest_less_deep() {
 }
 
 #[test]
-fn an_error_says_what_and_where() {
+fn an_error_message_includes_the_offset() {
     let error = DecodeError::UnknownSymbol { offset: 7, name: "shop.Region", index: 9 };
     assert_eq!(error.to_string(), "the enum `shop.Region` has no symbol 9, at byte 7");
 }
 
 #[test]
-fn a_decimal_takes_as_few_bytes_as_it_needs() {
+fn decimals_are_encoded_in_minimal_length() {
     for (unscaled, bytes) in [
         (0, &[0x00][..]),
         (-1, &[0xff]),
@@ -186,15 +186,15 @@ fn a_decimal_takes_as_few_bytes_as_it_needs() {
         (-129, &[0xff, 0x7f]),
         (12_345, &[0x30, 0x39]),
     ] {
-        let encoded = there_and_back(Decimal::<2>::from_unscaled(unscaled));
+        let encoded = round_trip(Decimal::<2>::from_unscaled(unscaled));
         assert_eq!(encoded[1..], *bytes, "{unscaled}");
     }
     for extreme in [i128::MAX, i128::MIN] {
-        assert_eq!(there_and_back(Decimal::<0>::from_unscaled(extreme)).len(), 17);
+        assert_eq!(round_trip(Decimal::<0>::from_unscaled(extreme)).len(), 17);
     }
     for shift in 0..127 {
         for number in [1_i128 << shift, -(1_i128 << shift), (1_i128 << shift) - 1] {
-            there_and_back(Decimal::<9>::from_unscaled(number));
+            round_trip(Decimal::<9>::from_unscaled(number));
         }
     }
 }
@@ -209,7 +209,7 @@ fn a_decimal_beyond_128_bits_is_an_error() {
 }
 
 #[test]
-fn a_decimal_fits_a_fixed_or_says_that_it_does_not() {
+fn to_fixed_detects_overflow() {
     assert_eq!(Decimal::<0>::from_unscaled(-2).to_fixed(), Some([0xff, 0xff, 0xfe]));
     assert_eq!(Decimal::<0>::from_unscaled(128).to_fixed::<1>(), None);
     assert_eq!(Decimal::<0>::from_unscaled(-128).to_fixed(), Some([0x80]));
@@ -220,7 +220,7 @@ fn a_decimal_fits_a_fixed_or_says_that_it_does_not() {
 }
 
 #[test]
-fn a_decimal_reads_and_prints_its_point() {
+fn decimals_parse_and_format() {
     for text in ["0.00", "12.34", "-0.05", "-12.00"] {
         assert_eq!(text.parse::<Decimal<2>>().unwrap().to_string(), text);
     }
@@ -237,13 +237,13 @@ fn a_decimal_reads_and_prints_its_point() {
 }
 
 #[test]
-fn a_uuid_reads_and_prints() {
+fn uuids_parse_and_format() {
     let text = "123e4567-e89b-12d3-a456-426614174000";
     let uuid: Uuid = text.parse().unwrap();
     assert_eq!(uuid.to_string(), text);
     assert_eq!(text.to_uppercase().parse(), Ok(uuid));
     assert_eq!(Uuid::from_u128(uuid.to_u128()), uuid);
-    assert_eq!(there_and_back(uuid).len(), 37);
+    assert_eq!(round_trip(uuid).len(), 37);
     for wrong in ["", "123e4567e89b12d3a456426614174000", "123e4567-e89b-12d3-a456-42661417400g"] {
         assert!(wrong.parse::<Uuid>().is_err(), "{wrong}");
     }
@@ -273,7 +273,7 @@ fn dates_and_times_print_as_iso_8601() {
 }
 
 #[test]
-fn instants_convert_to_the_clock_and_back() {
+fn timestamps_convert_to_and_from_system_time() {
     let before = UNIX_EPOCH - StdDuration::from_nanos(1);
     assert_eq!(TimestampMillis::from(before), TimestampMillis(-1));
     assert_eq!(TimestampNanos::from(before).to_system_time(), Some(before));
@@ -284,19 +284,19 @@ fn instants_convert_to_the_clock_and_back() {
 }
 
 #[test]
-fn instants_move_by_whole_units_and_stay_representable() {
-    let (most, micros) = (StdDuration::MAX, StdDuration::from_micros(1_999));
+fn timestamp_arithmetic_truncates_and_saturates() {
+    let (max, micros) = (StdDuration::MAX, StdDuration::from_micros(1_999));
     assert_eq!(TimestampMillis(5) + micros - StdDuration::from_secs(1), TimestampMillis(-994));
     assert_eq!(TimestampNanos(1) + micros, TimestampNanos(1_999_001));
-    assert_eq!((TimestampMillis(5) + most, TimestampMillis(-5) - most), (i64::MAX.into(), i64::MIN.into()));
+    assert_eq!((TimestampMillis(5) + max, TimestampMillis(-5) - max), (i64::MAX.into(), i64::MIN.into()));
 }
 
 #[test]
-fn logical_types_come_back() {
-    there_and_back(Date(-1));
-    there_and_back(TimeMicros(1 << 40));
-    there_and_back(LocalTimestampMillis(i64::MIN));
-    let bytes = there_and_back(Duration { months: 1, days: 2, millis: 0x0a0b_0c0d });
+fn logical_types_round_trip() {
+    round_trip(Date(-1));
+    round_trip(TimeMicros(1 << 40));
+    round_trip(LocalTimestampMillis(i64::MIN));
+    let bytes = round_trip(Duration { months: 1, days: 2, millis: 0x0a0b_0c0d });
     assert_eq!(bytes, [1, 0, 0, 0, 2, 0, 0, 0, 0x0d, 0x0c, 0x0b, 0x0a]);
 }
 
@@ -320,7 +320,7 @@ fn random_bytes_never_panic() {
 }
 
 #[test]
-fn dates_and_times_read_what_they_print() {
+fn formatted_dates_and_times_parse_back() {
     for shift in 0..63 {
         for number in [1_i64 << shift, -(1_i64 << shift), (1_i64 << shift) - 1] {
             assert_eq!(TimestampMillis(number).to_string().parse(), Ok(TimestampMillis(number)));
@@ -336,7 +336,7 @@ fn dates_and_times_read_what_they_print() {
 }
 
 #[test]
-fn a_timestamp_reads_what_others_print() {
+fn timestamps_parse_common_notations() {
     let expected = Ok(TimestampMillis(1_700_000_000_500));
     for text in [
         "2023-11-14T22:13:20.5Z",
@@ -369,11 +369,11 @@ fn a_timestamp_reads_what_others_print() {
     ] {
         assert!(text.parse::<TimestampMillis>().is_err(), "{text}");
     }
-    assert!("2023-11-14T22:13:20Z".parse::<LocalTimestampMillis>().is_err(), "it is in no time zone");
+    assert!("2023-11-14T22:13:20Z".parse::<LocalTimestampMillis>().is_err(), "a local timestamp has no offset");
 }
 
 #[test]
-fn a_duration_reads_iso_8601() {
+fn durations_parse_iso_8601() {
     let duration = Duration { months: 1, days: 2, millis: 3_500 };
     assert_eq!(duration.to_string().parse(), Ok(duration));
     assert_eq!("P1Y2M1W3DT1H1M0.5S".parse(), Ok(Duration { months: 14, days: 10, millis: 3_660_500 }));

@@ -1,8 +1,8 @@
-//! Values as Serde has them, for logs and HTTP answers: dates, numbers and identifiers are the texts that people write.
+//! Serde support for logs and HTTP responses: dates, decimals and UUIDs are human-readable strings.
 //!
-//! It comes with the feature `serde`, and has nothing to do with how records travel. Bytes are Base64 wherever they are
-//! in a value, which is what this module does as `#[serde(with = "topology_codec::text")]` of a field. Messages of Protobuf
-//! have a JSON of their own, in [`message`].
+//! This module needs the feature `serde`, and does not affect how records are encoded in Kafka. A field with
+//! `#[serde(with = "topology_codec::text")]` has its bytes serialized as Base64, at any depth. Protobuf messages use
+//! their own JSON mapping, in [`message`].
 
 mod bytes;
 mod decimal;
@@ -22,7 +22,7 @@ use crate::{
     TimestampMicros, TimestampMillis, TimestampNanos, Uuid,
 };
 
-/// Gives types that print and parse themselves to Serde as texts. Generated code calls it for enums.
+/// Implements `Serialize` and `Deserialize` through `Display` and `FromStr`. Generated code calls it for enums.
 #[macro_export]
 macro_rules! serde_as_text {
     ($($name:ty)*) => {$(
@@ -47,7 +47,7 @@ serde_as_text! {
     LocalTimestampMillis LocalTimestampMicros LocalTimestampNanos Uuid Duration
 }
 
-/// Reads a text and what it says.
+/// Deserializes a string and parses it with `FromStr`.
 pub fn parse<'de, T, D>(deserializer: D) -> Result<T, D::Error>
 where
     T: FromStr<Err: Display>,

@@ -1,10 +1,10 @@
-//! Records as views: texts, bytes and collections that are parts of the input.
+//! Views: zero-copy records, whose strings, bytes and collections borrow from the input.
 //!
-//! The view of a record has the record's fields and nothing on the heap. All of the input is checked when the view is
-//! made, so that nothing can fail later. In reading order:
-//! * [`Viewable`]: keys and values that have a view, of whatever format.
-//! * [`List`] and [`Entries`]: arrays and maps, whose items are read when they are asked for.
-//! * [`Later`]: a record that can contain itself, which is read when it is asked for.
+//! A view has the fields of its record and allocates nothing. The whole input is validated when the view is created, so
+//! that later access cannot fail. In reading order:
+//! * [`Viewable`]: keys and values that have a view, in any format.
+//! * [`List`] and [`Entries`]: arrays and maps, whose items are decoded on access.
+//! * [`Later`]: a recursive record, which is decoded on access.
 
 mod list;
 mod entries;
@@ -22,25 +22,25 @@ use crate::{Cursor, DecodeError, Event, ReadError, Record};
 
 /// A generated key or value that can be read as a view of its bytes.
 pub trait Viewable: Event {
-    /// The view: of an Avro record its twin with borrowed fields; the value itself, where there is nothing to borrow
-    /// or the format's library does not lend.
+    /// The borrowed counterpart of an Avro record. It is `Self` if there is nothing to borrow, or if the format's
+    /// library cannot borrow.
     type View<'a>: Debug + Into<Self>;
 
-    /// Reads a view of a value of one of [`Event::CONTRACTS`] from all of `bytes`.
+    /// Decodes all of `bytes` as a view, with the schema at the index `contract` in [`Event::CONTRACTS`].
     fn view(contract: usize, bytes: &[u8]) -> Result<Self::View<'_>, ReadError>;
 }
 
-/// The view of the record that the bytes are the encoding of. Bytes after it are an error.
+/// Decodes a record as a view. Trailing bytes are an error.
 pub fn view<T: Record + Viewable>(bytes: &[u8]) -> Result<T::View<'_>, ReadError> {
     T::view(0, bytes)
 }
 
-/// The value that a view shows.
+/// Converts a view to its owned value.
 pub fn owned<T: Viewable>(view: T::View<'_>) -> T {
     view.into()
 }
 
-/// Reads a value from all of `bytes`. Generated code makes the views of whole records with it.
+/// Decodes all of `bytes` with `read`. Generated code calls this to create the view of a top-level record.
 #[inline]
 pub fn whole<'a, T>(
     bytes: &'a [u8],
@@ -52,11 +52,11 @@ pub fn whole<'a, T>(
     Ok(value)
 }
 
-/// What reads one value of a view.
+/// A function that decodes one value of a view.
 pub(crate) type Read<'a, T> = fn(&mut Cursor<'a>) -> Result<T, DecodeError>;
 
-/// What was read once can be read again.
-const CHECKED: &str = "these bytes were checked when the view was made";
+/// Why decoding on access cannot fail.
+const VALIDATED: &str = "the bytes were validated when the view was created";
 
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,4 @@
-//! The messages that version 0.1 sends are read, and written again unchanged.
+//! Checks that the messages of version 0.1 round-trip unchanged.
 
 use serde_json::json;
 

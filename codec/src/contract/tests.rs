@@ -1,4 +1,4 @@
-//! Types that people write themselves.
+//! Tests handwritten implementations of `Record`.
 
 use crate::{Cursor, Decode, DecodeError, Encode, Event, Record, encode, from_bytes, to_bytes};
 
@@ -28,7 +28,7 @@ impl Record for Ping {
 }
 
 #[test]
-fn a_record_by_hand_is_an_event_without_a_view() {
+fn a_handwritten_record_implements_event() {
     let ping = Ping { from: "a".to_owned(), hops: vec![1, 300] };
     let bytes = to_bytes(&ping);
     assert_eq!(from_bytes(&bytes), Ok(Ping { from: "a".to_owned(), hops: vec![1, 300] }));

@@ -1,4 +1,4 @@
-//! To and from the dates and times of `chrono`.
+//! Conversions to and from the dates and times of `chrono`.
 
 use chrono::{DateTime, Datelike, NaiveDate, NaiveDateTime, NaiveTime, TimeZone, Timelike, Utc};
 
@@ -8,7 +8,7 @@ use crate::{
     TimestampMillis, TimestampNanos,
 };
 
-/// 1970-01-01, counted from the first day of the year 1.
+/// The day number of 1970-01-01, where 0001-01-01 is day 1.
 const EPOCH: i32 = 719_163;
 
 impl TryFrom<Date> for NaiveDate {
@@ -39,11 +39,11 @@ macro_rules! times {
         }
 
         impl From<NaiveTime> for $name {
-            /// A leap second is the last moment of the second before it.
+            /// Clamps a leap second to the end of the preceding second.
             fn from(time: NaiveTime) -> Self {
                 let fraction = time.nanosecond().min(999_999_999) / (1_000_000_000 / $per_second);
                 let second = <$number>::try_from(time.num_seconds_from_midnight()).expect("a day has 86,400 seconds");
-                Self(second * $per_second + <$number>::try_from(fraction).expect("it is less than a second"))
+                Self(second * $per_second + <$number>::try_from(fraction).expect("the fraction is less than a second"))
             }
         }
     )*};

@@ -1,4 +1,4 @@
-//! To and from `rust_decimal::Decimal`, which holds 96 bits and up to 28 digits after the point.
+//! Conversions to and from `rust_decimal::Decimal`, which has 96 bits and a scale of at most 28.
 
 use super::OutOfRangeError;
 use crate::Decimal;
@@ -14,7 +14,7 @@ impl<const SCALE: u32> TryFrom<Decimal<SCALE>> for rust_decimal::Decimal {
 impl<const SCALE: u32> TryFrom<rust_decimal::Decimal> for Decimal<SCALE> {
     type Error = OutOfRangeError;
 
-    /// The same number; an error if it has more than `SCALE` digits after the point. Round it before.
+    /// Fails if the number has more than `SCALE` decimal places, so round it first.
     fn try_from(decimal: rust_decimal::Decimal) -> Result<Self, OutOfRangeError> {
         let decimal = decimal.normalize();
         let zeros = SCALE.checked_sub(decimal.scale()).ok_or(OutOfRangeError)?;

@@ -1,4 +1,4 @@
-//! The other crates' types say the same, and print the same.
+//! Checks that conversions preserve values and their formatting.
 
 #![cfg(all(feature = "chrono", feature = "rust_decimal", feature = "uuid"))]
 
@@ -10,7 +10,7 @@ use crate::{
 };
 
 #[test]
-fn dates_and_times_stay_the_same() {
+fn dates_and_times_round_trip() {
     for day in [0, -1, 11_016, -719_528, 2_932_896] {
         let date = NaiveDate::try_from(Date(day)).unwrap();
         assert_eq!((date.to_string(), Date::from(date)), (Date(day).to_string(), Date(day)));
@@ -23,7 +23,7 @@ fn dates_and_times_stay_the_same() {
 }
 
 #[test]
-fn instants_and_local_times_stay_the_same() {
+fn timestamps_round_trip() {
     for micros in [0, -1, 1_700_000_000_000_001, -62_135_596_800_000_000] {
         let instant = DateTime::<Utc>::try_from(TimestampMicros(micros)).unwrap();
         assert_eq!(TimestampMicros::from(instant), TimestampMicros(micros));
@@ -36,7 +36,7 @@ fn instants_and_local_times_stay_the_same() {
 }
 
 #[test]
-fn what_is_out_of_range_is_refused() {
+fn out_of_range_values_are_rejected() {
     assert_eq!(NaiveDate::try_from(Date(i32::MAX)), Err(OutOfRangeError));
     assert_eq!(NaiveTime::try_from(TimeMillis(-1)), Err(OutOfRangeError));
     assert_eq!(NaiveTime::try_from(TimeMicros(86_400_000_000)), Err(OutOfRangeError));
@@ -45,7 +45,7 @@ fn what_is_out_of_range_is_refused() {
 }
 
 #[test]
-fn a_decimal_stays_the_same_or_is_refused() {
+fn decimals_convert_exactly_or_fail() {
     for text in ["12.34", "-0.05", "79228162514264337593543950.33"] {
         let ours: Decimal<2> = text.parse().unwrap();
         let theirs: rust_decimal::Decimal = ours.try_into().unwrap();
@@ -58,7 +58,7 @@ fn a_decimal_stays_the_same_or_is_refused() {
 }
 
 #[test]
-fn a_uuid_stays_the_same() {
+fn uuids_round_trip() {
     let uuid = Uuid::from_u128(0x123e_4567_e89b_12d3_a456_4266_1417_4000);
     assert_eq!(uuid::Uuid::from(uuid).to_string(), uuid.to_string());
     assert_eq!(Uuid::from(uuid::Uuid::from(uuid)), uuid);

@@ -1,4 +1,4 @@
-//! To and from `uuid::Uuid`.
+//! Conversions to and from `uuid::Uuid`.
 
 use crate::Uuid;
 

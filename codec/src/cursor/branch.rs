@@ -1,22 +1,22 @@
-//! Enums and unions.
+//! Decodes enums and unions.
 
 use super::Cursor;
 use crate::error::DecodeError;
 
 impl Cursor<'_> {
-    /// The index of an enum's symbol, below `count`.
+    /// Reads the index of an enum symbol, which must be less than `count`.
     #[inline(always)]
     pub fn symbol(&mut self, name: &'static str, count: usize) -> Result<usize, DecodeError> {
         self.index(count, |offset, index| unknown_symbol(offset, name, index))
     }
 
-    /// The index of a union's branch, below `count`.
+    /// Reads the index of a union branch, which must be less than `count`.
     #[inline(always)]
     pub fn branch(&mut self, name: &'static str, count: usize) -> Result<usize, DecodeError> {
         self.index(count, |offset, index| unknown_branch(offset, name, index))
     }
 
-    /// A union of `null` (branch 0) and one other type.
+    /// Reads a union of `null` (branch 0) and one other type.
     #[inline(always)]
     pub fn option<T>(
         &mut self,
@@ -29,7 +29,7 @@ impl Cursor<'_> {
         }
     }
 
-    /// A union of one type and `null` (branch 1).
+    /// Reads a union of one type and `null` (branch 1).
     #[inline(always)]
     pub fn option_null_last<T>(
         &mut self,

@@ -1,4 +1,4 @@
-//! Arrays and maps, owned or to be read later.
+//! Decodes arrays and maps, eagerly for owned values and lazily for views.
 
 use std::collections::BTreeMap;
 
@@ -6,11 +6,12 @@ use super::Cursor;
 use crate::error::DecodeError;
 use crate::view::{Collection, Entries, Later, List};
 
-/// How many bytes of memory a collection may reserve on the word of its block count; more comes with the items.
+/// The maximum number of bytes to preallocate from an untrusted block count. Beyond it, a collection grows as items are
+/// read.
 const RESERVE_LIMIT: usize = 1 << 20;
 
 impl<'a> Cursor<'a> {
-    /// An `array`.
+    /// Reads an `array`.
     #[inline]
     pub fn array<T>(
         &mut self,
@@ -18,11 +19,11 @@ impl<'a> Cursor<'a> {
     ) -> Result<Vec<T>, DecodeError> {
         let mut items = Vec::new();
         self.blocks(|cursor, count| {
-            let room = reservation::<T>(count, cursor.rest.len());
+            let capacity = reservation::<T>(count, cursor.rest.len());
             if items.capacity() == 0 {
-                items = Vec::with_capacity(room)
+                items = Vec::with_capacity(capacity)
             } else {
-                items.reserve(room)
+                items.reserve(capacity)
             }
             for _ in 0..count {
                 items.push(read(cursor)?);
@@ -32,7 +33,7 @@ impl<'a> Cursor<'a> {
         Ok(items)
     }
 
-    /// A `map`. Of entries with the same key the last one stays.
+    /// Reads a `map`. If a key is repeated, the last entry wins.
     #[inline]
     pub fn map<T>(
         &mut self,
@@ -49,43 +50,43 @@ impl<'a> Cursor<'a> {
         Ok(entries)
     }
 
-    /// An `array` of a view: its items are checked now and read when they are asked for.
+    /// Reads an `array` for a view: its items are validated now and decoded on access.
     #[inline]
     pub fn list<T>(&mut self, read: fn(&mut Cursor<'a>) -> Result<T, DecodeError>) -> Result<List<'a, T>, DecodeError> {
-        Ok(List::new(self.checked_items(read)?, read))
+        Ok(List::new(self.validate_items(read)?, read))
     }
 
-    /// A `map` of a view: its entries are checked now and read when they are asked for.
+    /// Reads a `map` for a view: its entries are validated now and decoded on access.
     #[inline]
     pub fn entries<T>(
         &mut self,
         read: fn(&mut Cursor<'a>) -> Result<T, DecodeError>,
     ) -> Result<Entries<'a, T>, DecodeError> {
-        let entries = self.checked_items(|cursor| {
+        let entries = self.validate_items(|cursor| {
             cursor.view_str()?;
             read(cursor)
         })?;
         Ok(Entries::new(entries, read))
     }
 
-    /// A record of a view that can contain itself: it is checked now and read when it is asked for.
+    /// Reads a recursive record for a view: it is validated now and decoded on access.
     #[inline]
     pub fn later<T>(
         &mut self,
         read: fn(&mut Cursor<'a>) -> Result<T, DecodeError>,
     ) -> Result<Later<'a, T>, DecodeError> {
-        let bytes = self.checked(|cursor| read(cursor).map(drop))?;
+        let bytes = self.validate(|cursor| read(cursor).map(drop))?;
         Ok(Later::new(bytes, read))
     }
 
-    /// A collection whose items are read again later.
+    /// Validates and counts the items of a collection that is decoded later.
     #[inline]
-    fn checked_items<T>(
+    fn validate_items<T>(
         &mut self,
         read: impl Fn(&mut Self) -> Result<T, DecodeError>,
     ) -> Result<Collection<'a>, DecodeError> {
         let mut length = 0;
-        let bytes = self.checked(|cursor| {
+        let bytes = self.validate(|cursor| {
             cursor.blocks(|cursor, count| {
                 for _ in 0..count {
                     read(cursor)?;
@@ -97,18 +98,19 @@ impl<'a> Cursor<'a> {
         Ok(Collection { bytes, length })
     }
 
-    /// The input from where `read` begins, which is read again later. It goes on to the end of all: what follows a
-    /// value counts when lengths are judged, and must count the same then.
+    /// Validates a value with `read`, and returns the input from the start of that value. The slice extends to the end
+    /// of the input, because length checks depend on the remaining bytes and must give the same result when the value
+    /// is decoded again.
     #[inline]
-    fn checked(&mut self, read: impl FnOnce(&mut Self) -> Result<(), DecodeError>) -> Result<&'a [u8], DecodeError> {
+    fn validate(&mut self, read: impl FnOnce(&mut Self) -> Result<(), DecodeError>) -> Result<&'a [u8], DecodeError> {
         let start = self.rest;
-        let only_checked = std::mem::replace(&mut self.only_checks, true);
+        let was_validating = std::mem::replace(&mut self.is_validating, true);
         read(self)?;
-        self.only_checks = only_checked;
+        self.is_validating = was_validating;
         Ok(start)
     }
 
-    /// Goes through the blocks of a collection. `read` takes all items of one, whose number it gets.
+    /// Calls `read` with the item count of each block of a collection. `read` must consume that many items.
     #[inline]
     fn blocks(&mut self, mut read: impl FnMut(&mut Self, u64) -> Result<(), DecodeError>) -> Result<(), DecodeError> {
         loop {
@@ -123,12 +125,12 @@ impl<'a> Cursor<'a> {
             }
             read(self, count)?;
             let taken = (before - self.rest.len()) as u64;
-            self.pay_for_empty_items(offset, count.saturating_sub(taken))?;
+            self.count_empty_items(offset, count.saturating_sub(taken))?;
         }
     }
 
-    /// The number of items in the next block of a collection. A negative count is followed by the block's size in
-    /// bytes, which readers that skip the block need.
+    /// Reads the item count of the next block of a collection. A negative count is followed by the block's size in
+    /// bytes, which only readers that skip the block need.
     #[inline(always)]
     pub(crate) fn block(&mut self) -> Result<u64, DecodeError> {
         let count = self.long()?;
@@ -139,14 +141,14 @@ impl<'a> Cursor<'a> {
     }
 
     #[inline]
-    fn pay_for_empty_items(&mut self, offset: usize, count: u64) -> Result<(), DecodeError> {
+    fn count_empty_items(&mut self, offset: usize, count: u64) -> Result<(), DecodeError> {
         self.empty_items_left = self.empty_items_left.checked_sub(count).ok_or(DecodeError::TooManyItems { offset })?;
         Ok(())
     }
 }
 
-/// How many items to make room for: what the block says, as far as the bytes that follow make it believable.
+/// The number of items to preallocate: the block count, capped by the remaining bytes and by [`RESERVE_LIMIT`].
 fn reservation<T>(count: u64, remaining: usize) -> usize {
-    let believable = remaining.min(RESERVE_LIMIT / size_of::<T>().max(1));
-    usize::try_from(count).map_or(believable, |count| count.min(believable))
+    let limit = remaining.min(RESERVE_LIMIT / size_of::<T>().max(1));
+    usize::try_from(count).map_or(limit, |count| count.min(limit))
 }

@@ -1,33 +1,33 @@
-//! Numbers of a variable length.
+//! Decodes varints.
 //!
-//! Most numbers in events (lengths, counts, indices) take one byte, so that is what is inlined. What is out of line
-//! takes values and gives values: a cursor that nobody has a pointer to stays in registers.
+//! Most numbers in events (lengths, counts, indexes) have one byte, so only that case is inlined. The out-of-line
+//! functions take and return plain values instead of the cursor, so that the cursor can stay in registers.
 
 use super::Cursor;
 use crate::error::DecodeError;
 
 impl<'a> Cursor<'a> {
-    /// An `int`.
+    /// Reads an `int`.
     #[inline(always)]
     pub fn int(&mut self) -> Result<i32, DecodeError> {
-        if let Some(byte) = self.only_byte() {
+        if let Some(byte) = self.single_byte_varint() {
             return Ok(i32::from(byte >> 1) ^ -i32::from(byte & 1));
         }
         let offset = self.offset();
-        let value = self.long_of_many_bytes()?;
+        let value = self.multi_byte_long()?;
         i32::try_from(value).map_err(|_| out_of_range(offset, value))
     }
 
-    /// A `long`. Encodings longer than they need to be are accepted, as other readers do, up to ten bytes.
+    /// Reads a `long`. Like other decoders, this accepts non-minimal encodings of up to ten bytes.
     #[inline(always)]
     pub fn long(&mut self) -> Result<i64, DecodeError> {
-        match self.only_byte() {
+        match self.single_byte_varint() {
             Some(byte) => Ok(i64::from(byte >> 1) ^ -i64::from(byte & 1)),
-            None => self.long_of_many_bytes(),
+            None => self.multi_byte_long(),
         }
     }
 
-    /// The length of what follows, which is not longer than the input.
+    /// Reads a length prefix, and checks it against the remaining input.
     #[inline(always)]
     pub(super) fn length(&mut self) -> Result<usize, DecodeError> {
         let (length, rest) = match self.rest {
@@ -40,7 +40,8 @@ impl<'a> Cursor<'a> {
         Ok(length)
     }
 
-    /// An index below `count`, or what `unknown` makes of the place and the number.
+    /// Reads an index that must be less than `count`. Otherwise, `unknown` builds the error from the offset and the
+    /// index.
     #[inline(always)]
     pub(super) fn index(
         &mut self,
@@ -60,9 +61,9 @@ impl<'a> Cursor<'a> {
         usize::try_from(index).ok().filter(|index| *index < count).ok_or_else(|| unknown(offset, index))
     }
 
-    /// The next byte, if it is a whole number.
+    /// Consumes the next byte if it is a complete varint.
     #[inline(always)]
-    fn only_byte(&mut self) -> Option<u8> {
+    fn single_byte_varint(&mut self) -> Option<u8> {
         match self.rest {
             [byte, rest @ ..] if *byte < 0x80 => {
                 self.rest = rest;
@@ -73,22 +74,23 @@ impl<'a> Cursor<'a> {
     }
 
     #[inline(always)]
-    fn long_of_many_bytes(&mut self) -> Result<i64, DecodeError> {
-        let (value, size) = many_bytes(self.rest);
+    fn multi_byte_long(&mut self) -> Result<i64, DecodeError> {
+        let (value, size) = varint(self.rest);
         if size == 0 {
-            return Err(endless(self.rest, self.offset()));
+            return Err(varint_error(self.rest, self.offset()));
         }
         self.rest = &self.rest[size..];
         Ok(value)
     }
 }
 
-/// The number that the bytes begin with, and how many of them it takes: none if it does not end.
+/// Decodes the varint at the start of `bytes`, and returns it with its size. The size is 0 if it is truncated or too
+/// long.
 #[inline(never)]
-fn many_bytes(bytes: &[u8]) -> (i64, usize) {
+fn varint(bytes: &[u8]) -> (i64, usize) {
     let mut value = 0;
     for (index, byte) in bytes.iter().enumerate().take(10) {
-        // The tenth byte has room for the highest of 64 bits only.
+        // The tenth byte holds only the highest of the 64 bits.
         if index == 9 && *byte > 1 {
             break;
         }
@@ -101,23 +103,23 @@ fn many_bytes(bytes: &[u8]) -> (i64, usize) {
 }
 
 #[cold]
-fn endless(bytes: &[u8], offset: usize) -> DecodeError {
+fn varint_error(bytes: &[u8], offset: usize) -> DecodeError {
     match bytes.len() {
         read @ 0..10 => DecodeError::EndOfInput { offset: offset + read, needed: 1 },
         _ => DecodeError::VarintTooLong { offset },
     }
 }
 
-/// A number that takes more than a byte or is wrong, and what follows it.
+/// The slow path for a multi-byte or invalid number. Also returns the remaining input.
 #[inline(never)]
 fn number(bytes: &[u8], offset: usize) -> Result<(i64, &[u8]), DecodeError> {
-    match many_bytes(bytes) {
-        (_, 0) => Err(endless(bytes, offset)),
+    match varint(bytes) {
+        (_, 0) => Err(varint_error(bytes, offset)),
         (value, size) => Ok((value, &bytes[size..])),
     }
 }
 
-/// A length that takes more than a byte or is wrong, and what follows it.
+/// The slow path for a multi-byte or invalid length. Also returns the remaining input.
 #[inline(never)]
 fn length(bytes: &[u8], offset: usize) -> Result<(usize, &[u8]), DecodeError> {
     let (length, rest) = number(bytes, offset)?;

@@ -1,4 +1,4 @@
-//! Texts and bytes, owned or as parts of the input.
+//! Decodes strings and bytes, owned or borrowed from the input.
 
 use std::str::Utf8Error;
 
@@ -6,13 +6,13 @@ use super::Cursor;
 use crate::error::DecodeError;
 
 impl<'a> Cursor<'a> {
-    /// `bytes`, owned.
+    /// Reads `bytes` into a new vector.
     #[inline(always)]
     pub fn bytes(&mut self) -> Result<Vec<u8>, DecodeError> {
         self.byte_slice().map(<[u8]>::to_vec)
     }
 
-    /// `bytes`, as a part of the input.
+    /// Reads `bytes`, borrowed from the input.
     #[inline(always)]
     pub fn byte_slice(&mut self) -> Result<&'a [u8], DecodeError> {
         let length = self.length()?;
@@ -21,7 +21,7 @@ impl<'a> Cursor<'a> {
         Ok(bytes)
     }
 
-    /// A `string`, owned.
+    /// Reads a `string` into a new `String`.
     #[inline(always)]
     pub fn string(&mut self) -> Result<String, DecodeError> {
         let length = self.length()?;
@@ -34,25 +34,26 @@ impl<'a> Cursor<'a> {
         Ok(text)
     }
 
-    /// A `string`, as a part of the input.
+    /// Reads a `string`, borrowed from the input.
     #[inline(always)]
     pub fn str(&mut self) -> Result<&'a str, DecodeError> {
         let bytes = self.byte_slice()?;
         self.text(bytes)
     }
 
-    /// A `string` of a view. While the items of a [`List`](crate::view::List) are checked, which nobody sees before
-    /// they are read again, it may be empty instead: that a text is ASCII is known sooner than which text it is.
+    /// Reads a `string` for a view. While the items of a [`List`](crate::view::List) are only being validated, this
+    /// returns an empty string instead: the result is discarded then, and an ASCII check is faster than a conversion to
+    /// `str`.
     #[inline(always)]
     pub fn view_str(&mut self) -> Result<&'a str, DecodeError> {
         let bytes = self.byte_slice()?;
-        if self.only_checks && is_text(bytes) { Ok("") } else { self.text(bytes) }
+        if self.is_validating && is_utf8(bytes) { Ok("") } else { self.text(bytes) }
     }
 
-    /// Several `string`s, one behind the other, as parts of the input. To check them at once takes half the time.
+    /// Reads `N` consecutive `string`s, borrowed from the input. Validating their UTF-8 together takes half the time.
     #[inline(always)]
     pub fn strs<const N: usize>(&mut self) -> Result<[&'a str; N], DecodeError> {
-        if let Some((texts, rest)) = short_texts(self.rest) {
+        if let Some((texts, rest)) = short_strs(self.rest) {
             self.rest = rest;
             return Ok(texts);
         }
@@ -63,15 +64,16 @@ impl<'a> Cursor<'a> {
         Ok(texts)
     }
 
-    /// The text of the bytes that were read last.
+    /// Validates the UTF-8 of the bytes that were just read.
     #[inline(always)]
     fn text(&self, bytes: &'a [u8]) -> Result<&'a str, DecodeError> {
         std::str::from_utf8(bytes).map_err(|error| not_utf8(self.offset() - bytes.len(), error))
     }
 }
 
-/// The text that begins the input, if it has up to 16 bytes and is UTF-8. It is checked with zeros up to the sixteenth,
-/// which takes one step instead of one for each byte, and no more memory: an allocation has 16 bytes at least.
+/// The fast path for a valid string of 1 to 16 bytes at the start of `input`. It is zero-padded to 16 bytes, so that it
+/// is validated in one step instead of byte by byte. The padding costs no memory, because an allocation has at least 16
+/// bytes.
 #[inline(always)]
 fn short_string(input: &[u8], length: usize) -> Option<String> {
     let unused = 8 * 16_usize.checked_sub(length).filter(|unused| *unused < 16)?;
@@ -86,9 +88,10 @@ fn owned(bytes: &[u8]) -> Result<String, Utf8Error> {
     String::from_utf8(bytes.to_vec()).map_err(|error| error.utf8_error())
 }
 
-/// Texts whose lengths take a byte, and what follows them. Such a length is ASCII, so the texts are UTF-8 if all of it is.
+/// The fast path for consecutive strings with one-byte length prefixes. Also returns the remaining input. Such a prefix
+/// is ASCII, so one UTF-8 check of the whole range validates all strings.
 #[inline(always)]
-fn short_texts<const N: usize>(bytes: &[u8]) -> Option<([&str; N], &[u8])> {
+fn short_strs<const N: usize>(bytes: &[u8]) -> Option<([&str; N], &[u8])> {
     let mut ends = [0; N];
     let mut end = 0;
     for next in &mut ends {
@@ -108,7 +111,7 @@ fn short_texts<const N: usize>(bytes: &[u8]) -> Option<([&str; N], &[u8])> {
 }
 
 #[inline(never)]
-fn is_text(bytes: &[u8]) -> bool {
+fn is_utf8(bytes: &[u8]) -> bool {
     bytes.is_ascii() || std::str::from_utf8(bytes).is_ok()
 }
 

@@ -17,7 +17,7 @@ impl JsonCodec {
 }
 
 impl Arena {
-    /// Encodes the default of a field. The error completes the sentence "the default ...".
+    /// Encodes the default of a field. The error message is written to follow the words "the default".
     pub fn encode_default<'a>(&'a self, field: &'a Field) -> Result<Vec<u8>, Mismatch<'a>> {
         let mut encoder = Encoder::new(self, Dialect::Strict);
         encoder.default(field).map(|()| encoder.out)
@@ -92,7 +92,7 @@ impl<'a> Encoder<'a> {
     }
 
     fn default(&mut self, field: &'a Field) -> Outcome<'a> {
-        // A default that needs itself would never end.
+        // A default that refers to itself would recurse forever.
         let is_cyclic = self.defaults.iter().any(|outer| std::ptr::eq(*outer, field));
         let default = field.default.as_ref().filter(|_| !is_cyclic).ok_or(Problem::MissingField(&field.name))?;
         self.defaults.push(field);
@@ -123,7 +123,8 @@ impl<'a> Encoder<'a> {
         if is_lenient { self.first_match(branches, value) } else { None }
     }
 
-    /// Encodes the value with the first branch that accepts it. Only an optional has an error more precise than `None`.
+    /// Encodes the value with the first branch that accepts it. If none does, returns the error of the non-null branch
+    /// for an optional type, and `None` for any other union.
     fn first_match(&mut self, branches: &[NodeId], value: &'a Value) -> Option<Outcome<'a>> {
         let start = self.out.len();
         let mut failure = None;

@@ -50,13 +50,13 @@ impl Parser<'_> {
         self.node(&json, NameScope { namespace: "", depth: 0 })
     }
 
-    fn node(&mut self, json: &Value, place: NameScope<'_>) -> Result<NodeId, String> {
-        if place.depth > MAX_DEPTH {
-            return Err(format!("it nests more than {MAX_DEPTH} deep"));
+    fn node(&mut self, json: &Value, scope: NameScope<'_>) -> Result<NodeId, String> {
+        if scope.depth > MAX_DEPTH {
+            return Err(format!("it is nested more than {MAX_DEPTH} levels deep"));
         }
-        let deeper = NameScope { depth: place.depth + 1, ..place };
+        let deeper = NameScope { depth: scope.depth + 1, ..scope };
         match json {
-            Value::String(name) => self.named(name, place),
+            Value::String(name) => self.named(name, scope),
             Value::Array(branches) => {
                 let branches = branches.iter().map(|branch| self.node(branch, deeper)).collect::<Result<_, _>>()?;
                 Ok(self.arena.add(Node::Union(branches)))
@@ -66,61 +66,61 @@ impl Parser<'_> {
         }
     }
 
-    fn named(&mut self, name: &str, place: NameScope<'_>) -> Result<NodeId, String> {
+    fn named(&mut self, name: &str, scope: NameScope<'_>) -> Result<NodeId, String> {
         if let Some(primitive) = Primitive::named(name) {
             return Ok(self.arena.add(Node::Primitive { primitive, logical: None }));
         }
-        let full = place.full_name(name);
+        let full = scope.full_name(name);
         let known = self.names.get(&full).or_else(|| self.names.get(name));
         known.copied().ok_or_else(|| format!("the type `{full}` is not defined"))
     }
 
-    fn object(&mut self, json: &Value, place: NameScope<'_>) -> Result<NodeId, String> {
-        let Some(kind) = json["type"].as_str() else { return self.node(&json["type"], place) };
+    fn object(&mut self, json: &Value, scope: NameScope<'_>) -> Result<NodeId, String> {
+        let Some(kind) = json["type"].as_str() else { return self.node(&json["type"], scope) };
         let node = match kind {
-            "record" | "error" => return self.record(json, place),
-            "enum" => return self.enumeration(json, place),
-            "fixed" => return self.fixed(json, place),
-            "array" => Node::Array(self.node(&json["items"], place)?),
-            "map" => Node::Map(self.node(&json["values"], place)?),
+            "record" | "error" => return self.record(json, scope),
+            "enum" => return self.enumeration(json, scope),
+            "fixed" => return self.fixed(json, scope),
+            "array" => Node::Array(self.node(&json["items"], scope)?),
+            "map" => Node::Map(self.node(&json["values"], scope)?),
             _ => match Primitive::named(kind) {
                 Some(primitive) => Node::Primitive { primitive, logical: logical(json) },
-                None => return self.named(kind, place),
+                None => return self.named(kind, scope),
             },
         };
         Ok(self.arena.add(node))
     }
 
-    fn record(&mut self, json: &Value, place: NameScope<'_>) -> Result<NodeId, String> {
-        let (name, namespace) = name(json, place)?;
+    fn record(&mut self, json: &Value, scope: NameScope<'_>) -> Result<NodeId, String> {
+        let (name, namespace) = name(json, scope)?;
         let id = self.define(&name)?;
-        let place = NameScope { namespace: &namespace, ..place };
+        let scope = NameScope { namespace: &namespace, ..scope };
         let listed = json["fields"].as_array().ok_or_else(|| format!("record `{}` has no fields", name.full))?;
-        let fields = listed.iter().map(|field| self.field(field, place)).collect::<Result<_, _>>()?;
+        let fields = listed.iter().map(|field| self.field(field, scope)).collect::<Result<_, _>>()?;
         self.arena.set(id, Node::Record { name, fields });
         Ok(id)
     }
 
-    fn field(&mut self, json: &Value, place: NameScope<'_>) -> Result<Field, String> {
+    fn field(&mut self, json: &Value, scope: NameScope<'_>) -> Result<Field, String> {
         let name = json["name"].as_str().ok_or("a field has no name")?;
         Ok(Field {
             name: name.to_owned(),
             aliases: strings(&json["aliases"]),
             default: json.get("default").cloned(),
-            node: self.node(&json["type"], place)?,
+            node: self.node(&json["type"], scope)?,
         })
     }
 
-    fn enumeration(&mut self, json: &Value, place: NameScope<'_>) -> Result<NodeId, String> {
-        let (name, _) = name(json, place)?;
+    fn enumeration(&mut self, json: &Value, scope: NameScope<'_>) -> Result<NodeId, String> {
+        let (name, _) = name(json, scope)?;
         let id = self.define(&name)?;
         let default = json["default"].as_str().map(str::to_owned);
         self.arena.set(id, Node::Enum { name, symbols: strings(&json["symbols"]), default });
         Ok(id)
     }
 
-    fn fixed(&mut self, json: &Value, place: NameScope<'_>) -> Result<NodeId, String> {
-        let (name, _) = name(json, place)?;
+    fn fixed(&mut self, json: &Value, scope: NameScope<'_>) -> Result<NodeId, String> {
+        let (name, _) = name(json, scope)?;
         let id = self.define(&name)?;
         let size = json["size"].as_u64().and_then(|size| usize::try_from(size).ok());
         let size = size.ok_or_else(|| format!("fixed `{}` has no size", name.full))?;
@@ -137,14 +137,14 @@ impl Parser<'_> {
     }
 }
 
-fn name(json: &Value, place: NameScope<'_>) -> Result<(Name, String), String> {
+fn name(json: &Value, scope: NameScope<'_>) -> Result<(Name, String), String> {
     let written = json["name"].as_str().ok_or("a named type has no name")?;
-    let namespace = json["namespace"].as_str().unwrap_or(place.namespace);
-    let place = NameScope { namespace, ..place };
-    let full = place.full_name(written);
+    let namespace = json["namespace"].as_str().unwrap_or(scope.namespace);
+    let scope = NameScope { namespace, ..scope };
+    let full = scope.full_name(written);
     let namespace = full.rsplit_once('.').map_or("", |(namespace, _)| namespace).to_owned();
     let aliases = strings(&json["aliases"]);
-    let aliases = aliases.iter().map(|alias| NameScope { namespace: &namespace, ..place }.full_name(alias)).collect();
+    let aliases = aliases.iter().map(|alias| NameScope { namespace: &namespace, ..scope }.full_name(alias)).collect();
     Ok((Name { full, aliases }, namespace))
 }
 

@@ -118,7 +118,7 @@ impl Notation {
         }
     }
 
-    /// A decimal without its point, if it has at most `scale` digits after the point.
+    /// Parses a decimal into its unscaled value. It may have at most `scale` decimal places.
     fn unscaled(self, precision: u32, scale: u32, value: &Value) -> Result<i128, Cause> {
         let text = match value {
             Value::String(text) => text.clone(),
@@ -135,7 +135,7 @@ impl Notation {
         if value.is_f64() && digits.trim_matches(['-', '0']).len() > f64::DIGITS as usize {
             return Err(Cause::Rounded);
         }
-        // With 39 zeros, every number but 0 is out of range already.
+        // With 39 zeros, every number except 0 already overflows.
         let zeros = (scale as usize).checked_sub(fraction.len()).ok_or(Cause::Type)?.min(39);
         let number = (digits + &"0".repeat(zeros)).parse::<i128>().map_err(|error| match error.kind() {
             IntErrorKind::PosOverflow | IntErrorKind::NegOverflow => Cause::Decimal,

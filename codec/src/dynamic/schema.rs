@@ -1,4 +1,4 @@
-//! Avro schemas as an arena of nodes: names resolved, recursion as ids.
+//! Represents Avro schemas as an arena of nodes. References to named types, including recursive ones, are node ids.
 
 use serde_json::Value;
 
@@ -147,7 +147,7 @@ impl Primitive {
 }
 
 impl Name {
-    /// The name without its namespace, which is all that the specification compares.
+    /// The name without its namespace. Schema resolution compares only this part.
     pub fn simple(&self) -> &str {
         simple(&self.full)
     }

@@ -25,24 +25,24 @@ fn sale(more: &str) -> Value {
 fn an_encoded_value_decodes_to_the_same_json() {
     let schema = JsonCodec::parse(SCHEMA).expect("it is a schema");
     for more in ["", r#", "note": "tea", "means": {"lab.Means": "CARD"}, "pieces": {"a": [1, -2], "b": []}"#] {
-        let (written, bytes) = (sale(more), schema.encode(&sale(more)).expect("it fits"));
-        let shown: Value =
+        let (input, bytes) = (sale(more), schema.encode(&sale(more)).expect("it fits"));
+        let decoded: Value =
             serde_json::from_str(&schema.decode::<String>(&bytes).expect("it is a record")).expect("it is JSON");
-        let members = written.as_object().expect("it is an object").iter();
-        assert!(members.into_iter().all(|(name, value)| shown[name] == *value), "{shown}");
+        let members = input.as_object().expect("it is an object").iter();
+        assert!(members.into_iter().all(|(name, value)| decoded[name] == *value), "{decoded}");
     }
 }
 
 #[test]
 fn a_mismatch_names_its_path() {
     let schema = JsonCodec::parse(SCHEMA).expect("it is a schema");
-    let wrong = |more| schema.encode(&sale(more)).expect_err("it does not fit").to_string();
-    assert_eq!(wrong(r#", "pieces": {"a": [1, "x"]}"#), "`pieces.a[1]`: expected int, found `\"x\"`");
-    assert_eq!(wrong(r#", "means": "CARD""#), "`means`: expected an object that names one of null, string, lab.Means");
-    assert_eq!(wrong(r#", "means": {"Means": "GOLD"}"#), "`means`: expected one of CASH, CARD, found `\"GOLD\"`");
+    let error = |more| schema.encode(&sale(more)).expect_err("it does not fit").to_string();
+    assert_eq!(error(r#", "pieces": {"a": [1, "x"]}"#), "`pieces.a[1]`: expected int, found `\"x\"`");
+    assert_eq!(error(r#", "means": "CARD""#), "`means`: expected an object that names one of null, string, lab.Means");
+    assert_eq!(error(r#", "means": {"Means": "GOLD"}"#), "`means`: expected one of CASH, CARD, found `\"GOLD\"`");
     let unknown = "there is no field `nite`, only id, at, price, tax, note, means, pieces";
-    assert_eq!(wrong(r#", "nite": "tea""#), unknown);
-    assert_eq!(wrong(r#", "tax": "900000.0""#), "`tax`: expected decimal of scale 1 of 3 bytes, found `\"900000.0\"`");
+    assert_eq!(error(r#", "nite": "tea""#), unknown);
+    assert_eq!(error(r#", "tax": "900000.0""#), "`tax`: expected decimal of scale 1 of 3 bytes, found `\"900000.0\"`");
     assert_eq!(schema.encode(&json!({})).expect_err("it is empty").to_string(), "the field `id` is missing");
 }
 
@@ -105,7 +105,7 @@ fn only_the_lenient_dialect_accepts_shorthand() {
 }
 
 #[test]
-fn a_value_that_is_not_a_number_is_not_encoded_as_a_decimal_zero() {
+fn non_numeric_values_are_not_encoded_as_decimal_zero() {
     let decimal = r#"{"type": "bytes", "logicalType": "decimal", "scale": 2}"#;
     for codec in [lenient(decimal), JsonCodec::parse(decimal).expect("it is a schema")] {
         for value in [json!(null), json!(true), json!({}), json!(""), json!("-"), json!("."), json!(".-5")] {
@@ -117,7 +117,7 @@ fn a_value_that_is_not_a_number_is_not_encoded_as_a_decimal_zero() {
 }
 
 #[test]
-fn a_number_that_its_type_cannot_hold_is_refused() {
+fn out_of_range_numbers_are_rejected() {
     let decimal = |precision| {
         lenient(&format!(r#"{{"type":"bytes","logicalType":"decimal","precision":{precision},"scale":2}}"#))
     };

@@ -1,41 +1,41 @@
-//! `decimal`: numbers with a fixed number of digits after the point.
+//! The logical type `decimal`: fixed-point numbers.
 
 use std::fmt;
 use std::str::FromStr;
 
 use crate::{Cursor, Decode, DecodeError, Encode, encode};
 
-/// `decimal`: a number with `SCALE` digits after the point, exact.
+/// `decimal`: an exact number with `SCALE` decimal places.
 ///
-/// It holds what 128 bits can; Avro can encode more, which is an error when it is read. Its precision (how many
-/// digits it may have) is the writer's business and not checked.
+/// The unscaled value has 128 bits. Avro can encode larger values, which fail to decode. The precision (the total
+/// number of digits) is not checked; the writer must respect it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Decimal<const SCALE: u32>(i128);
 
-/// A text is not a decimal of a scale.
+/// A string is not a decimal of the required scale.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ParseDecimalError {
     scale: u32,
 }
 
 impl<const SCALE: u32> Decimal<SCALE> {
-    /// The number without its point: `Decimal::<2>::from_unscaled(1234)` is 12.34.
+    /// Creates a decimal from its unscaled value: `Decimal::<2>::from_unscaled(1234)` is 12.34.
     pub const fn from_unscaled(unscaled: i128) -> Self {
         Self(unscaled)
     }
 
-    /// The number without its point.
+    /// The unscaled value: 1234 for 12.34.
     pub const fn unscaled(self) -> i128 {
         self.0
     }
 
-    /// The number as `N` bytes, two's complement, most significant first, if they can hold it.
+    /// The unscaled value as `N` big-endian bytes in two's complement; `None` if it does not fit.
     pub fn to_fixed<const N: usize>(self) -> Option<[u8; N]> {
         let bytes = self.low_bytes();
         (from_be_bytes(&bytes) == Some(self.0)).then_some(bytes)
     }
 
-    /// The lowest `N` bytes of the number, two's complement, most significant first.
+    /// The lowest `N` bytes of the unscaled value, big-endian in two's complement.
     pub fn low_bytes<const N: usize>(self) -> [u8; N] {
         let bytes = self.0.to_be_bytes();
         let mut low = [sign_byte(self.0); N];
@@ -52,13 +52,13 @@ impl<const SCALE: u32> Decimal<SCALE> {
         Self::from_be_bytes(&bytes).ok_or(DecodeError::DecimalTooLarge { offset, length: N })
     }
 
-    /// The number of these bytes, two's complement, most significant first, if 128 bits can hold it.
+    /// Reads an unscaled value from big-endian bytes in two's complement; `None` if it needs more than 128 bits.
     pub fn from_be_bytes(bytes: &[u8]) -> Option<Self> {
         from_be_bytes(bytes).map(Self)
     }
 }
 
-/// The byte that continues the number on its left.
+/// The byte that sign-extends the number.
 fn sign_byte(number: i128) -> u8 {
     if number < 0 { 0xff } else { 0 }
 }
@@ -75,7 +75,7 @@ fn from_be_bytes(bytes: &[u8]) -> Option<i128> {
 }
 
 impl<const SCALE: u32> Encode for Decimal<SCALE> {
-    /// As `bytes`, as few as the number needs.
+    /// Encodes the decimal as `bytes` of minimal length.
     fn encode(&self, out: &mut Vec<u8>) {
         let bytes = self.0.to_be_bytes();
         let magnitude = if self.0 < 0 { !self.0 } else { self.0 };
@@ -106,7 +106,7 @@ impl<const SCALE: u32> fmt::Display for Decimal<SCALE> {
 impl<const SCALE: u32> FromStr for Decimal<SCALE> {
     type Err = ParseDecimalError;
 
-    /// Reads an optional sign, digits, and up to `SCALE` digits after a point.
+    /// Parses an optional sign, digits, and up to `SCALE` decimal places.
     fn from_str(text: &str) -> Result<Self, ParseDecimalError> {
         let error = ParseDecimalError { scale: SCALE };
         let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);

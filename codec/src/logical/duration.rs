@@ -1,13 +1,13 @@
-//! `duration`: an amount of months, days and milliseconds.
+//! The logical type `duration`: months, days and milliseconds.
 
 use std::fmt;
 use std::str::FromStr;
 
 use crate::{Cursor, Decimal, Decode, DecodeError, Encode};
 
-/// `duration`: three numbers that do not convert into one another, because months and days vary in length.
+/// `duration`: three independent amounts, because months and days vary in length.
 ///
-/// It has no order: nobody can say whether a month is longer than 30 days.
+/// It does not implement `Ord`: a month can be longer or shorter than 30 days.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Duration {
     /// The number of months.
@@ -36,14 +36,14 @@ impl Decode for Duration {
 }
 
 impl fmt::Display for Duration {
-    /// ISO 8601, such as `P1M2DT3.500S`.
+    /// Formats the duration as ISO 8601, such as `P1M2DT3.500S`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { months, days, millis } = self;
         write!(f, "P{months}M{days}DT{}.{:03}S", millis / 1_000, millis % 1_000)
     }
 }
 
-/// A text is not an ISO 8601 duration, or is one that the numbers cannot hold.
+/// A string is not an ISO 8601 duration, or is out of range or too precise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ParseDurationError;
 
@@ -58,7 +58,7 @@ impl std::error::Error for ParseDurationError {}
 impl FromStr for Duration {
     type Err = ParseDurationError;
 
-    /// Reads ISO 8601: a year is twelve months, a week seven days, and an hour 3,600,000 milliseconds.
+    /// Parses ISO 8601. A year is twelve months, a week is seven days, and an hour is 3,600,000 milliseconds.
     fn from_str(text: &str) -> Result<Self, ParseDurationError> {
         let mut duration = Self::default();
         let mut rest = text.strip_prefix('P').filter(|rest| !rest.is_empty()).ok_or(ParseDurationError)?;
@@ -87,7 +87,7 @@ impl FromStr for Duration {
     }
 }
 
-/// So many units of `factor`, of which only seconds have a fraction.
+/// Multiplies `amount` by `factor`. Only an amount of seconds may have a fraction.
 fn units(amount: &str, factor: u32) -> Result<u32, ParseDurationError> {
     let is_number = amount.starts_with(|c: char| c.is_ascii_digit()) && (factor == 1_000 || !amount.contains('.'));
     let thousandths = amount.parse::<Decimal<3>>().ok().filter(|_| is_number).ok_or(ParseDurationError)?.unscaled();

@@ -1,8 +1,7 @@
 //! Dates, times of day and timestamps.
 //!
-//! Each is a newtype of the number that is encoded; its text is ISO 8601 in the proleptic Gregorian calendar.
-//!
-//! * `parse`: texts to values.
+//! Each type is a newtype of the encoded number, and is formatted as ISO 8601 in the proleptic Gregorian calendar. The
+//! module `parse` implements `FromStr`.
 
 mod parse;
 
@@ -61,7 +60,7 @@ newtype! {
     TimeMicros(i64), long
 }
 
-/// A number of units since an instant that is written as `1970-01-01T00:00:00`.
+/// Defines a type that counts units since `1970-01-01T00:00:00`.
 macro_rules! timestamp {
     ($(#[$doc:meta])* $name:ident, $per_second:literal, $suffix:literal) => {
         newtype! {
@@ -82,7 +81,7 @@ macro_rules! timestamp {
     };
 }
 
-/// A timestamp that is an instant, which the system's clock can tell.
+/// Defines a UTC timestamp, which converts to and from `SystemTime`.
 macro_rules! instant {
     ($(#[$doc:meta])* $name:ident, $per_second:literal) => {
         timestamp! {
@@ -91,40 +90,40 @@ macro_rules! instant {
         }
 
         impl $name {
-            /// What the system's clock says.
+            /// The current system time.
             pub fn now() -> Self {
                 SystemTime::now().into()
             }
 
-            /// The instant as the system's clock knows it, unless that cannot tell it.
+            /// Converts the timestamp; `None` if `SystemTime` cannot represent it.
             pub fn to_system_time(self) -> Option<SystemTime> {
-                let distance = self.0.unsigned_abs();
-                let nanos = u32::try_from(distance % $per_second).ok()? * (1_000_000_000 / $per_second);
-                let distance = Duration::new(distance / $per_second, nanos);
-                if self.0 < 0 { UNIX_EPOCH.checked_sub(distance) } else { UNIX_EPOCH.checked_add(distance) }
+                let duration = self.0.unsigned_abs();
+                let nanos = u32::try_from(duration % $per_second).ok()? * (1_000_000_000 / $per_second);
+                let duration = Duration::new(duration / $per_second, nanos);
+                if self.0 < 0 { UNIX_EPOCH.checked_sub(duration) } else { UNIX_EPOCH.checked_add(duration) }
             }
         }
 
         impl Add<Duration> for $name {
             type Output = Self;
 
-            /// The instant that is so much later, or the last representable one.
-            fn add(self, distance: Duration) -> Self {
-                Self(self.0.saturating_add(units(distance, $per_second)))
+            /// Saturates at the latest representable instant.
+            fn add(self, duration: Duration) -> Self {
+                Self(self.0.saturating_add(units(duration, $per_second)))
             }
         }
 
         impl Sub<Duration> for $name {
             type Output = Self;
 
-            /// The instant that is so much earlier, or the first representable one.
-            fn sub(self, distance: Duration) -> Self {
-                Self(self.0.saturating_sub(units(distance, $per_second)))
+            /// Saturates at the earliest representable instant.
+            fn sub(self, duration: Duration) -> Self {
+                Self(self.0.saturating_sub(units(duration, $per_second)))
             }
         }
 
         impl From<SystemTime> for $name {
-            /// The last representable instant that is not after this one; the nearest one if it is out of range.
+            /// Rounds down, and saturates if the time is out of range.
             fn from(time: SystemTime) -> Self {
                 let nanos_per_unit: i128 = 1_000_000_000 / $per_second;
                 let nanos = nanos_since_epoch(time).div_euclid(nanos_per_unit);
@@ -143,7 +142,7 @@ instant! {
     TimestampMicros, 1_000_000
 }
 instant! {
-    /// `timestamp-nanos`: an instant, in nanoseconds since 1970-01-01T00:00:00Z; it reaches from 1677 to 2262.
+    /// `timestamp-nanos`: an instant, in nanoseconds since 1970-01-01T00:00:00Z. It covers the years 1677 to 2262.
     TimestampNanos, 1_000_000_000
 }
 timestamp! {
@@ -181,14 +180,14 @@ impl fmt::Display for TimeMicros {
 }
 
 fn nanos_since_epoch(time: SystemTime) -> i128 {
-    let nanos = |distance: Duration| i128::try_from(distance.as_nanos()).unwrap_or(i128::MAX);
+    let nanos = |duration: Duration| i128::try_from(duration.as_nanos()).unwrap_or(i128::MAX);
     match time.duration_since(UNIX_EPOCH) {
         Ok(after) => nanos(after),
         Err(before) => -nanos(before.duration()),
     }
 }
 
-/// How many whole units a time has, of which a second has so many.
+/// Converts a duration to whole units, with `per_second` units in a second.
 fn units(time: Duration, per_second: u128) -> i64 {
     i64::try_from(time.as_nanos() / (1_000_000_000 / per_second)).unwrap_or(i64::MAX)
 }
@@ -213,7 +212,7 @@ fn write_date(day: i64, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     }
 }
 
-/// Writes a time of day and as many digits of its fraction as the unit has.
+/// Writes a time of day, with as many fractional digits as its unit has.
 fn write_time(second: i64, fraction: i64, per_second: i64, f: &mut fmt::Formatter<'_>) -> fmt::Result {
     let (hour, minute, second) =
         (second.div_euclid(3_600), second.div_euclid(60).rem_euclid(60), second.rem_euclid(60));

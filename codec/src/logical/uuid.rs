@@ -1,45 +1,45 @@
-//! `uuid`: a universally unique identifier.
+//! The logical type `uuid`.
 
 use std::fmt;
 use std::str::FromStr;
 
 use crate::{Cursor, Decode, DecodeError, Encode, encode};
 
-/// `uuid`: 128 bits that are unique (RFC 9562). Its text is `8-4-4-4-12` hexadecimal digits.
+/// `uuid`: a 128-bit identifier (RFC 9562), formatted as `8-4-4-4-12` hexadecimal digits.
 ///
-/// As [`Encode`] it is an Avro `string`; a `fixed` of 16 bytes holds [`Uuid::to_bytes`].
+/// [`Encode`] writes it as an Avro `string`. A `fixed` of 16 bytes holds [`Uuid::to_bytes`] instead.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Uuid([u8; 16]);
 
-/// A text is not a UUID.
+/// A string is not a UUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ParseUuidError;
 
 impl Uuid {
-    /// The UUID of these bytes, most significant first.
+    /// Creates a UUID from big-endian bytes.
     pub const fn from_bytes(bytes: [u8; 16]) -> Self {
         Self(bytes)
     }
 
-    /// Its bytes, most significant first.
+    /// The big-endian bytes of the UUID.
     pub const fn to_bytes(self) -> [u8; 16] {
         self.0
     }
 
-    /// The UUID of this number.
+    /// Creates a UUID from a number.
     pub const fn from_u128(number: u128) -> Self {
         Self(number.to_be_bytes())
     }
 
-    /// It as a number.
+    /// The UUID as a number.
     pub const fn to_u128(self) -> u128 {
         u128::from_be_bytes(self.0)
     }
 
-    /// Its text in lower case.
+    /// Formats the UUID in lower case.
     fn text(self) -> [u8; 36] {
         let mut text = [b'-'; 36];
-        for (byte, at) in self.0.iter().zip(PAIRS) {
+        for (byte, at) in self.0.iter().zip(DIGIT_POSITIONS) {
             text[at] = digit(byte >> 4);
             text[at + 1] = digit(byte & 15);
         }
@@ -48,7 +48,7 @@ impl Uuid {
 }
 
 /// Where the two digits of each byte start in the text.
-const PAIRS: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
+const DIGIT_POSITIONS: [usize; 16] = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
 
 fn digit(value: u8) -> u8 {
     match value {
@@ -69,14 +69,14 @@ fn value(digit: u8) -> Result<u8, ParseUuidError> {
 impl FromStr for Uuid {
     type Err = ParseUuidError;
 
-    /// Reads 36 characters in either case.
+    /// Parses the hyphenated form, in upper or lower case.
     fn from_str(text: &str) -> Result<Self, ParseUuidError> {
         let text: &[u8; 36] = text.as_bytes().try_into().map_err(|_| ParseUuidError)?;
         if [8, 13, 18, 23].iter().any(|at| text[*at] != b'-') {
             return Err(ParseUuidError);
         }
         let mut bytes = [0; 16];
-        for (byte, at) in bytes.iter_mut().zip(PAIRS) {
+        for (byte, at) in bytes.iter_mut().zip(DIGIT_POSITIONS) {
             *byte = value(text[at])? << 4 | value(text[at + 1])?;
         }
         Ok(Self(bytes))

@@ -1,9 +1,9 @@
-//! The changelogs that a processor has left behind.
+//! Tracks retired changelogs: those of stores that were removed from a processor.
 //!
-//! Once a flow has committed an offset without a store, the changelog of that store lacks records. Every later commit repeats its id,
-//! so that a stage which returns under the same name, for example in a rollback, does not continue with that state. A recreated
-//! changelog has another id, and a replay removes the ids of the changelogs that it has rebuilt. If the ids are lost, the service
-//! finds the same from the checkpoints in the changelog.
+//! Once a flow has committed an offset without a store, the changelog of that store misses records. Every later commit
+//! repeats the changelog's id, so that a stage that returns under the same name, for example in a rollback, does not
+//! continue with stale state. A recreated changelog has another id, and a replay removes the ids of the changelogs that
+//! it has rebuilt. If the ids are lost, the service detects stale state from the checkpoints in the changelog.
 
 use std::fmt::Write as _;
 
@@ -11,10 +11,11 @@ use super::{CHANGELOGS_LABEL, hash, ids_after};
 
 /// Precedes the ids, at the end of the metadata. The number is the version of the format.
 pub(super) const RETIRED_LABEL: &str = " retired1=";
-/// How many ids fit beside the other parts.
+/// The number of ids that fit beside the other parts of the metadata.
 const MAX_IDS: usize = 16;
 
-/// The id of a changelog in the metadata: the [`hash`] of its name in the upper half, and that of its topic id in the lower half.
+/// The id of a changelog in the metadata: the [`hash`] of its name in the upper half, and the hash of its topic id in
+/// the lower half.
 pub fn changelog_id(name: &str, topic_id: [u8; 16]) -> u64 {
     u64::from(hash(name.as_bytes())) << 32 | u64::from(hash(&topic_id))
 }
@@ -24,16 +25,18 @@ pub fn changelog_id(name: &str, topic_id: [u8; 16]) -> u64 {
 pub struct RetiredChangelogs(Vec<u64>);
 
 impl RetiredChangelogs {
-    /// Those that this metadata names as retired.
+    /// Parses the retired changelogs from offset metadata.
     pub fn of(metadata: &str) -> Self {
         Self(ids_after(RETIRED_LABEL, metadata).collect())
     }
 
-    /// Adds those that a flow with the changelogs `own` leaves behind when it continues from an offset with this metadata.
+    /// Adds the changelogs in `metadata` that are not among `own`, the changelogs of the flow that continues from that
+    /// offset.
     pub fn add<'o>(&mut self, metadata: &str, own: impl IntoIterator<Item = &'o str>) {
         let own: Vec<u64> = own.into_iter().map(|name| hash(name.as_bytes()).into()).collect();
         for id in ids_after(CHANGELOGS_LABEL, metadata).chain(ids_after(RETIRED_LABEL, metadata)) {
-            // Brokers before Kafka 2.8 have no topic ids, so nothing would tell a recreated changelog from the retired one.
+            // Brokers before Kafka 2.8 have no topic ids, so a recreated changelog could not be distinguished from the
+            // retired one.
             let has_topic_id = id & 0xffff_ffff != u64::from(hash(&[0; 16]));
             if has_topic_id && !own.contains(&(id >> 32)) && !self.0.contains(&id) && self.0.len() < MAX_IDS {
                 self.0.push(id);
@@ -41,11 +44,11 @@ impl RetiredChangelogs {
         }
     }
 
-    /// Appends them to the other parts of the metadata.
+    /// Appends the ids to the other parts of the metadata.
     pub fn to_metadata(&self, other_parts: &str) -> String {
         let mut metadata = other_parts.to_owned();
         if !self.0.is_empty() {
-            // The label ends the address of the instance, which a stateless processor does not have.
+            // `CHANGELOGS_LABEL` marks the end of the instance address, which is empty for a stateless processor.
             metadata.push_str(if other_parts.contains(CHANGELOGS_LABEL) { "" } else { CHANGELOGS_LABEL });
             metadata.push_str(RETIRED_LABEL);
             for id in &self.0 {
@@ -56,12 +59,12 @@ impl RetiredChangelogs {
         metadata
     }
 
-    /// Whether the metadata has no other part, so that no stateful processor has committed it.
+    /// Whether the metadata lists only retired changelogs, which means that a stateless processor committed it.
     pub fn is_only_part(metadata: &str) -> bool {
         metadata.strip_prefix(CHANGELOGS_LABEL).is_some_and(|rest| rest.starts_with(RETIRED_LABEL))
     }
 
-    /// Whether the changelog with this [id](changelog_id) is among them.
+    /// Whether the changelog with this [id](changelog_id) is retired.
     pub fn contains(&self, id: u64) -> bool {
         self.0.contains(&id)
     }
@@ -91,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn format_1_follows_a_changelog_through_later_flows() {
+    fn format_1_tracks_a_retired_changelog_across_later_flows() {
         let (both, one) = (listing(&[("a", TOPIC_ID), ("b", TOPIC_ID)]), listing(&[("b", TOPIC_ID)]));
         assert_eq!(committed_after(&both, &["a", "b"], &both), both);
         let without_a = committed_after(&both, &["b"], &one);

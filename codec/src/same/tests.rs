@@ -1,4 +1,4 @@
-//! What `HashMap` relies on.
+//! Checks that equality and hashing agree, as `HashMap` requires.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher};
@@ -12,7 +12,7 @@ fn hash(value: &impl Same) -> u64 {
 }
 
 #[test]
-fn what_is_the_same_has_the_same_hash() {
+fn equal_values_have_equal_hashes() {
     let numbers = [0.0, -0.0, 1.5, -1.5, f64::NAN, -f64::NAN, f64::from_bits(0x7ff8_0000_0000_0001), f64::INFINITY];
     for (position, a) in numbers.iter().enumerate() {
         assert!(a.same(a));
@@ -39,7 +39,7 @@ fn collections_differ_by_length_key_and_value() {
 }
 
 #[test]
-fn messages_of_others_equal_themselves() {
+fn comparison_by_bytes_agrees_with_same() {
     let bytes = |number: &f64| number.to_le_bytes().to_vec();
     let hash = |values: &[f64]| {
         let mut hasher = DefaultHasher::new();

@@ -1,6 +1,8 @@
-//! Finds the items of a `functions` file that an expression can reach, so that an edit of any other item changes no identity.
+//! Finds the items of a `functions` file that an expression can reach, so that editing any other item does not change
+//! an identity.
 //!
-//! Names are not resolved: a word reaches every item of that name, in any module. That can include too much, but not too little.
+//! Names are not resolved: an identifier reaches every item of that name, in any module. This can include too many
+//! items, but never too few.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,26 +19,29 @@ pub struct FunctionIndex<'s> {
 
 #[derive(Debug)]
 struct Item<'s> {
-    /// The words that reach it. Without any, it is always reached, because it can be used without being named.
+    /// The identifiers that reach the item. An item without any is always reachable, because it can be used without
+    /// being named.
     names: Vec<&'s str>,
     tokens: Vec<&'s str>,
-    /// Whether it implements a trait. Its names are then the words of its header that the files define.
+    /// Whether the item is a trait implementation. Its names are then the types and traits in its header that the files
+    /// define.
     is_implementation: bool,
 }
 
-/// The items that some names reach.
+/// The items that are reachable from a set of names.
 #[derive(Debug, Default)]
 pub struct Reachable<'s> {
     /// The digests of the items with each name.
     items: BTreeMap<&'s str, BTreeSet<String>>,
-    /// All words in them.
+    /// All identifiers and keywords in the items.
     pub words: BTreeSet<&'s str>,
-    /// The words in the return types of their functions.
+    /// The identifiers in the return types of the functions among the items.
     pub returned: BTreeSet<&'s str>,
 }
 
 impl<'s> FunctionIndex<'s> {
-    /// Indexes files, each of which is a path and its content. The first one is Rust, as are the others that end in `.rs`.
+    /// Indexes files, given as path and content. The first file is parsed as Rust, and so is every other file that ends
+    /// in `.rs`.
     pub fn new(files: impl IntoIterator<Item = (&'s str, &'s str)>) -> Self {
         let mut index = Self::default();
         for (position, (path, text)) in files.into_iter().enumerate() {
@@ -65,8 +70,8 @@ impl<'s> FunctionIndex<'s> {
         !self.globs.is_empty()
     }
 
-    /// A digest of the glob imports, if there are any. Only their replacement is a difference, because code that needs none of them
-    /// compiles without them.
+    /// A digest of the glob imports, if there are any. Adding the first or removing the last one is not a difference,
+    /// because code that compiles without glob imports does not depend on them.
     pub(super) fn glob_imports(&self) -> Option<(String, String)> {
         self.has_glob_imports().then(|| ("a glob import in `functions`".to_owned(), digest(&self.globs)))
     }
@@ -91,7 +96,7 @@ impl<'s> FunctionIndex<'s> {
     }
 
     fn add(&mut self, file: &[&'s str]) {
-        // Each list of items, with the header of its `impl`.
+        // The item lists that remain to be indexed, each with the header of its enclosing `impl`.
         let mut lists: Vec<(&[&'s str], &[&'s str])> = vec![(&[], file)];
         while let Some((owner, mut rest)) = lists.pop() {
             while !rest.is_empty() {
@@ -129,7 +134,8 @@ impl<'s> FunctionIndex<'s> {
         }
     }
 
-    /// Adds an item for each name that a `use` imports. Those of generated code and of the runtime have only one meaning.
+    /// Adds an item for each name that a `use` imports. Plain imports from generated code and from the runtime are
+    /// skipped, because their meaning is fixed.
     fn add_imports(&mut self, tree: &[&'s str]) {
         let (mut path, mut prefixes) = (Vec::new(), Vec::new());
         for &token in tree {
@@ -164,7 +170,7 @@ impl<'s> Reachable<'s> {
         self.items.is_empty()
     }
 
-    /// A digest for each name, and one of all items, which also changes with their number.
+    /// One digest for each name, and a digest of all items, which also changes when an item is added or removed.
     pub(super) fn properties(&self) -> Properties {
         let named = self.items.iter().filter(|(name, _)| !name.is_empty());
         let named = named.map(|(name, digests)| (format!("`{name}` in `functions`"), digest(digests)));
@@ -181,7 +187,7 @@ impl<'s> Reachable<'s> {
     }
 }
 
-/// The position of the keyword of the first item, unless that is a macro call, and the length of that item.
+/// Returns the position of the first item's keyword (`None` for a macro call), and the length of that item in tokens.
 fn next_item(tokens: &[&str]) -> (Option<usize>, usize) {
     let (mut depth, mut keyword) = (0_usize, None);
     for (position, token) in tokens.iter().enumerate() {
@@ -189,7 +195,7 @@ fn next_item(tokens: &[&str]) -> (Option<usize>, usize) {
             "(" | "[" | "{" => depth += 1,
             ")" | "]" | "}" => depth = depth.saturating_sub(1),
             _ if depth > 0 || keyword.is_some() => {}
-            // Otherwise it is a `const fn`.
+            // A `const` without a colon after its name starts a `const fn`.
             "const" if tokens.get(position + 2) == Some(&":") => keyword = Some(position),
             "enum" | "fn" | "impl" | "macro_rules" | "mod" | "static" | "struct" | "trait" | "type" | "use" => {
                 keyword = Some(position);

@@ -1,12 +1,13 @@
 //! Splits Rust source into tokens that do not depend on comments, formatting, visibility or lint attributes.
 //!
-//! A service compares its own source with the digests in its changelogs, and has no Rust parser. Any text has tokens.
+//! A service compares its own source with the digests in its changelogs, and does not link a Rust parser. Tokenizing
+//! never fails.
 
-/// The attributes that change no result.
+/// The attributes that cannot affect results.
 const IGNORED_ATTRIBUTES: [&str; 10] =
     ["allow", "cold", "deny", "deprecated", "doc", "expect", "inline", "must_use", "track_caller", "warn"];
 
-/// Words, literals and single signs.
+/// Splits source into identifiers, keywords, literals and single punctuation characters.
 pub fn tokens(text: &str) -> Vec<&str> {
     let mut all = lex(text);
     let (groups, mut out, mut position) = (groups(&all), Vec::<&str>::new(), 0);
@@ -35,7 +36,7 @@ pub fn tokens(text: &str) -> Vec<&str> {
     out
 }
 
-/// The words that may name an item, each with whether it is called. The names of fields are left out.
+/// The identifiers that may name an item, each with a flag that is true if it is called. Field names are omitted.
 pub fn references<'s>(tokens: &[&'s str]) -> Vec<(&'s str, bool)> {
     let mut found = Vec::new();
     for (position, token) in tokens.iter().enumerate() {
@@ -52,8 +53,8 @@ pub fn references<'s>(tokens: &[&'s str]) -> Vec<(&'s str, bool)> {
     found
 }
 
-/// The paths at which the modules and the included files of a source file can be, relative to its directory. `stem` is its name
-/// without the extension.
+/// The possible paths of the modules and included files of a source file, relative to its directory. `stem` is its file
+/// name without the extension.
 pub fn included_paths(text: &str, stem: &str) -> Vec<String> {
     let (tokens, mut paths) = (tokens(text), Vec::new());
     for position in 0..tokens.len() {
@@ -81,10 +82,10 @@ fn is_body(before: &[&str]) -> bool {
     matches!(before, [.., "=", ">"] | [.., "|"])
 }
 
-/// What a token opens.
+/// The bracketed group that a token opens.
 #[derive(Clone, Copy)]
 struct Group {
-    /// The position of the token that closes it.
+    /// The position of the closing bracket.
     end: usize,
     has_statements: bool,
 }
@@ -117,7 +118,7 @@ fn lex(mut text: &str) -> Vec<&str> {
             _ if text.starts_with("r#") && word_length(&text[2..]) > 0 => (2, false),
             _ if word > 0 => (raw_string_length(text, word).unwrap_or(word), true),
             '"' => (quoted_length(text, '"'), true),
-            // Otherwise it starts a lifetime.
+            // Any other apostrophe starts a lifetime.
             '\'' if text.starts_with("'\\") || text.chars().nth(2) == Some('\'') => (quoted_length(text, '\''), true),
             _ => (first.len_utf8(), true),
         };
@@ -156,7 +157,8 @@ fn quoted_length(text: &str, quote: char) -> usize {
     text.len()
 }
 
-/// `None` unless the word of `prefix` bytes at the start is that of a raw string.
+/// The length of the raw string at the start of `text`, whose first word has `prefix` bytes; `None` if it is not a raw
+/// string.
 fn raw_string_length(text: &str, prefix: usize) -> Option<usize> {
     let rest = matches!(&text[..prefix], "r" | "br" | "cr").then(|| &text[prefix..])?;
     let hashes = &rest[..rest.len() - rest.trim_start_matches('#').len()];

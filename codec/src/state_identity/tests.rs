@@ -1,4 +1,4 @@
-//! Which differences between two identities are refused, and which edits of a `functions` file are differences.
+//! Tests which differences between identities are rejected, and which edits of a `functions` file change an identity.
 
 use super::*;
 
@@ -106,8 +106,8 @@ pub fn width() -> impl Iterator<Item = u8> { r#"x"y"#.bytes().map(|one| one + 1)
 mod tests { fn zero() {} }
 "##;
 
-/// Why a replacement in the functions is refused, for an expression that calls `bucket`.
-fn refusal(old: &str, new: &str) -> Option<String> {
+/// Why replacing `old` with `new` in `FUNCTIONS` is rejected, for an expression that calls `bucket`.
+fn rejection(old: &str, new: &str) -> Option<String> {
     assert!(FUNCTIONS.contains(old), "{old}");
     let resolve = |text: &str| {
         depending(DependencyKind::Comparisons, &["bucket"]).resolve(&FunctionIndex::new([("rules.rs", text)]))
@@ -116,7 +116,7 @@ fn refusal(old: &str, new: &str) -> Option<String> {
 }
 
 #[test]
-fn an_edit_of_a_reachable_item_is_refused_by_its_name() {
+fn editing_a_reachable_item_is_rejected_with_its_name() {
     for (old, new, name) in [
         ("i64) -> i32", "i64) -> i64", "`bucket`"),
         ("100", "50", "`SIZE`"),
@@ -128,7 +128,7 @@ fn an_edit_of_a_reachable_item_is_refused_by_its_name() {
         ("i32::*", "i16::*", "a glob import"),
         ("mod inner", "impl Neg for Order {} mod inner", "the code"),
     ] {
-        assert!(refusal(old, new).is_some_and(|reason| reason.starts_with(name)), "{new}: {:?}", refusal(old, new));
+        assert!(rejection(old, new).is_some_and(|reason| reason.starts_with(name)), "{new}: {:?}", rejection(old, new));
     }
 }
 
@@ -146,7 +146,7 @@ fn comments_formatting_and_other_items_make_no_difference() {
         ("one + 1", "one + 2"),
         ("fn zero() {}", "fn zero() { assert!(true) }"),
     ] {
-        assert_eq!(refusal(old, new), None, "{new}");
+        assert_eq!(rejection(old, new), None, "{new}");
     }
 }
 

@@ -7,12 +7,12 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// What the state of an aggregation depends on, beside the schemas of its values.
+/// What the state of an aggregation depends on, apart from the schemas of its values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Accumulator {
     /// Its functions and its window, without any type.
     pub definition: String,
-    /// In the order of their encodings.
+    /// The functions, in encoding order.
     pub functions: Vec<Function>,
 }
 
@@ -21,11 +21,11 @@ pub struct Accumulator {
 pub struct Function {
     /// Its name in expressions.
     pub name: String,
-    /// Identifies the type of its values if they cannot be converted to another: they are numbers in a running computation, or are
-    /// retracted by their bytes.
+    /// Identifies its value type if the values cannot be converted, because they are intermediate numbers of a
+    /// computation or are retracted by comparing bytes.
     pub fixed_type: Option<String>,
-    /// Identifies the types of the input fields that it stores only as a hash or as a rank, by their paths. A `#` starts a
-    /// detail of that type, such as its unit.
+    /// Identifies the types of the input fields that it stores only as a hash or a rank, keyed by field path. A `#` in
+    /// a key introduces a detail of the type, such as its unit.
     pub inputs: BTreeMap<String, String>,
 }
 
@@ -46,11 +46,11 @@ pub enum Mismatch {
 }
 
 impl Accumulator {
-    /// Checks that the accumulators of `writer` can be converted to these.
+    /// Checks that the accumulators of `writer` can be converted to this version.
     ///
     /// # Errors
     ///
-    /// The first reason why they cannot.
+    /// Returns the first incompatibility.
     pub fn converts(&self, writer: &Self) -> Result<(), Mismatch> {
         if self.definition != writer.definition || self.functions.len() != writer.functions.len() {
             return Err(Mismatch::Definition);
@@ -61,11 +61,12 @@ impl Accumulator {
         }
     }
 
-    /// Checks that the hashes and ranks of `writer` have the same meaning. That suffices if both have the same fingerprint.
+    /// Checks that the hashes and ranks of `writer` have the same meaning in this version. No other check is needed if
+    /// both versions have the same fingerprint.
     ///
     /// # Errors
     ///
-    /// The first input that both read, with different types.
+    /// Returns the first input that both versions read with different types.
     pub fn compares_like(&self, writer: &Self) -> Result<(), Mismatch> {
         for (own, other) in self.functions.iter().zip(&writer.functions) {
             let has_changed = |path: &&String| other.inputs.get(*path).is_some_and(|old| *old != own.inputs[*path]);

@@ -1,16 +1,17 @@
-//! The header of a changelog element that holds values of a `collect`, which names the schema of those values.
+//! The header of a changelog element with values of a `collect`. It identifies the schema of those values.
 
-/// An element with some values of a `collect`. It is written once, so it can be older than its accumulator.
+/// A changelog element with some values of a `collect`. It is never rewritten, so its schema can be older than its
+/// accumulator's.
 #[derive(Clone, Copy, Debug)]
 pub struct Chunk<'b> {
     /// The fingerprint of its writer; `None` in format 1, and for an element of another function.
     pub fingerprint: Option<u32>,
-    /// An Avro array that is not empty.
+    /// A non-empty Avro array.
     pub values: &'b [u8],
 }
 
 impl<'b> Chunk<'b> {
-    /// What precedes the values in format 2. Every other element starts with a positive count.
+    /// The header of format 2. It starts with a zero byte, and every other element starts with a positive count.
     pub fn header(fingerprint: u32) -> Vec<u8> {
         [&[0], &fingerprint.to_be_bytes()[..]].concat()
     }

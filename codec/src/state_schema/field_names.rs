@@ -1,7 +1,7 @@
-//! Follows the names of Avro fields through all versions of a stored row.
+//! Tracks renamed Avro fields through all versions of a stored row.
 //!
-//! Schema resolution sees only the writer and the reader. It gives a renamed field its default if the alias is gone, or if another
-//! field has taken the old name. The service, `lint --against` and `plan` share this check.
+//! Schema resolution sees only the writer and the reader. It gives a renamed field its default if the alias is gone, or
+//! if another field has taken the old name. The service, `lint --against` and `plan` share this check.
 
 use std::fmt;
 
@@ -37,11 +37,12 @@ struct Field {
 }
 
 impl RowType {
-    /// Checks that each field of `writer` that `renamer` has renamed is found by this reader, which can be the renamer itself.
+    /// Checks that this reader finds every field of `writer` that the version `renamer` renamed. The reader can be
+    /// `renamer` itself.
     ///
     /// # Errors
     ///
-    /// The first field that is not.
+    /// Returns the first field that is not found.
     pub fn follows_renames(&self, writer: &Self, renamer: &Self) -> Result<(), LostField> {
         let (readers, renamers) = (self.records(), renamer.records());
         let lost = writer.records().into_iter().find_map(|written| {
@@ -88,7 +89,7 @@ impl Record {
     fn lost_field(&self, written: &Self, (old, new): (&String, &String), is_renamer: bool) -> Option<LostField> {
         written.field(old)?;
         let own = self.field(new).or_else(|| self.fields.iter().find(|field| field.aliases.contains(new)))?;
-        // A writer that has both names is later than the rename, unless two fields swap their names now.
+        // A writer that has both names is newer than the rename, unless this version swaps the names of two fields.
         let is_later = written.field(new).is_some_and(|field| !is_renamer || field.aliases.contains(old));
         let is_reused = own.name != *old && self.field(old).is_some();
         let is_found = own.name == *old || own.aliases.contains(old);

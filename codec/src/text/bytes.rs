@@ -1,4 +1,4 @@
-//! Bytes as Base64, at any depth of options, lists and maps.
+//! Serializes bytes as Base64, also inside options, lists and maps.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,15 @@ use base64::engine::general_purpose::STANDARD;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A type with bytes in it, and the same with texts where it has bytes.
+/// A type that contains bytes, and converts to the same structure with Base64 strings.
 pub trait Bytes: Sized {
-    /// The type with texts.
+    /// The same structure with strings in place of bytes.
     type Text: Serialize + for<'de> Deserialize<'de>;
 
-    /// The bytes as Base64.
+    /// Encodes the bytes as Base64.
     fn to_text(&self) -> Self::Text;
 
-    /// The bytes of Base64; an error names what is wrong with it.
+    /// Decodes the Base64 strings, or returns an error message.
     fn from_text(text: Self::Text) -> Result<Self, String>;
 }
 
@@ -50,7 +50,7 @@ impl<const N: usize> Bytes for [u8; N] {
 
     fn from_text(text: String) -> Result<Self, String> {
         let bytes = Vec::from_text(text)?;
-        bytes.try_into().map_err(|bytes: Vec<u8>| format!("it has {} bytes instead of {N}", bytes.len()))
+        bytes.try_into().map_err(|bytes: Vec<u8>| format!("expected {N} bytes, found {}", bytes.len()))
     }
 }
 

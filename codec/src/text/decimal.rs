@@ -1,4 +1,4 @@
-//! Decimals as texts, which keep every digit; a number is read, too.
+//! Serializes decimals as strings, which preserve every digit. Deserialization also accepts numbers.
 
 use std::fmt;
 
@@ -40,7 +40,7 @@ impl<const SCALE: u32> Visitor<'_> for Number<SCALE> {
         self.visit_str(&number.to_string())
     }
 
-    /// The shortest text that is this number is the one that somebody wrote.
+    /// Assumes that the input was the shortest decimal that rounds to this double.
     fn visit_f64<E: Error>(self, number: f64) -> Result<Self::Value, E> {
         self.visit_str(&number.to_string())
     }

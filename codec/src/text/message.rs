@@ -1,9 +1,9 @@
-//! Protobuf messages as the JSON that [Protobuf's documentation](https://protobuf.dev/programming-guides/json/) gives.
+//! Implements [Protobuf's JSON mapping](https://protobuf.dev/programming-guides/json/) with Serde.
 //!
-//! Generated code lists the fields of a message in [`serde_as_message`](crate::serde_as_message), the members of a `oneof`
-//! in [`serde_as_one_of`](crate::serde_as_one_of), and names enums in
-//! [`serde_as_enumeration`](crate::serde_as_enumeration); what each becomes is decided here. This module knows no `prost`:
-//! the crate of the events has the forms of well-known types.
+//! Generated code lists the fields of a message in [`serde_as_message`](crate::serde_as_message), the members of a
+//! `oneof` in [`serde_as_one_of`](crate::serde_as_one_of), and enums in
+//! [`serde_as_enumeration`](crate::serde_as_enumeration). This module decides their JSON. It does not depend on
+//! `prost`, so the events crate implements the mapping of the well-known types.
 
 mod form;
 mod macros;
@@ -19,30 +19,30 @@ use serde::{Deserializer, Serialize, Serializer};
 pub use form::{Form, Plain};
 pub use paths::{paths_of_text, paths_to_text};
 
-/// A message, member by member.
+/// A Protobuf message that is serialized field by field.
 pub trait Message: Default {
-    /// Writes every field that is there.
+    /// Writes every field that is set.
     fn write<M: SerializeMap>(&self, members: &mut M) -> Result<(), M::Error>;
 
-    /// Reads the value of a field, and says whether there is one of this name.
+    /// Reads the value of the field `name`. Returns false if the message has no such field.
     fn read<'de, M: MapAccess<'de>>(&mut self, name: &str, members: &mut M) -> Result<bool, M::Error>;
 }
 
-/// What is in a `oneof`: a member of the message that it is in.
+/// The value of a `oneof`, which is serialized as a field of the enclosing message.
 pub trait OneOf: Sized {
-    /// Writes the member.
+    /// Writes the field that is set.
     fn write<M: SerializeMap>(&self, members: &mut M) -> Result<(), M::Error>;
 
-    /// Reads the value of a member, and says whether there is one of this name.
+    /// Reads the value of the field `name`. Returns false if the `oneof` has no such field.
     fn read<'de, M: MapAccess<'de>>(this: &mut Option<Self>, name: &str, members: &mut M) -> Result<bool, M::Error>;
 }
 
-/// An enum, whose fields hold numbers.
+/// A Protobuf enum. Message fields store its values as `i32`.
 pub trait Enumeration: Copy + TryFrom<i32> + Into<i32> {
-    /// The value as the schema writes it.
+    /// The name of the value in the schema.
     fn name(self) -> &'static str;
 
-    /// The value of that name.
+    /// Looks up a value by its name.
     fn of(name: &str) -> Option<Self>;
 }
 
@@ -56,12 +56,12 @@ impl<T: Message> Message for Box<T> {
     }
 }
 
-/// Writes a member.
+/// Writes a field.
 pub fn write<F: Form<T>, T, M: SerializeMap>(name: &'static str, value: &T, members: &mut M) -> Result<(), M::Error> {
     members.serialize_entry(name, &As::<F, T>(value, PhantomData))
 }
 
-/// Writes a member if there is something to say: not if it is empty, zero or `None`.
+/// Writes a field unless it is empty, zero or `None`.
 pub fn write_set<F: Form<T>, T, M: SerializeMap>(
     name: &'static str,
     value: &T,
@@ -70,12 +70,12 @@ pub fn write_set<F: Form<T>, T, M: SerializeMap>(
     if F::is_unset(value) { Ok(()) } else { write::<F, T, M>(name, value, members) }
 }
 
-/// Reads the value of a member; `None` if it is `null` and that means nothing to it.
+/// Reads a field value; `None` for a `null` that means "not set".
 pub fn read<'de, F: Form<T>, T, M: MapAccess<'de>>(members: &mut M) -> Result<Option<T>, M::Error> {
     members.next_value_seed(Nullable::<F, T>(PhantomData))
 }
 
-/// Writes a message, or what is in a `oneof`, as an object.
+/// Serializes a message or a `oneof` as an object.
 pub fn serialize<S: Serializer>(
     serializer: S,
     write: impl FnOnce(&mut S::SerializeMap) -> Result<(), S::Error>,
@@ -85,24 +85,24 @@ pub fn serialize<S: Serializer>(
     members.end()
 }
 
-/// Reads a message. Members that it does not know are skipped.
+/// Deserializes a message, and skips unknown fields.
 pub fn message<'de, T: Message, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     deserializer.deserialize_map(Object(T::default()))
 }
 
-/// Reads what is in a `oneof`, from an object with that member.
+/// Deserializes a `oneof` from an object with one of its fields.
 pub fn one_of<'de, T: OneOf, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     let member: Member<T> = deserializer.deserialize_map(Object(Member(None)))?;
     member.0.ok_or_else(|| D::Error::custom("the object has none of the fields of the oneof"))
 }
 
-/// Reads a value of an enum by its name or its number.
+/// Deserializes an enum value from its name or its number.
 pub fn enumeration<'de, T: Enumeration, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     let number = <T as Form<i32>>::read(deserializer)?;
     T::try_from(number).map_err(|_| D::Error::custom(format_args!("the enum has no value {number}")))
 }
 
-/// A value in a form, as Serde wants it.
+/// Implements `Serialize` for a value through the mapping `F`.
 struct As<'a, F, T>(&'a T, PhantomData<F>);
 
 impl<F: Form<T>, T> Serialize for As<'_, F, T> {
@@ -111,7 +111,7 @@ impl<F: Form<T>, T> Serialize for As<'_, F, T> {
     }
 }
 
-/// Reads a value in a form.
+/// Deserializes a value through the mapping `F`.
 struct Read<F, T>(PhantomData<(F, T)>);
 
 impl<'de, F: Form<T>, T> DeserializeSeed<'de> for Read<F, T> {
@@ -122,7 +122,7 @@ impl<'de, F: Form<T>, T> DeserializeSeed<'de> for Read<F, T> {
     }
 }
 
-/// Reads a value in a form, or `null`.
+/// Deserializes `null`, or a value through the mapping `F`.
 struct Nullable<F, T>(PhantomData<(F, T)>);
 
 impl<'de, F: Form<T>, T> DeserializeSeed<'de> for Nullable<F, T> {
@@ -153,7 +153,7 @@ impl<'de, F: Form<T>, T> Visitor<'de> for Nullable<F, T> {
     }
 }
 
-/// Reads the members of an object into a value.
+/// Reads the fields of a JSON object into a message.
 struct Object<T>(T);
 
 impl<'de, T: Message> Visitor<'de> for Object<T> {
@@ -173,7 +173,7 @@ impl<'de, T: Message> Visitor<'de> for Object<T> {
     }
 }
 
-/// A message that is nothing but a `oneof`.
+/// Adapts a `oneof` to a message without other fields.
 struct Member<T>(Option<T>);
 
 impl<T> Default for Member<T> {

@@ -1,4 +1,4 @@
-//! The JSON of each logical type.
+//! Tests the JSON of each logical type.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -8,19 +8,19 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Date, Decimal, Duration, TimeMicros, TimestampMillis, Uuid};
 
-fn there_and_back<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: T, json: &str) {
+fn round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: T, json: &str) {
     assert_eq!(serde_json::to_string(&value).unwrap(), json);
     assert_eq!(serde_json::from_str::<T>(json).unwrap(), value);
 }
 
 #[test]
-fn logical_types_are_the_texts_that_people_write() {
-    there_and_back(Date(20_811), r#""2026-12-24""#);
-    there_and_back(TimeMicros(1), r#""00:00:00.000001""#);
-    there_and_back(TimestampMillis(1_700_000_000_000), r#""2023-11-14T22:13:20.000Z""#);
-    there_and_back(Duration { months: 1, days: 2, millis: 3_500 }, r#""P1M2DT3.500S""#);
-    there_and_back(Uuid::from_u128(1), r#""00000000-0000-0000-0000-000000000001""#);
-    there_and_back(Decimal::<2>::from_unscaled(-1_205), r#""-12.05""#);
+fn logical_types_are_readable_strings() {
+    round_trip(Date(20_811), r#""2026-12-24""#);
+    round_trip(TimeMicros(1), r#""00:00:00.000001""#);
+    round_trip(TimestampMillis(1_700_000_000_000), r#""2023-11-14T22:13:20.000Z""#);
+    round_trip(Duration { months: 1, days: 2, millis: 3_500 }, r#""P1M2DT3.500S""#);
+    round_trip(Uuid::from_u128(1), r#""00000000-0000-0000-0000-000000000001""#);
+    round_trip(Decimal::<2>::from_unscaled(-1_205), r#""-12.05""#);
     let error = serde_json::from_str::<Date>(r#""soon""#).unwrap_err();
     assert!(error.to_string().starts_with("`soon`: it is not in ISO 8601 format"), "{error}");
 }
@@ -45,8 +45,8 @@ fn bytes_are_base64_at_any_depth() {
         parts: BTreeMap<String, Vec<Option<Vec<u8>>>>,
     }
     let files = Files { hash: [0, 255], parts: [("a".to_owned(), vec![None, Some(b"hi".to_vec())])].into() };
-    there_and_back(files, r#"{"hash":"AP8=","parts":{"a":[null,"aGk="]}}"#);
+    round_trip(files, r#"{"hash":"AP8=","parts":{"a":[null,"aGk="]}}"#);
     let error = serde_json::from_str::<Files>(r#"{"hash":"AA==","parts":{}}"#).unwrap_err();
-    assert!(error.to_string().starts_with("it has 1 bytes instead of 2"), "{error}");
+    assert!(error.to_string().starts_with("expected 2 bytes, found 1"), "{error}");
     assert!(serde_json::from_str::<Files>(r#"{"hash":"?","parts":{}}"#).is_err());
 }

@@ -1,18 +1,18 @@
-//! An array or a map that was checked, and the way through it.
+//! The validated bytes of an array or a map, and iteration over its items.
 
-use super::CHECKED;
+use super::VALIDATED;
 use crate::{Cursor, DecodeError};
 
-/// A collection.
+/// A validated array or map.
 #[derive(Clone, Copy)]
 pub(crate) struct Collection<'a> {
-    /// The input from its start on.
+    /// The input, from the start of the collection to the end.
     pub(crate) bytes: &'a [u8],
     /// The number of its items.
     pub(crate) length: usize,
 }
 
-/// A place between the items of a collection.
+/// The state of an iteration over a collection.
 pub(super) struct Position<'a> {
     cursor: Cursor<'a>,
     left: usize,
@@ -21,12 +21,12 @@ pub(super) struct Position<'a> {
 
 impl<'a> Collection<'a> {
     pub(super) fn start(self) -> Position<'a> {
-        Position { cursor: Cursor::again(self.bytes), left: self.length, left_in_block: 0 }
+        Position { cursor: Cursor::validated(self.bytes), left: self.length, left_in_block: 0 }
     }
 }
 
 impl<'a> Position<'a> {
-    /// How many items follow.
+    /// The number of remaining items.
     pub(super) fn left(&self) -> usize {
         self.left
     }
@@ -36,9 +36,9 @@ impl<'a> Position<'a> {
     pub(super) fn next<T>(&mut self, read: impl FnOnce(&mut Cursor<'a>) -> Result<T, DecodeError>) -> Option<T> {
         self.left = self.left.checked_sub(1)?;
         if self.left_in_block == 0 {
-            self.left_in_block = self.cursor.block().expect(CHECKED);
+            self.left_in_block = self.cursor.block().expect(VALIDATED);
         }
         self.left_in_block -= 1;
-        Some(read(&mut self.cursor).expect(CHECKED))
+        Some(read(&mut self.cursor).expect(VALIDATED))
     }
 }

@@ -1,20 +1,20 @@
-//! A map of a view.
+//! The lazily decoded map of a view.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use super::collection::{Collection, Position};
-use super::{CHECKED, Read};
+use super::{Read, VALIDATED};
 use crate::{Cursor, DecodeError};
 
-/// A `map` of a view. Its entries are read each time that it is gone through, in the order of the input. Where a key
-/// comes twice, both entries are there; [`get`](Self::get) and the owned map have the last one.
+/// A `map` in a view. Every iteration decodes the entries again, in input order. If a key is repeated, iteration yields
+/// both entries, while [`get`](Self::get) and the owned map use the last one.
 pub struct Entries<'a, T> {
     entries: Collection<'a>,
     read: Read<'a, T>,
 }
 
-/// The keys and values of [`Entries`] in their order.
+/// An iterator over the keys and values of [`Entries`].
 pub struct Pairs<'a, T> {
     position: Position<'a>,
     read: Read<'a, T>,
@@ -25,32 +25,33 @@ impl<'a, T> Entries<'a, T> {
         Self { entries, read }
     }
 
-    /// How many entries it has.
+    /// The number of entries.
     pub fn len(&self) -> usize {
         self.entries.length
     }
 
-    /// Whether it has no entries.
+    /// Whether the map is empty.
     pub fn is_empty(&self) -> bool {
         self.entries.length == 0
     }
 
-    /// Its entries.
+    /// Iterates over the entries.
     pub fn iter(&self) -> Pairs<'a, T> {
         Pairs { position: self.entries.start(), read: self.read }
     }
 
-    /// The value of a key. It goes through all entries.
+    /// Looks up a key, by scanning all entries.
     pub fn get(&self, key: &str) -> Option<T> {
         self.iter().filter(|(other, _)| *other == key).last().map(|(_, value)| value)
     }
 
-    /// Its entries as an owned map, each value by `read`. Generated code makes owned records of views with it.
+    /// Decodes an owned map, with `read` for each value. Generated code calls this to convert a view to its owned
+    /// record.
     pub fn decode<Owned>(
         &self,
         read: impl FnMut(&mut Cursor<'a>) -> Result<Owned, DecodeError>,
     ) -> BTreeMap<String, Owned> {
-        Cursor::again(self.entries.bytes).map(read).expect(CHECKED)
+        Cursor::validated(self.entries.bytes).map(read).expect(VALIDATED)
     }
 }
 

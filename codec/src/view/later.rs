@@ -1,11 +1,11 @@
-//! A record of a view that can contain itself.
+//! The lazily decoded recursive record of a view.
 
 use std::fmt;
 
-use super::{CHECKED, Read};
+use super::{Read, VALIDATED};
 use crate::{Cursor, Decode};
 
-/// A record that can contain itself, in a view of another. A view has no box for it: it is read when it is asked for.
+/// A recursive record inside a view. It is decoded on access, so that the view needs no `Box`.
 pub struct Later<'a, T> {
     bytes: &'a [u8],
     read: Read<'a, T>,
@@ -16,14 +16,14 @@ impl<'a, T> Later<'a, T> {
         Self { bytes, read }
     }
 
-    /// The view of the record.
+    /// Decodes the view of the record.
     pub fn get(&self) -> T {
-        (self.read)(&mut Cursor::again(self.bytes)).expect(CHECKED)
+        (self.read)(&mut Cursor::validated(self.bytes)).expect(VALIDATED)
     }
 
-    /// The record as an owned value. Generated code makes owned records of views with it.
+    /// Decodes the owned record. Generated code calls this to convert a view to its owned record.
     pub fn decode<Owned: Decode>(&self) -> Owned {
-        Owned::decode(&mut Cursor::again(self.bytes)).expect(CHECKED)
+        Owned::decode(&mut Cursor::validated(self.bytes)).expect(VALIDATED)
     }
 }
 

@@ -1,12 +1,12 @@
-//! An array of a view.
+//! The lazily decoded array of a view.
 
 use std::fmt;
 
 use super::collection::{Collection, Position};
-use super::{CHECKED, Read};
+use super::{Read, VALIDATED};
 use crate::{Cursor, DecodeError};
 
-/// An `array` of a view. Its items are read each time that it is gone through.
+/// An `array` in a view. Every iteration decodes the items again.
 ///
 /// ```
 /// use topology_codec::Cursor;
@@ -22,7 +22,7 @@ pub struct List<'a, T> {
     read: Read<'a, T>,
 }
 
-/// The items of a [`List`] in their order.
+/// An iterator over the items of a [`List`].
 pub struct Items<'a, T> {
     position: Position<'a>,
     read: Read<'a, T>,
@@ -33,24 +33,25 @@ impl<'a, T> List<'a, T> {
         Self { items, read }
     }
 
-    /// How many items it has.
+    /// The number of items.
     pub fn len(&self) -> usize {
         self.items.length
     }
 
-    /// Whether it has no items.
+    /// Whether the list is empty.
     pub fn is_empty(&self) -> bool {
         self.items.length == 0
     }
 
-    /// Its items.
+    /// Iterates over the items.
     pub fn iter(&self) -> Items<'a, T> {
         Items { position: self.items.start(), read: self.read }
     }
 
-    /// Its items as owned values, each by `read`. Generated code makes owned records of views with it.
+    /// Decodes an owned vector, with `read` for each item. Generated code calls this to convert a view to its owned
+    /// record.
     pub fn decode<Owned>(&self, read: impl FnMut(&mut Cursor<'a>) -> Result<Owned, DecodeError>) -> Vec<Owned> {
-        Cursor::again(self.items.bytes).array(read).expect(CHECKED)
+        Cursor::validated(self.items.bytes).array(read).expect(VALIDATED)
     }
 }
 

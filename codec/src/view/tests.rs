@@ -1,4 +1,4 @@
-//! Views against the owned values of the same bytes.
+//! Compares views with the owned values that are decoded from the same bytes.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use crate::{Cursor, DecodeError, encode};
 
 type Read<'a, T> = fn(&mut Cursor<'a>) -> Result<T, DecodeError>;
 
-/// What comes of it, and where the cursor stands then.
+/// The result of `read`, with the cursor's offset afterwards.
 fn outcome<'a, T>(bytes: &'a [u8], read: impl FnOnce(&mut Cursor<'a>) -> Result<T, DecodeError>) -> Outcome<T> {
     let mut cursor = Cursor::new(bytes);
     read(&mut cursor).map(|value| (value, cursor.offset()))
@@ -15,21 +15,21 @@ fn outcome<'a, T>(bytes: &'a [u8], read: impl FnOnce(&mut Cursor<'a>) -> Result<
 type Outcome<T> = Result<(T, usize), DecodeError>;
 
 #[test]
-fn a_list_goes_through_its_blocks() {
+fn a_list_iterates_over_all_blocks() {
     // "a" and "bc" in a block of five bytes, then "d".
     let blocks = [0x03, 0x0a, 0x02, b'a', 0x04, b'b', b'c', 0x02, 0x02, b'd', 0x00];
     let one_block = [0x06, 0x02, b'a', 0x04, b'b', b'c', 0x02, b'd', 0x00];
     let list = Cursor::new(&blocks).list(Cursor::view_str).unwrap();
     assert_eq!((list.len(), list.is_empty(), list.iter().len()), (3, false, 3));
     assert_eq!(list.iter().collect::<Vec<_>>(), ["a", "bc", "d"]);
-    assert_eq!(list.into_iter().last(), Some("d"), "a list can be gone through again");
+    assert_eq!(list.into_iter().last(), Some("d"), "a list can be iterated again");
     assert_eq!(list, Cursor::new(&one_block).list(Cursor::view_str).unwrap());
     assert_eq!(format!("{list:?}"), r#"["a", "bc", "d"]"#);
     assert_eq!(list.decode(Cursor::string), ["a", "bc", "d"]);
 }
 
 #[test]
-fn of_entries_with_the_same_key_the_last_one_counts() {
+fn the_last_entry_of_a_repeated_key_wins() {
     let bytes = [0x06, 0x02, b'a', 0x02, 0x02, b'b', 0x04, 0x02, b'a', 0x06, 0x00];
     let entries = Cursor::new(&bytes).entries(Cursor::long).unwrap();
     assert_eq!(entries.iter().collect::<Vec<_>>(), [("a", 1), ("b", 2), ("a", 3)]);
@@ -43,7 +43,7 @@ fn of_entries_with_the_same_key_the_last_one_counts() {
 }
 
 #[test]
-fn a_record_in_itself_is_read_as_deep_as_it_was_checked() {
+fn a_recursive_view_decodes_to_its_validated_depth() {
     #[derive(Clone, Copy, Debug)]
     struct Node<'a>(Option<super::Later<'a, Node<'a>>>);
     fn node<'a>(cursor: &mut Cursor<'a>) -> Result<Node<'a>, DecodeError> {
@@ -63,10 +63,10 @@ fn a_record_in_itself_is_read_as_deep_as_it_was_checked() {
 }
 
 #[test]
-fn a_view_is_refused_where_the_owned_value_is() {
-    let mut dice = Dice(11);
+fn views_and_owned_values_reject_the_same_input() {
+    let mut rng = Rng(11);
     for _ in 0..20_000 {
-        let bytes = dice.bytes();
+        let bytes = rng.bytes();
         let texts = outcome(&bytes, |cursor| cursor.list(Cursor::view_str));
         let texts = texts.map(|(texts, offset)| (texts.iter().map(str::to_owned).collect(), offset));
         assert_eq!(texts, outcome(&bytes, |cursor| cursor.array(Cursor::string)), "{bytes:?}");
@@ -80,10 +80,10 @@ fn a_view_is_refused_where_the_owned_value_is() {
 }
 
 #[test]
-fn texts_in_a_row_are_those_that_single_ones_are() {
-    let mut dice = Dice(11);
+fn batched_strings_equal_single_reads() {
+    let mut rng = Rng(11);
     for _ in 0..20_000 {
-        let bytes = dice.bytes();
+        let bytes = rng.bytes();
         let single = outcome(&bytes, |cursor| Ok([cursor.str()?, cursor.str()?, cursor.str()?]));
         assert_eq!(outcome(&bytes, Cursor::strs), single, "{bytes:?}");
         let owned = outcome(&bytes, |cursor| Ok([cursor.string()?, cursor.string()?, cursor.string()?]));
@@ -91,10 +91,10 @@ fn texts_in_a_row_are_those_that_single_ones_are() {
     }
 }
 
-/// Random bytes (xorshift) of which many are small lengths and texts.
-struct Dice(u64);
+/// A xorshift generator of bytes, biased towards small lengths and valid UTF-8.
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn byte(&mut self) -> u8 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;

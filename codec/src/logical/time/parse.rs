@@ -1,7 +1,7 @@
-//! ISO 8601 to dates, times of day and timestamps: what `Display` writes, and what others write of it (RFC 3339).
+//! Parses dates, times of day and timestamps: the output of `Display`, and the other notations of RFC 3339.
 //!
-//! A time zone is converted to UTC where the type is an instant, and refused where it has none. Digits beyond the
-//! type's unit are refused too, unless they are zeros: a number that was written is not changed silently.
+//! A UTC offset is applied to instants, and rejected for local types. Digits beyond the precision of the type are
+//! rejected unless they are zeros, so that no value is rounded silently.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -12,7 +12,7 @@ use super::{
     TimestampMicros, TimestampMillis, TimestampNanos,
 };
 
-/// A text is not a date, a time or a timestamp, or not one that the type can hold.
+/// A string is not a date, a time or a timestamp, or is out of range or too precise for the type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ParseTimeError;
 
@@ -77,9 +77,9 @@ timestamps! {
     LocalTimestampNanos 1_000_000_000
 }
 
-/// Rewrites the other common notations of a timestamp's offset, `+0100`, `+01`, ` +01:00` and ` UTC`, as RFC 3339 has them.
+/// Rewrites the other common notations of a UTC offset (`+0100`, `+01`, ` +01:00` and ` UTC`) to RFC 3339.
 ///
-/// Every parser of timestamps calls this first, so that all accept the same offsets.
+/// Every timestamp parser calls this first, so that all accept the same offsets.
 #[doc(hidden)]
 pub fn with_rfc_3339_offset(text: &str) -> Cow<'_, str> {
     if let Some(time) = text.strip_suffix("UTC") {
@@ -119,7 +119,7 @@ fn local(text: &str, per_second: i64) -> Result<i64, ParseTimeError> {
     units(day(date)?, time, per_second)
 }
 
-/// The day, counted from 1970-01-01. It is the way back of `write_date`.
+/// Parses a date into days since 1970-01-01. This is the inverse of `write_date`.
 fn day(text: &str) -> Result<i64, ParseTimeError> {
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
     let (year, month_and_day) = unsigned.split_once('-').ok_or(ParseTimeError)?;
@@ -144,7 +144,7 @@ fn day(text: &str) -> Result<i64, ParseTimeError> {
     Ok(year.div_euclid(400) * 146_097 + day_of_era - 719_468)
 }
 
-/// The units from 1970-01-01 to a time of a day.
+/// Parses a time of day, and returns the units from 1970-01-01 to that time on `day`.
 fn units(day: i64, time: &str, per_second: i64) -> Result<i64, ParseTimeError> {
     let (time, fraction) = time.split_once('.').map_or((time, None), |(time, fraction)| (time, Some(fraction)));
     let mut parts = time.split(':');
@@ -154,7 +154,7 @@ fn units(day: i64, time: &str, per_second: i64) -> Result<i64, ParseTimeError> {
         return Err(ParseTimeError);
     }
     let fraction = fraction.map_or(Ok(0), |fraction| units_of_fraction(fraction, per_second))?;
-    // In 128 bits: before 1970 the start of the day may be out of range when the time is not.
+    // This needs 128 bits: before 1970, the start of the day can overflow although the time itself does not.
     let second = i128::from(day) * i128::from(SECONDS_PER_DAY) + i128::from(second);
     i64::try_from(second * i128::from(per_second) + i128::from(fraction)).map_err(|_| ParseTimeError)
 }
@@ -172,7 +172,7 @@ fn units_of_fraction(digits: &str, per_second: i64) -> Result<i64, ParseTimeErro
     if digits.is_empty() { Err(ParseTimeError) } else { Ok(units) }
 }
 
-/// A number of exactly so many digits.
+/// Parses a number that has exactly `digits` digits and is at most `highest`.
 fn number(text: &str, digits: usize, highest: i64) -> Result<i64, ParseTimeError> {
     let is_number = text.len() == digits && text.bytes().all(|byte| byte.is_ascii_digit());
     let number = text.parse().ok().filter(|number| is_number && *number <= highest);

@@ -1,4 +1,4 @@
-//! What the value of a field is in JSON.
+//! The JSON representation of Protobuf field values.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -12,7 +12,7 @@ use serde::{Deserialize, Deserializer, Serializer};
 use super::{As, Enumeration, Message, Read};
 use crate::text::Bytes;
 
-/// How values of a type are written and read: [`Plain`], or an enum for its numbers.
+/// A JSON mapping for values of type `T`: [`Plain`], or a Protobuf enum, which maps its `i32` values.
 pub trait Form<T> {
     /// Writes the value.
     fn write<S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error>;
@@ -20,18 +20,18 @@ pub trait Form<T> {
     /// Reads a value.
     fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error>;
 
-    /// Whether a field with this value is as good as none.
+    /// Whether a field with this value is omitted.
     fn is_unset(_: &T) -> bool {
         false
     }
 
-    /// What `null` means, where that is not a field that is left out.
+    /// The value that `null` stands for; `None` if `null` means that the field is not set.
     fn null() -> Option<T> {
         None
     }
 }
 
-/// The form that a type has by itself.
+/// The default mapping of a type.
 #[derive(Clone, Copy, Debug)]
 pub struct Plain;
 
@@ -53,23 +53,23 @@ macro_rules! numbers {
     )*};
 }
 
-// Integers of 64 bits are texts, because a reader may have nothing but doubles.
+// 64-bit integers are strings, because some JSON parsers read every number as a double.
 numbers! {
     i32: |value, serializer| serializer.serialize_i32(*value);
     u32: |value, serializer| serializer.serialize_u32(*value);
     i64: |value, serializer| serializer.collect_str(value);
     u64: |value, serializer| serializer.collect_str(value);
-    f32: |value, serializer| match infinite(f64::from(*value)) {
+    f32: |value, serializer| match non_finite_name(f64::from(*value)) {
         Some(text) => serializer.serialize_str(text),
         None => serializer.serialize_f32(*value),
     };
-    f64: |value, serializer| match infinite(*value) {
+    f64: |value, serializer| match non_finite_name(*value) {
         Some(text) => serializer.serialize_str(text),
         None => serializer.serialize_f64(*value),
     };
 }
 
-fn infinite(number: f64) -> Option<&'static str> {
+fn non_finite_name(number: f64) -> Option<&'static str> {
     match number {
         f64::INFINITY => Some("Infinity"),
         f64::NEG_INFINITY => Some("-Infinity"),
@@ -78,7 +78,7 @@ fn infinite(number: f64) -> Option<&'static str> {
     }
 }
 
-/// Reads a number from a number or a text.
+/// Reads a number from a JSON number or a string.
 struct Number<T>(PhantomData<T>);
 
 impl<T: FromStr> Visitor<'_> for Number<T> {
@@ -101,7 +101,7 @@ impl<T: FromStr> Visitor<'_> for Number<T> {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
-        // `1e3` and `1.0` are integers, too; in digits alone they parse as such.
+        // `1e3` and `1.0` are valid integers too. Reformatting them as a double leaves only digits.
         let in_digits = || text.parse::<f64>().ok()?.to_string().parse().ok();
         let number = text.parse().ok().or_else(in_digits);
         number.ok_or_else(|| E::invalid_value(serde::de::Unexpected::Str(text), &self))
@@ -141,7 +141,7 @@ impl Form<Vec<u8>> for Plain {
         serializer.serialize_str(&value.to_text())
     }
 
-    /// Reads Base64 of both alphabets, with or without the end that fills it up.
+    /// Reads standard or URL-safe Base64, with or without padding.
     fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
         let text = String::deserialize(deserializer)?;
         let mut text = text.trim_end_matches('=').replace('-', "+").replace('_', "/");
@@ -154,7 +154,7 @@ impl Form<Vec<u8>> for Plain {
     }
 }
 
-/// A message without fields, of which there is one.
+/// `prost` represents `google.protobuf.Empty` as `()`.
 impl Form<()> for Plain {
     fn write<S: Serializer>(_: &(), serializer: S) -> Result<S::Ok, S::Error> {
         super::serialize(serializer, |_| Ok(()))
@@ -175,7 +175,7 @@ impl<T: Message> Form<T> for Plain {
     }
 }
 
-/// The name of a value, or the number of one that the schema does not have.
+/// Writes the name of an enum value, or its number if the schema does not define it.
 impl<T: Enumeration> Form<i32> for T {
     fn write<S: Serializer>(number: &i32, serializer: S) -> Result<S::Ok, S::Error> {
         match T::try_from(*number) {
@@ -193,7 +193,7 @@ impl<T: Enumeration> Form<i32> for T {
     }
 }
 
-/// Reads a value of an enum from its name or its number.
+/// Reads an enum value from its name or its number.
 struct Value<T>(PhantomData<T>);
 
 impl<T: Enumeration> Visitor<'_> for Value<T> {

@@ -1,11 +1,11 @@
-//! What generated code calls, with nothing but names.
+//! The macros with which generated code implements Serde's traits for Protobuf types.
 //!
-//! The generic parameters have odd names, because a form may be an enum of any name.
+//! The generic parameters start with `__`, so that they cannot shadow the name of a Protobuf enum.
 
-/// Gives a message to Serde.
+/// Implements `Serialize` and `Deserialize` for a message.
 ///
-/// Each field has its name in JSON, another one that is read too, and a form if that is not
-/// [`Plain`](crate::text::message::Plain). Behind the fields stand those that are always written, and each `oneof`.
+/// Each field lists its JSON name, optionally a second name that is also accepted, and its mapping unless that is
+/// [`Plain`](crate::text::message::Plain). The `required` fields, which are always written, and each `oneof` follow.
 #[macro_export]
 macro_rules! serde_as_message {
     (
@@ -57,7 +57,8 @@ macro_rules! serde_as_message {
     };
 }
 
-/// Gives what is in a `oneof` to Serde: an object with that member. Names and forms are those of a message's fields.
+/// Implements `Serialize` and `Deserialize` for a `oneof`, as an object with one field. Fields are listed as for a
+/// message.
 #[macro_export]
 macro_rules! serde_as_one_of {
     ($one_of:path { $($name:literal $(| $also:literal)? $variant:ident $(as $form:ty)?,)* }) => {
@@ -95,7 +96,7 @@ macro_rules! serde_as_one_of {
     };
 }
 
-/// Gives an enum of `prost` to Serde, by the names of the schema.
+/// Implements `Serialize` and `Deserialize` for a `prost` enum, with the value names of the schema.
 #[macro_export]
 macro_rules! serde_as_enumeration {
     ($enumeration:ident) => {
@@ -128,7 +129,7 @@ macro_rules! serde_as_enumeration {
     };
 }
 
-/// `Serialize` and `Deserialize` by functions of [`message`](crate::text::message).
+/// Implements `Serialize` and `Deserialize` with the functions of [`message`](crate::text::message).
 #[doc(hidden)]
 #[macro_export]
 macro_rules! serde_as_object {
@@ -153,7 +154,7 @@ macro_rules! serde_as_object {
     };
 }
 
-/// The form of a field.
+/// Expands to the mapping of a field, which is `Plain` by default.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! serde_form {

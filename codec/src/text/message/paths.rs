@@ -1,6 +1,6 @@
-//! The paths of a `google.protobuf.FieldMask` as one text.
+//! The JSON mapping of `google.protobuf.FieldMask`: its paths as one string.
 
-/// `user.display_name` and `photo` as `user.displayName,photo`.
+/// Joins paths: `user.display_name` and `photo` become `user.displayName,photo`.
 pub fn paths_to_text(paths: &[String]) -> String {
     let mut text = String::new();
     for path in paths {
@@ -20,7 +20,7 @@ pub fn paths_to_text(paths: &[String]) -> String {
     text
 }
 
-/// The paths of such a text.
+/// The inverse of [`paths_to_text`].
 pub fn paths_of_text(text: &str) -> Vec<String> {
     let path = |path: &str| {
         path.chars().fold(String::new(), |mut path, letter| {

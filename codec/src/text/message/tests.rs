@@ -1,4 +1,4 @@
-//! Messages as `prost` makes them, and their JSON. What it is for every type, the tests of generated crates know.
+//! Tests the JSON of messages written in the style of `prost`. The tests of generated crates cover every field type.
 
 use std::collections::BTreeMap;
 
@@ -64,7 +64,7 @@ crate::serde_as_message! {
 }
 
 #[test]
-fn a_message_is_what_protobuf_says() {
+fn messages_follow_the_protobuf_json_mapping() {
     let next = Order { payment: Some(Payment::Card("1".to_owned())), ..Default::default() };
     let order = Order {
         id: "o-1".to_owned(),
@@ -83,7 +83,7 @@ fn a_message_is_what_protobuf_says() {
 }
 
 #[test]
-fn other_ways_to_write_a_value_are_read() {
+fn alternative_notations_are_accepted() {
     let json = r#"{"total_cents": 1e3, "ratio": "2.5", "state": 1, "seal": "-_8", "points": "1", "card": null, "next": null, "new": {}}"#;
     let order: Order = from_str(json).unwrap();
     let expected = Order {
@@ -100,7 +100,7 @@ fn other_ways_to_write_a_value_are_read() {
 }
 
 #[test]
-fn what_is_no_value_of_the_field_is_refused() {
+fn invalid_field_values_are_rejected() {
     for json in [
         r#"{"totalCents": 1.5}"#,
         r#"{"totalCents": 9223372036854775808}"#,
@@ -118,7 +118,7 @@ fn what_is_no_value_of_the_field_is_refused() {
 }
 
 #[test]
-fn paths_are_one_text() {
+fn field_mask_paths_are_one_string() {
     let paths = ["user.display_name".to_owned(), "photo".to_owned()];
     assert_eq!(super::paths_to_text(&paths), "user.displayName,photo");
     assert_eq!(super::paths_of_text("user.displayName,photo"), paths);
