@@ -1,8 +1,8 @@
-//! What is on disk against what should be.
+//! Compares the generated files on disk with their expected content.
 //!
-//! Texts are compared letter for letter: the formatter and the parser of Rust are pinned to exact versions, so that
-//! layout cannot differ between machines, and a file that was edited by hand is stale even where the edit is only a
-//! comment. Line ends may be CRLF on disk, as Git makes them on Windows.
+//! The comparison is exact. The Rust parser and formatter are pinned to exact versions, so formatting cannot differ
+//! between machines, and a file is stale even if only a comment was edited. Files on disk may have CRLF line endings,
+//! which Git produces on Windows.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -12,31 +12,31 @@ use similar::TextDiff;
 use crate::file::{File, Ownership};
 use crate::lock;
 
-/// A generated file that is not as it should be.
+/// A generated file that is missing, stale or unexpected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// The file.
+    /// The path of the file.
     pub path: String,
-    /// What is wrong with it.
+    /// How the file differs.
     pub kind: DifferenceKind,
 }
 
-/// What is wrong with a generated file.
+/// How a generated file differs from the expected output.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DifferenceKind {
-    /// It should exist.
+    /// The file does not exist.
     Missing,
-    /// It has another text.
+    /// The file has different content.
     Stale {
-        /// A unified diff from the text on disk to the one that should be.
+        /// A unified diff from the content on disk to the expected content.
         diff: String,
     },
-    /// It should not exist.
+    /// The file exists but is not generated any more.
     Extra,
 }
 
-/// The differences between `expected` and what `actual` reads, in the order of paths; `listed` are the files that are
-/// under `generated/`. Files that a person owns are not compared.
+/// Compares `expected` with the content that `actual` reads, and returns the differences sorted by path. `listed` has
+/// the paths of all files under `generated/`. Files that the user owns are not compared.
 pub fn compare(expected: &[File], actual: impl Fn(&str) -> Option<String>, listed: &[String]) -> Vec<Difference> {
     let generated = || expected.iter().filter(|file| file.ownership == Ownership::Generated);
     let known: BTreeSet<&str> = generated().map(|file| file.path.as_str()).collect();
@@ -56,7 +56,7 @@ pub fn compare(expected: &[File], actual: impl Fn(&str) -> Option<String>, liste
 }
 
 fn diff(path: &str, old: &str, new: &str) -> String {
-    // Its hashes say nothing that the other files' differences do not.
+    // A diff of its hashes would add nothing to the diffs of the other files.
     if path == lock::PATH {
         return String::new();
     }
@@ -65,7 +65,7 @@ fn diff(path: &str, old: &str, new: &str) -> String {
 }
 
 impl fmt::Display for Difference {
-    /// The path and what is wrong, then the diff if there is one.
+    /// Writes the kind of difference and the path, followed by the diff if there is one.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let path = &self.path;
         match &self.kind {

@@ -1,8 +1,8 @@
-//! The packages of a project: what they are called and where they stand.
+//! The names and directories of a project's packages.
 //!
-//! `shop`'s service `billing` is two packages: the library `shop-billing` in `generated/billing`, and the binary
-//! `billing` in `services/billing`. Where a name is taken, `-service` is added to the later one, so that every
-//! topology that resolves can be built.
+//! The service `billing` of the topology `shop` has two packages: the library `shop-billing` in `generated/billing`,
+//! and the binary `billing` in `services/billing`. If a name is already taken, `-service` is appended to it, so that
+//! every valid topology can be built.
 
 use std::collections::BTreeSet;
 
@@ -16,21 +16,21 @@ pub struct ServiceCrates {
     pub service: ServiceName,
     /// The package of the generated library, such as `shop-billing`; its Rust name has `_` for `-`.
     pub library: String,
-    /// The folder of the library, such as `generated/billing`.
+    /// The directory of the library, such as `generated/billing`.
     pub library_folder: String,
-    /// The package and the executable that a person owns, such as `billing`.
+    /// The name of the package and the executable that the user owns, such as `billing`.
     pub binary: String,
-    /// The folder of the binary, such as `services/billing`.
+    /// The directory of the binary, such as `services/billing`.
     pub binary_folder: String,
 }
 
-/// Folders under `generated/` that hold no service.
+/// The directories under `generated/` that do not belong to a service.
 const OTHER_FOLDERS: [&str; 3] = ["events", "runtime", "codec"];
 
-/// Packages that a project may link besides its own; a binary of the same name could not link them.
+/// The dependencies of a project. A binary with the same name could not link them.
 const OTHER_PACKAGES: [&str; 5] = ["topology-runtime", "topology-client-auth", "topology-codec", "tokio", "tracing"];
 
-/// Names that Cargo keeps for its own folders beside executables.
+/// The directories that Cargo creates beside executables.
 const CARGO_FOLDERS: [&str; 4] = ["build", "deps", "examples", "incremental"];
 
 /// The packages of every generated service, in the order of [`Topology::generated_services`].
@@ -38,7 +38,7 @@ pub fn service_crates(topology: &Topology) -> Vec<ServiceCrates> {
     let mut folders: BTreeSet<String> = OTHER_FOLDERS.map(str::to_owned).into();
     let mut packages: BTreeSet<String> = OTHER_PACKAGES.map(str::to_owned).into();
     packages.insert(events_package(topology));
-    // A service has the same packages in an environment that lacks other services.
+    // Names are assigned over all declared services, so that they do not depend on the environment.
     let services = topology.as_declared().generated_services().map(|service| &service.name);
     let libraries: Vec<(ServiceName, String, String)> = services
         .map(|service| {
@@ -62,7 +62,7 @@ pub(crate) fn events_package(topology: &Topology) -> String {
     format!("{}-events", topology.name.value)
 }
 
-/// What Rust calls a package.
+/// The crate name of a package in Rust code.
 pub(crate) fn rust_name(package: &str) -> String {
     package.replace('-', "_")
 }

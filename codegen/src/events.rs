@@ -1,27 +1,28 @@
-//! The crate of event types with their codecs.
+//! Generates the events crate: the event types and their codecs.
 //!
-//! A record is a struct with public fields, an enum is an enum, a fixed is a newtype, and a union that is more than
-//! an optional value is an enum named after its field. Each has an `encode` and a `decode` that go through its fields
-//! in the order of the schema: no tree of values in between, and no serde. The crate knows no Kafka.
+//! An Avro record becomes a struct with public fields, an enum becomes an enum, and a fixed becomes a newtype. A union
+//! other than an optional value becomes an enum that is named after its field. Each type has an `encode` and a `decode`
+//! that process its fields in schema order, without an intermediate value tree or Serde. The crate does not depend on
+//! Kafka.
 //!
 //! In reading order:
-//! * [`source`]: types to the text of `lib.rs` and of a file for each namespace.
+//! * [`source`]: renders `lib.rs` and one file for each namespace.
 //! * `record`, `symbols`, `fixed`, `union`: one kind of type each.
-//! * [`companions`]: the names of what stands beside the types.
-//! * `constructor`: `new` of a record.
-//! * `equality`: `Eq` and `Hash` of what holds floating-point numbers.
-//! * `attributes`: what Serde is told.
-//! * `fields`: how a record's fields are read.
-//! * `value`: the types, the writing and the reading of values.
-//! * `view`: the twins of records and unions that borrow from the input.
-//! * `default`: values of defaults.
-//! * `doc`: texts of schemas as documentation.
-//! * `contract`: schemas as constants, as a registry has them.
-//! * `protobuf`, `json`: types of the other formats, with their bytes by `prost` and `serde`.
-//! * `one_of`: enums over the schemas of a topic that has several.
-//! * `catalog`: where the types of all formats are in the crate.
+//! * [`companions`]: the names of views and other companion types.
+//! * `constructor`: the `new` of a record.
+//! * `equality`: `Eq` and `Hash` for types that contain floating-point numbers.
+//! * `attributes`: Serde attributes.
+//! * `fields`: the decoding of a record's fields.
+//! * `value`: the Rust type, encoding and decoding of a value.
+//! * `view`: the counterparts of records and unions that borrow from the input.
+//! * `default`: schema defaults as expressions.
+//! * `doc`: schema documentation as doc comments.
+//! * `contract`: the registered schemas as constants.
+//! * `protobuf`, `json`: the types of the other formats, which `prost` and `serde` encode.
+//! * `one_of`: enums for topics that have several schemas.
+//! * `catalog`: the paths of the types of all formats.
 //!
-//! Names and types of Avro are decided before, in [`topology::rust`].
+//! [`topology::rust`] has already chosen the Rust names and types for Avro.
 
 pub mod source;
 mod record;
@@ -56,7 +57,7 @@ use catalog::Catalog;
 use companions::Companions;
 use source::Source;
 
-/// What a service can ask of the event types: each is one of the codec's.
+/// The features of the events crate. Each enables the codec's feature of the same name.
 const FEATURES: [(&str, &str); 4] = [
     ("chrono", "topology-codec/chrono"),
     ("rust_decimal", "topology-codec/rust_decimal"),

@@ -23,8 +23,8 @@ pub enum Ownership {
 /// The inputs of code generation other than the topology.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// The source of `topology-runtime` and `topology-codec`, under `generated/runtime/` and `generated/codec/`; it
-    /// becomes part of the output where the topology says that the runtime is vendored.
+    /// The source of `topology-runtime` and `topology-codec`, under `generated/runtime/` and `generated/codec/`. It is
+    /// added to the output if the topology vendors the runtime.
     pub vendored: Vec<File>,
 }
 

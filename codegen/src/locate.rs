@@ -75,7 +75,7 @@ struct Function<'a> {
     site: Site<'a>,
     /// The whole file.
     text: String,
-    /// The bytes of the expression.
+    /// The byte range of the expression.
     body: Range<usize>,
 }
 
@@ -106,7 +106,7 @@ impl<'a> Function<'a> {
     }
 }
 
-/// A message about an expression.
+/// A compiler message about a manifest expression.
 struct Found<'a, 'm> {
     function: Function<'a>,
     primary: &'m RustcSpan,

@@ -1,8 +1,8 @@
-//! `generated/topology.lock`: what was generated, by which version, as hashes.
+//! `generated/topology.lock`: the generator's version, and the hashes of the schemas and the generated files.
 //!
-//! A reviewer sees in its diff which schemas changed their meaning, and a merge that mixes two generations conflicts
-//! here instead of compiling by chance. The manifest's own text is not hashed: a comment in it changes nothing that
-//! is generated.
+//! Its diff shows a reviewer which schemas changed semantically. A merge that mixes the output of two runs conflicts in
+//! this file, instead of compiling by chance. The text of the manifest is not hashed, because editing a comment does
+//! not change the output.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -14,7 +14,7 @@ use topology::Topology;
 use crate::file::File;
 use crate::render::HEADER;
 
-/// The path of the lock.
+/// The path of the lock file.
 pub const PATH: &str = "generated/topology.lock";
 
 #[derive(Serialize)]
@@ -23,23 +23,24 @@ struct Lock<'a> {
     version: u32,
     /// The version of the generator.
     generator: &'static str,
-    /// By the schema's name in the manifest: the CRC-64-AVRO of an Avro schema's canonical form, the SHA-256 of any other
-    /// schema's normalised form.
+    /// The hash of each schema, by its name in the manifest: the CRC-64-AVRO of the canonical form for Avro, and the
+    /// SHA-256 of the normalised form otherwise.
     schemas: BTreeMap<&'a str, String>,
     /// The SHA-256 of each generated file, by path.
     files: BTreeMap<&'a str, String>,
-    /// The SHA-256 of what a service's own files begin as, by path: it tells whether a person has worked on them.
+    /// The SHA-256 of each service scaffold, by path. It shows whether the user has edited the file.
     scaffolds: BTreeMap<&'a str, String>,
 }
 
-/// What the services' own files began as, by path, as an earlier lock says; empty where it does not.
+/// The hashes of the service scaffolds in a lock file, by path; empty if it has none.
 pub fn scaffolds(lock: &str) -> BTreeMap<String, String> {
     let lock: serde_json::Value = serde_json::from_str(lock).unwrap_or_default();
     let hashes = lock["scaffolds"].as_object().into_iter().flatten();
     hashes.filter_map(|(path, hash)| Some((path.clone(), hash.as_str()?.to_owned()))).collect()
 }
 
-/// Whether the generator wrote a file: it begins with the header, `lock` lists it with its hash, or it is the lock.
+/// Whether the generator wrote a file: the file starts with the header, `lock` lists it with its hash, or it is the
+/// lock file.
 ///
 /// The lock is searched as text, because a merge may have left conflict markers in it.
 pub fn is_generated(lock: &str, path: &str, text: &str) -> bool {
@@ -56,11 +57,11 @@ pub fn predates_identities(lock: &str) -> bool {
     lock["generator"].as_str().is_some_and(|version| version.starts_with("0.1."))
 }
 
-/// The lock of these files, of which a person owns the scaffolds.
+/// Creates the lock file for the generated `files` and the user-owned `scaffolds`.
 ///
 /// # Panics
 ///
-/// Never: what it writes as JSON are texts in maps.
+/// Never: maps of strings can always be serialized as JSON.
 pub fn file(topology: &Topology, files: &[File], scaffolds: &[File]) -> File {
     let of_services = scaffolds.iter().filter(|file| file.path.starts_with("services/"));
     let lock = Lock {
@@ -82,7 +83,7 @@ fn fingerprint(topology: &Topology, node: &topology::ir::Schema) -> String {
     }
 }
 
-/// The SHA-256 of a text as the lock writes it.
+/// The SHA-256 of a text, in hexadecimal as in the lock file.
 pub fn sha256(text: &str) -> String {
     Sha256::digest(text.as_bytes()).iter().fold(String::new(), |mut hex, byte| {
         write!(hex, "{byte:02x}").expect("a String takes everything");

@@ -5,41 +5,41 @@ use topology::ir::RuntimeSource;
 
 use crate::render::HEADER;
 
-/// What a `Cargo.toml` of a project says.
+/// The content of a `Cargo.toml`.
 pub(crate) struct Package<'a> {
     /// The package's name.
     pub(crate) name: String,
-    /// One sentence about it.
+    /// A one-sentence description.
     pub(crate) description: &'a str,
-    /// What it links, in the order of the file.
+    /// The dependencies, in file order.
     pub(crate) dependencies: Vec<Dependency>,
 }
 
-/// A package that another links.
+/// A dependency of a package.
 pub(crate) struct Dependency {
     /// Its name.
     pub(crate) name: String,
     /// Where it comes from.
     pub(crate) origin: Origin,
-    /// The features that are switched on.
+    /// The enabled features.
     pub(crate) features: Vec<&'static str>,
 }
 
 /// Where a package comes from.
 pub(crate) enum Origin {
-    /// A folder, relative to the one of the `Cargo.toml`.
+    /// A directory, relative to the `Cargo.toml`.
     Path(String),
-    /// A registry, with the versions that fit.
+    /// The registry, with a version requirement.
     Version(&'static str),
 }
 
 impl Dependency {
-    /// A package in a folder.
+    /// A path dependency.
     pub(crate) fn path(name: impl Into<String>, path: impl Into<String>) -> Self {
         Self { name: name.into(), origin: Origin::Path(path.into()), features: Vec::new() }
     }
 
-    /// A package of the registry.
+    /// A registry dependency.
     pub(crate) fn version(name: &str, version: &'static str, features: &[&'static str]) -> Self {
         Self { name: name.to_owned(), origin: Origin::Version(version), features: features.to_vec() }
     }
@@ -73,7 +73,7 @@ impl Package<'_> {
         format!("# {HEADER}\n\n{document}")
     }
 
-    /// The text of a `Cargo.toml` that a person will own.
+    /// The text of a `Cargo.toml` that the user will own.
     pub(crate) fn scaffold(&self) -> String {
         self.document().to_string()
     }
@@ -102,7 +102,7 @@ fn text(text: &str) -> Item {
     toml_edit::value(text)
 }
 
-/// The folder of the runtime's crate `part`, relative to a folder in `generated/`.
+/// The directory of the runtime crate `name`, relative to a crate in `generated/`.
 pub(crate) fn part_of_runtime(runtime: &RuntimeSource, part: &str) -> String {
     match runtime {
         RuntimeSource::Vendored => format!("../{part}"),

@@ -1,10 +1,10 @@
 //! The workspace around the generated crates, and the files of a new project.
 //!
 //! In reading order:
-//! * `scaffold`: the binaries that a person fills in, and the workspace.
-//! * `example`: values that a scaffolded producer sends.
-//! * `new`: the files of a project that does not exist yet.
-//! * [`rename`]: a person's package under its service's new name.
+//! * `scaffold`: the workspace, and the binaries that the user completes.
+//! * `example`: the sample values that a scaffolded producer sends.
+//! * `new`: the initial files of a new project.
+//! * [`rename`]: updates the user's package after its service was renamed.
 
 mod scaffold;
 mod example;

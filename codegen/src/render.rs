@@ -1,8 +1,7 @@
-//! Syntax trees to the text of `.rs` files.
+//! Renders syntax trees as `.rs` files.
 //!
-//! `prettyplease` lays out every item; this module adds what it leaves out: the header, and blank lines between
-//! items. Both crates of it and of `syn` are pinned to exact versions, so that the same topology gives the same bytes
-//! on every machine.
+//! `prettyplease` formats each item, and this module adds the header and the blank lines between items. `prettyplease`
+//! and `syn` are pinned to exact versions, so that the same topology gives the same bytes on every machine.
 
 use syn::{Item, UseTree};
 
@@ -14,7 +13,7 @@ pub(crate) fn generated(file: syn::File) -> String {
     format!("// {HEADER}\n\n{}", plain(file))
 }
 
-/// The text of a Rust file that a person will own.
+/// The text of a Rust file without the header, for files that the user will own.
 pub(crate) fn plain(file: syn::File) -> String {
     let mut text = String::new();
     let mut previous: Option<Item> = None;
@@ -37,7 +36,7 @@ pub(crate) fn plain(file: syn::File) -> String {
     text
 }
 
-/// Whether two neighbours are written without a blank line between them.
+/// Whether two adjacent items are written without a blank line between them.
 fn stands_with(first: &Item, second: &Item) -> bool {
     match (first, second) {
         (Item::Use(first), Item::Use(second)) => first.vis == second.vis && is_std(&first.tree) == is_std(&second.tree),
@@ -46,7 +45,7 @@ fn stands_with(first: &Item, second: &Item) -> bool {
     }
 }
 
-/// Whose names a `use` brings in: the standard library's or others'.
+/// Whether a `use` imports from the standard library.
 fn is_std(tree: &UseTree) -> bool {
     matches!(tree, UseTree::Path(path) if path.ident == "std")
 }

@@ -1,22 +1,23 @@
-//! One library crate for each service: typed producers, the trait of its handlers, its flow, and `run`.
+//! Generates one library crate for each service: typed producers, the trait of its handlers, its flow, and `run`.
 //!
-//! The crates are thin: run-time behaviour is in `topology-runtime`, and they only express the topology as types.
+//! The crates are thin. They only express the topology as types, and `topology-runtime` implements the behaviour.
 //!
 //! In reading order:
 //! * `names`: Rust identifiers.
 //! * `types`: the Rust types of payloads and fields.
 //! * `fields`: the fields of records of every format.
-//! * `made`: record construction from a subset of fields.
-//! * `head`: the preamble of every library.
+//! * `constructor`: record construction from a subset of fields.
+//! * `preamble`: the code that all libraries share.
 //! * `topics`: the module of topic constants that every service has.
 //! * `settings`: settings from environment variables.
 //! * `parameter`: keys and values as parameters.
 //! * `producer`, `consumer` with its `routes`, `processor`: one kind of service each.
-//! * `rules`: the trait that the user implements for an event-sourced aggregate.
+//! * `decider`: the trait that the user implements for an event-sourced aggregate.
 //! * `outbox`: a producer that inserts into a database.
 //! * `flow`: a processor's stage functions and state stores.
 //! * `aggregate`: the accumulators and results of aggregations.
 //! * `expressions`: the expressions of the manifest as functions.
+//! * `context`: the event time and the window as arguments of expressions.
 //! * `syntax`: how an expression is adapted to its function.
 
 pub(crate) mod names;
@@ -54,7 +55,7 @@ use crate::render;
 
 use names::{Names, StageNames};
 
-/// A module of a service: its path in the crate, and what is in it.
+/// A module of a service: its path in the crate, and its content.
 type Module = (&'static str, syn::File);
 
 /// The files of every service, under `generated/`.
@@ -96,7 +97,7 @@ fn logs(service: &Service, modules: &[Module]) -> bool {
         || expressions.any(|(_, file)| flow::mentions(&file.to_token_stream(), "tracing"))
 }
 
-/// The runtime with the features that the topology needs: each costs build time, so none is on without need.
+/// The runtime dependency, with only the features that the topology needs, because each adds build time.
 fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     let topology = names.topology;
     let mut features = Vec::new();
@@ -137,11 +138,11 @@ pub struct Store<'t> {
     /// The fingerprint that prefixes each changelog value. A processor does not start with values that it [cannot
     /// read](Self::can_read).
     pub form: u32,
-    /// What it holds if that depends on a schema, and the id under which its changelog records their schemas.
+    /// The stored rows, if they depend on a schema, and the id under which the changelog records their schemas.
     pub rows: Option<(StoredRows, u64)>,
     /// Whether the stage is an aggregate that retracts the results of another stage.
     retracts_results: bool,
-    /// The fingerprint of release 0.1.0, if that did not cover the schema of its values.
+    /// The fingerprint in release 0.1.0, if it differs because it did not cover the schema of the values.
     unversioned: Option<u32>,
 }
 
@@ -151,7 +152,8 @@ impl Store<'_> {
         value.first_chunk().is_some_and(|fingerprint| are_equivalent(u32::from_be_bytes(*fingerprint), self.form))
     }
 
-    /// Whether values with a fingerprint have the initial schemas of their changelog, or else the current ones.
+    /// Whether values with this fingerprint are unversioned. They are read with the initial schemas of the changelog,
+    /// or with the current schemas if it records none.
     pub fn is_unversioned(&self, fingerprint: u32) -> bool {
         self.unversioned.is_some_and(|unversioned| are_equivalent(fingerprint, unversioned))
     }
@@ -207,7 +209,7 @@ pub fn needs_tls(environment: &Environment) -> bool {
         || matches!(cluster, Cluster::External(external) if is_encrypted(&external.security))
 }
 
-/// Whether librdkafka needs OpenSSL: for TLS, and for SASL too, whose SCRAM hashes come from there.
+/// Whether librdkafka needs OpenSSL: for TLS, and also for SASL, which uses its SCRAM hashes.
 fn is_encrypted(security: &Security) -> bool {
     match security.protocol {
         SecurityProtocol::Plaintext => false,

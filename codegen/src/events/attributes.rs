@@ -23,12 +23,12 @@ pub(super) fn of_type() -> TokenStream {
     }
 }
 
-/// The attribute of an unnamed field, if it needs one.
+/// The attribute of a tuple field, if it needs one.
 pub(super) fn of_value(rust_type: &RustType) -> TokenStream {
     if has_bytes(rust_type) { attribute(&[quote!(with = "::topology_codec::text")]) } else { TokenStream::new() }
 }
 
-/// The attribute of a field of `record`, if it needs one, and the function for its default that the attribute names.
+/// The attribute of a field of `record`, if it needs one, and the default function that the attribute refers to.
 pub(super) fn of_field(
     scope: &Scope<'_>,
     record: &Ident,

@@ -27,7 +27,7 @@ const PRELUDE: [&str; 18] = [
     "Result", "String", "ToString", "Vec",
 ];
 
-/// The events crate besides its Avro types.
+/// The types of the events crate other than its Avro types.
 #[derive(Debug)]
 pub(crate) struct Catalog {
     protobuf: Protobuf,
@@ -37,7 +37,7 @@ pub(crate) struct Catalog {
     modules: [String; 6],
     schemas: BTreeMap<SchemaId, TypePath>,
     choices: BTreeMap<ChoiceId, TypePath>,
-    /// The views of the choices.
+    /// The view types of the multi-schema enums.
     choice_views: BTreeMap<ChoiceId, TypePath>,
 }
 
@@ -161,7 +161,7 @@ impl Catalog {
         self.schemas.values().chain(self.choices.values()).chain(self.choice_views.values())
     }
 
-    /// The names that the root of the crate has besides those of Avro's types.
+    /// The names at the crate root, apart from those of Avro types.
     pub(crate) fn names_at_root(&self) -> BTreeSet<String> {
         self.paths()
             .filter(|path| path.at_root)

@@ -50,12 +50,12 @@ impl Companions {
         Self { paths }
     }
 
-    /// The view of a record that borrows.
+    /// The borrowing view of a record.
     pub(super) fn view(&self, id: TypeId) -> &TypePath {
         &self.paths[&Companion::View(id)]
     }
 
-    /// The view of a union that borrows.
+    /// The borrowing view of a union.
     pub(super) fn view_of_union(&self, id: UnionId) -> &TypePath {
         &self.paths[&Companion::ViewOfUnion(id)]
     }

@@ -15,7 +15,7 @@ use super::companions::Companions;
 use super::source::{Scope, Source, ident};
 use super::{default, doc};
 
-/// How many parameters `new` has at most.
+/// The maximum number of positional parameters of `new`.
 const PARAMETERS: usize = 7;
 
 const DOC: &str = " Creates a record from the required fields. Other fields get their schema default, or `None`.";
@@ -25,9 +25,9 @@ pub(super) fn has_struct(fields: &[Field]) -> bool {
     fields.iter().filter(|field| default::is_required(field)).count() > PARAMETERS
 }
 
-/// What code outside of the crate has to know to call `new`.
+/// What generated services need to know to call `new`.
 pub(crate) struct Signature<'a> {
-    /// The indexes of the fields that it takes.
+    /// The indexes of the fields that `new` takes.
     pub(crate) takes: Vec<usize>,
     /// The argument struct, if there are many fields.
     pub(crate) parameters: Option<&'a TypePath>,
@@ -57,11 +57,11 @@ struct Part<'a> {
     field: &'a Field,
     name: Ident,
     rust_type: &'a RustType,
-    /// Its value, if it is not given.
+    /// The value of the field if `new` does not take it.
     default: Option<TokenStream>,
 }
 
-/// The function, and the struct that it takes if there are many fields.
+/// Generates `new`, and its argument struct if there are many fields.
 pub(super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
     let record = ident(&scope.types().path(id).ident);
     let pairs = fields.iter().zip(scope.types().fields(id));

@@ -29,7 +29,7 @@ pub(crate) fn plain_text(text: &str) -> String {
 
 fn plain_line(line: &str) -> String {
     let line: String = line.chars().map(|c| if is_unprintable(c) { ' ' } else { c }).collect();
-    // Single backticks in pairs are code; anything else made of them is text.
+    // Paired single backticks delimit code. Any other backticks are escaped.
     let has_code = line.matches('`').count().is_multiple_of(2) && !line.contains("``");
     let mut plain = String::with_capacity(line.len());
     let mut in_code = false;
@@ -62,7 +62,7 @@ fn is_markup(before: Option<char>, c: char, after: Option<char>) -> bool {
     }
 }
 
-/// Where the number ends, if the line begins like `1. `.
+/// The position after the number, if the line starts like the list item `1. `.
 fn end_of_item_number(line: &str) -> Option<usize> {
     let digits = line.find(|c: char| !c.is_ascii_digit())?;
     (digits > 0 && line[digits..].starts_with(['.', ')'])).then_some(digits)

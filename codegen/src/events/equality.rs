@@ -1,6 +1,7 @@
-//! `PartialEq`, `Eq` and `Hash` of types that hold floating-point numbers.
+//! Implements `PartialEq`, `Eq` and `Hash` for types that contain floating-point numbers.
 //!
-//! Everything else derives them, so that every type of every format has them whatever fields its schema gets.
+//! All other types derive these traits. Every generated type therefore has them, whichever fields are added to its
+//! schema.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, quote};
@@ -8,35 +9,34 @@ use topology::rust::{RustField, RustType, Union};
 
 use super::source::ident;
 
-/// What decides how a field or a variant is compared.
+/// What a field or a variant contains, which determines how it is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Holds {
     /// The unit type, whose values are all equal.
     Nothing,
-    /// Something that has `Eq` and `Hash`.
+    /// A type that implements `Eq` and `Hash`.
     Exact,
     /// Floating-point numbers outside a named type.
     Floats,
-    /// A message that another crate has generated, without these traits; in an `Option` or a `Vec`, or by itself in a
-    /// variant.
+    /// A `prost-types` message that lacks these traits: in an `Option` or a `Vec`, or directly in a variant.
     Foreign,
     /// Such messages as the values of a map.
     ForeignValues,
 }
 
-/// The traits of a record, if it cannot derive them.
+/// The trait implementations of a record; `None` if it can derive them.
 pub(super) fn of_record(name: &Ident, fields: &[RustField]) -> Option<TokenStream> {
     let fields: Vec<_> = fields.iter().map(|field| (ident(&field.ident), of_type(&field.rust_type))).collect();
     of_struct(name, &fields)
 }
 
-/// The traits of a union, if it cannot derive them.
+/// The trait implementations of a union; `None` if it can derive them.
 pub(super) fn of_union(name: &Ident, union: &Union) -> Option<TokenStream> {
     let variants = union.variants.iter().map(|variant| (ident(&variant.ident), of_type(&variant.rust_type)));
     of_enum(name, &variants.collect::<Vec<_>>())
 }
 
-/// The traits of a struct of these fields, if it cannot derive them.
+/// The trait implementations of a struct with these fields; `None` if it can derive them.
 pub(super) fn of_struct(name: &Ident, fields: &[(impl ToTokens, Holds)]) -> Option<TokenStream> {
     if fields.iter().all(|(_, holds)| holds.is_exact()) {
         return None;
@@ -55,7 +55,7 @@ pub(super) fn of_struct(name: &Ident, fields: &[(impl ToTokens, Holds)]) -> Opti
     Some(traits(name, &quote!(#(#comparisons)&&*), &quote!(#(#hashes;)*)))
 }
 
-/// The traits of an enum of these variants with a value each, if it cannot derive them.
+/// The trait implementations of an enum whose variants have one value each; `None` if it can derive them.
 pub(super) fn of_enum(name: &Ident, variants: &[(Ident, Holds)]) -> Option<TokenStream> {
     if variants.iter().all(|(_, holds)| holds.is_exact()) {
         return None;
@@ -84,7 +84,7 @@ pub(super) fn of_enum(name: &Ident, variants: &[(Ident, Holds)]) -> Option<Token
 }
 
 impl Holds {
-    /// Whether `==` and `Hash` are right for it.
+    /// Whether the derived `==` and `Hash` are correct.
     fn is_exact(self) -> bool {
         matches!(self, Self::Nothing | Self::Exact)
     }

@@ -25,7 +25,7 @@ pub(super) enum Target {
     View,
 }
 
-/// The end of a function that reads `Self` from `cursor`.
+/// The body of a function that decodes `Self` from `cursor`.
 pub(super) fn reading(scope: &Scope<'_>, id: TypeId, fields: &[Field], target: Target) -> TokenStream {
     let rust_fields = scope.types().fields(id);
     let end_of_rows = rust_fields.windows(2).rposition(|pair| pair.iter().all(is_text)).map_or(0, |at| at + 2);

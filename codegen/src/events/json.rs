@@ -1,4 +1,4 @@
-//! JSON Schemas as Rust: structs and enums with `serde`.
+//! Generates Rust structs and enums with Serde support from JSON Schemas.
 //!
 //! [`topology::rust::json`] chooses the type of each schema; this module emits the code.
 //!
@@ -37,7 +37,7 @@ pub(crate) struct ObjectMember {
     pub(crate) shape: Shape,
     /// The type of the field.
     pub(crate) rust_type: TokenStream,
-    /// Whether values of it are `Copy`.
+    /// Whether the type is `Copy`.
     pub(crate) is_copy: bool,
 }
 
@@ -59,7 +59,7 @@ impl Json {
         Self { types, reading: reading.to_owned(), branches }
     }
 
-    /// Whether no schema is a JSON Schema.
+    /// Whether the topology has no JSON Schemas.
     pub(crate) fn is_empty(&self) -> bool {
         self.types.is_empty()
     }
@@ -96,7 +96,7 @@ impl Json {
         }
     }
 
-    /// The files, below the module `root` of the crate.
+    /// The generated files, under the module `root` of the crate.
     pub(crate) fn files(&self, root: &str) -> Vec<(String, String)> {
         let modules: BTreeSet<&str> =
             self.types.definitions().iter().map(|definition| definition.module.as_str()).collect();

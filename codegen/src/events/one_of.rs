@@ -14,11 +14,11 @@ use super::catalog::{Catalog, full};
 use super::source::ident;
 use super::{attributes, doc};
 
-/// One schema of a choice.
+/// One variant of a multi-schema enum.
 pub(crate) struct Alternative {
     /// The schema.
     pub(crate) schema: SchemaId,
-    /// The variant.
+    /// The name of the variant.
     pub(crate) variant: String,
     path: TypePath,
 }
@@ -35,7 +35,7 @@ pub(crate) fn alternatives(topology: &Topology, catalog: &Catalog, choice: Choic
     alternatives.map(|((schema, path), variant)| Alternative { schema, variant, path: path.clone() }).collect()
 }
 
-/// The file of all enums.
+/// Generates the file with all multi-schema enums.
 pub(super) fn module(topology: &Topology, catalog: &Catalog) -> syn::File {
     let sides = topology.topics.iter().flat_map(|topic| [Side::Key, Side::Value].map(|side| (topic, side)));
     let of_topics = sides.filter_map(|(topic, side)| {
@@ -112,7 +112,7 @@ fn definition(doc: &TokenStream, path: &TypePath, alternatives: &[Alternative]) 
     }
 }
 
-/// The enum over the views.
+/// Generates the view enum, whose variants are the views of the schemas.
 fn view(owned: &TypePath, view: &TypePath, alternatives: &[Alternative]) -> TokenStream {
     let (name, view) = (ident(&owned.ident), ident(&view.ident));
     let doc = format!(" A zero-copy view of an encoded [`{name}`].");

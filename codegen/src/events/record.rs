@@ -1,4 +1,4 @@
-//! A record of a schema as a struct.
+//! Generates the struct of an Avro record.
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
@@ -84,7 +84,7 @@ fn codec(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
     }
 }
 
-/// The name of a parameter, or `_` for one that a record without bytes does not use.
+/// The name of a parameter, or `_` if it is unused because the record has a zero-length encoding.
 fn unused_unless(is_used: bool, name: &str) -> TokenStream {
     let name = ident(name);
     if is_used { quote!(#name) } else { quote!(_) }

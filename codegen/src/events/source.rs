@@ -23,7 +23,7 @@ pub struct Source<'a> {
     pub types: &'a RustTypes,
     /// The names of their companion types.
     pub companions: &'a Companions,
-    /// The records that are schemas of the manifest; they get their schema's text and fingerprint.
+    /// The records that are schemas of the manifest. They implement `Record`, with their schema text and fingerprint.
     pub roots: &'a BTreeSet<TypeId>,
     /// The registry contracts of the records that have schema references.
     pub contracts: &'a BTreeMap<TypeId, TokenStream>,
@@ -47,7 +47,7 @@ pub(super) const LOGICAL_TYPES: [&str; 12] = [
     "Uuid",
 ];
 
-/// A module: the modules in it and its types.
+/// The child modules and the types of a module.
 #[derive(Default)]
 struct Module {
     children: BTreeSet<String>,
@@ -69,7 +69,7 @@ pub(super) struct Scope<'a> {
 }
 
 impl Source<'_> {
-    /// The files with their paths in the crate's folder.
+    /// The generated files, with paths relative to the crate's directory.
     pub fn files(&self) -> Vec<(String, String)> {
         let modules = self.modules();
         modules.iter().map(|(path, module)| (file_path(path), render::generated(self.file(path, module)))).collect()
@@ -171,7 +171,7 @@ impl<'a> Scope<'a> {
         self.source.types
     }
 
-    /// The name of a type as code of this module writes it.
+    /// The path of a type, as seen from the current module.
     pub(super) fn path(&self, path: &TypePath) -> TokenStream {
         let name = ident(&path.ident);
         if path.modules == self.modules {
@@ -194,7 +194,7 @@ fn file_path(modules: &[String]) -> String {
     if modules.is_empty() { "src/lib.rs".to_owned() } else { format!("src/{}.rs", modules.join("/").replace("r#", "")) }
 }
 
-/// An identifier from a name of [`RustTypes`], which are raw where they must be.
+/// Creates an identifier from a name, which may have the prefix `r#`.
 pub(super) fn ident(name: &str) -> Ident {
     match name.strip_prefix("r#") {
         Some(raw) => Ident::new_raw(raw, Span::call_site()),

@@ -1,4 +1,4 @@
-//! An enum of a schema as an enum.
+//! Generates the Rust enum of an Avro enum.
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;

@@ -8,7 +8,7 @@ use topology::rust::{RustTypes, default};
 use super::companions::Companions;
 use super::{constructor, doc};
 
-/// The documentation as it stands in a file, without the slashes.
+/// The rendered doc comment lines, without the slashes.
 fn documentation(text: &str) -> Vec<String> {
     let attributes = doc::of(Some(text), "fallback");
     let file = syn::parse2(quote::quote!(#attributes struct Item;)).unwrap();
@@ -46,7 +46,7 @@ fn what_has_no_text_is_named() {
     assert_eq!(documentation(" \n "), ["fallback"]);
 }
 
-/// Lint lets a `map` omit a field with a default, so `new`, which constructs the record, must not require it.
+/// Lint lets a `map` omit a field whose default has a Rust value, so `new` must not require such a field.
 #[test]
 fn new_takes_the_fields_whose_defaults_have_no_value() {
     let odd = r#"{"type": "record", "name": "Odd", "fields": [

@@ -1,4 +1,4 @@
-//! A union of a schema as an enum.
+//! Generates the Rust enum of an Avro union.
 
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
@@ -8,7 +8,7 @@ use super::source::{Scope, ident};
 use super::value::Place;
 use super::{attributes, doc, equality};
 
-/// The enum and its codec. A null among the branches is not a variant: the field is an `Option` of the enum then.
+/// The enum and its codec. A null branch does not become a variant; the field is an `Option` of the enum instead.
 pub(super) fn definition(scope: &Scope<'_>, id: UnionId) -> TokenStream {
     let union = scope.types().union(id);
     let name = ident(&union.path.ident);
@@ -130,16 +130,16 @@ fn write_arms(scope: &Scope<'_>, union: &Union) -> TokenStream {
     quote!(#(#arms)*)
 }
 
-/// The end of a function that reads the union from `cursor`, each branch by what `read` makes for its type. If the
-/// union has a null, the function's value is an `Option`.
+/// The body of a function that decodes the union from `cursor`. `read` returns the expression that decodes a branch.
+/// The result is an `Option` if the union has a null branch.
 pub(super) fn reading(union: &Union, read: impl Fn(&RustType) -> TokenStream) -> TokenStream {
     let (place, count) = (&union.place, Literal::usize_unsuffixed(union.branches));
-    // A `match` with one arm would be a warning.
+    // A `match` with one arm would cause a warning.
     if let ([only], None) = (union.variants.as_slice(), union.null) {
         let (name, read) = (ident(&only.ident), read(&only.rust_type));
         return quote!(cursor.branch(#place, #count)?; Ok(Self::#name(#read)));
     }
-    // The last arm takes every other index: the cursor has checked that there is none beyond it.
+    // The last arm is a wildcard, because the cursor has already checked the range of the index.
     let last = union.variants.len().saturating_sub(1);
     let arms = union.variants.iter().enumerate().map(|(position, variant)| {
         let (name, read) = (ident(&variant.ident), read(&variant.rust_type));

@@ -11,16 +11,16 @@ use super::source::{Scope, ident};
 
 /// The expressions that access a value to be encoded.
 pub(super) struct Place {
-    /// As it stands: `self.id`, or `value` for a reference.
+    /// The unmodified expression: `self.id`, or `value` for a reference.
     plain: TokenStream,
-    /// A reference to it.
+    /// An expression that borrows the value.
     borrowed: TokenStream,
-    /// A copy of it.
+    /// An expression that copies the value.
     copied: TokenStream,
 }
 
 impl Place {
-    /// An expression that is the value itself.
+    /// A place that holds the value itself, such as `self.id`.
     pub(super) fn owned(plain: &TokenStream) -> Self {
         Self { plain: plain.clone(), borrowed: quote!(&#plain), copied: plain.clone() }
     }
@@ -32,7 +32,7 @@ impl Place {
 }
 
 impl Scope<'_> {
-    /// The type as code of this module writes it.
+    /// The Rust type, as seen from the current module.
     pub(super) fn rust_type(&self, rust_type: &RustType) -> TokenStream {
         match rust_type {
             RustType::Unit => quote!(()),
@@ -199,7 +199,7 @@ pub(super) fn option(inner: &TokenStream) -> TokenStream {
     quote!(::std::option::Option<#inner>)
 }
 
-/// The codec's function, which has the same name for both directions.
+/// The name of the codec's function for an optional value, which is the same for encoding and decoding.
 pub(super) fn option_function(null: NullPlace) -> Ident {
     ident(match null {
         NullPlace::First => "option",

@@ -60,7 +60,7 @@ impl Scope<'_> {
         quote!(#result?)
     }
 
-    /// The same without its `?`.
+    /// Like [`view_read`](Self::view_read), without the `?`.
     fn view_result(&self, rust_type: &RustType, place: &str) -> TokenStream {
         match rust_type {
             RustType::Bytes => quote!(cursor.byte_slice()),

@@ -10,7 +10,7 @@ use super::rustc::{Message, RustcSpan};
 use crate::crates::{events_package, rust_name};
 use crate::services::names::Names;
 
-/// The longest expression that advice repeats.
+/// The maximum length of an expression that a help text quotes.
 const LONGEST: usize = 100;
 
 /// Strips the paths of generated crates from compiler messages.
@@ -23,13 +23,13 @@ impl Words {
         Self { events: format!("{}::", rust_name(&events_package(names.topology))) }
     }
 
-    /// The text as it reads where the events crate is in scope. rustc also prints the path of `String` if any dependency
-    /// has another item of that name.
+    /// Removes the path of the events crate. Also shortens `std::string::String`, which rustc prints in full if any
+    /// dependency has another item of that name.
     pub(super) fn plain(&self, text: &str) -> String {
         text.replace(&self.events, "").replace("std::string::String", "String")
     }
 
-    /// The text as a sentence.
+    /// Strips the paths, capitalizes the text, and ends it with a period.
     pub(super) fn sentence(&self, text: &str) -> String {
         let text = self.plain(text);
         let mut letters = text.chars();
@@ -39,7 +39,7 @@ impl Words {
     }
 }
 
-/// The help for a message: ours where we know more, else rustc's.
+/// The help for a message: our own for the errors that we can explain better, and otherwise rustc's.
 pub(super) fn help(
     names: &Names<'_>,
     function: &Function<'_>,
@@ -102,7 +102,7 @@ fn meant(unknown: &str, known: &[&str]) -> Option<String> {
 
 /// One help of rustc, with its suggestion applied to the expression.
 fn rustc_help(words: &Words, function: &Function<'_>, help: &Message) -> Option<String> {
-    // A list of types that have nothing to do with the expression.
+    // This help lists types that are unrelated to the expression.
     if help.text.starts_with("the following other types implement") {
         return None;
     }
@@ -114,7 +114,7 @@ fn rustc_help(words: &Words, function: &Function<'_>, help: &Message) -> Option<
     Some(format!("{}: `{suggested}`", words.plain(&help.text)))
 }
 
-/// The expression with parts of it replaced; none if rustc would replace anything else.
+/// Applies rustc's replacements to the expression; `None` if one lies outside it, or if the result is too long.
 fn apply(function: &Function<'_>, replacements: &[(Range<usize>, &str)]) -> Option<String> {
     let mut suggested = function.text.get(function.body.clone())?.to_owned();
     let mut replacements = replacements.to_vec();

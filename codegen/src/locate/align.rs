@@ -8,14 +8,14 @@ use std::ops::Range;
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use similar::{Algorithm, DiffOp, capture_diff_slices};
 
-/// A token and its bytes.
+/// A token and its byte range.
 struct Token {
     text: String,
     range: Range<usize>,
 }
 
-/// The bytes of `written` whose tokens are those of `generated` in `range`. An empty range means the token that it
-/// touches.
+/// Maps `range` in `generated` to the range of the same tokens in `written`. An empty range selects the token at its
+/// position.
 pub(super) fn align(written: &str, generated: &str, range: Range<usize>) -> Option<Range<usize>> {
     let written = tokens(written)?;
     let generated = tokens(generated)?;
@@ -31,8 +31,8 @@ pub(super) fn align(written: &str, generated: &str, range: Range<usize>) -> Opti
         }
     }
     let (first, last) = (matched.first()?, matched.last()?);
-    // The two tokens of a pair are the same text, so a part of one, such as a name in a format string, is a part of
-    // the other.
+    // Matched tokens have the same text, so a range inside one token, such as a name in a format string, has the same
+    // offsets in the other.
     let start = first.1.range.start + range.start.saturating_sub(first.0.range.start);
     let end = last.1.range.end - last.0.range.end.saturating_sub(range.end.max(range.start + 1));
     Some(start..end)

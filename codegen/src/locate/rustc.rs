@@ -1,4 +1,4 @@
-//! The compiler's messages as data: what is used of rustc's JSON format.
+//! The parts of rustc's JSON diagnostic format that this crate reads.
 
 use std::ops::Range;
 
@@ -10,7 +10,7 @@ pub(super) struct Envelope {
     pub(super) message: Message,
 }
 
-/// A message of rustc, or a part of one.
+/// A diagnostic of rustc, or one of its children.
 #[derive(Debug, Deserialize)]
 pub(super) struct Message {
     #[serde(rename = "message")]
@@ -46,7 +46,7 @@ struct Expansion {
 }
 
 impl Message {
-    /// Whether it only counts the others: `aborting due to 2 previous errors`.
+    /// Whether this is a summary such as `aborting due to 2 previous errors`.
     pub(super) fn is_summary(&self) -> bool {
         self.spans.is_empty() && (self.level == "failure-note" || self.text.starts_with("aborting due to"))
     }
@@ -68,12 +68,12 @@ impl RustcSpan {
         written
     }
 
-    /// The file, relative to the project, with `/` between folders.
+    /// The `/`-separated path of the file, relative to the project.
     pub(super) fn path(&self) -> String {
         self.file_name.replace('\\', "/")
     }
 
-    /// The bytes in the file.
+    /// The byte range in the file.
     pub(super) fn range(&self) -> Range<usize> {
         self.byte_start..self.byte_end
     }

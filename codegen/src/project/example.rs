@@ -1,6 +1,6 @@
-//! Values that a scaffolded producer sends: plausible, different from record to record, and whatever the schema asks.
+//! Generates the sample values that a scaffolded producer sends. They match the schema, and differ between records.
 //!
-//! They are expressions over a `number: u32` in scope.
+//! Each is an expression that can use the variable `number: u32`.
 
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
@@ -12,10 +12,10 @@ use crate::services::fields;
 use crate::services::names::{Names, ident};
 use crate::services::types::path;
 
-/// How deep examples go; a schema whose records must contain themselves has no finite value.
+/// The maximum nesting depth of a sample. A record that must contain itself has no finite value.
 const DEEPEST: usize = 12;
 
-/// Makes examples for the schemas of a topology.
+/// Generates sample values for the schemas of a topology.
 pub(super) struct Examples<'a> {
     names: &'a Names<'a>,
 }
@@ -25,7 +25,7 @@ impl<'a> Examples<'a> {
         Self { names }
     }
 
-    /// An example as an argument of a producer's method.
+    /// A sample value as an argument of a producer's method.
     pub(super) fn argument(&self, payload: Payload, role: &str) -> Option<TokenStream> {
         Some(match payload {
             Payload::Nothing => quote!(&()),
@@ -40,7 +40,7 @@ impl<'a> Examples<'a> {
                 let record = self.record(schema)?;
                 quote!(&#record)
             }
-            // One that says which it is by its type.
+            // The type of the record selects the variant.
             Payload::OneOf(_) => {
                 let schemas = self.names.topology.schemas_of(payload);
                 schemas.into_iter().find_map(|schema| self.record(schema))?
@@ -50,9 +50,9 @@ impl<'a> Examples<'a> {
 
     fn record(&self, schema: SchemaId) -> Option<TokenStream> {
         let Some(root) = self.names.topology[schema].avro_root() else {
-            // The types of other formats all have a default.
+            // Protobuf and JSON Schema types all implement `Default`.
             let record = self.names.schema(schema);
-            // A field may have a method of this name.
+            // A field named `default` may have a getter that hides `Default::default`.
             let is_hidden =
                 fields::seen(self.names, Payload::Schema(schema)).iter().any(|field| field.ident == "default");
             return Some(if is_hidden { quote!(<#record as Default>::default()) } else { quote!(#record::default()) });
@@ -108,7 +108,7 @@ impl<'a> Examples<'a> {
     fn named(&self, id: TypeId, depth: usize) -> Option<TokenStream> {
         let path = self.names.record(id);
         match &self.names.topology.avro.get(id).kind {
-            // By `new`, so that the code still compiles when the schema gets a field with a default.
+            // Calls `new`, so that the code still compiles when a field with a default is added to the schema.
             NamedKind::Record(fields) => {
                 let (signature, rust_fields) = (self.names.signature(id), self.names.types.fields(id));
                 let argument =

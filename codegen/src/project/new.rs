@@ -1,6 +1,6 @@
-//! The files of a project that does not exist yet.
+//! The initial files of a new project.
 //!
-//! Small enough to read at one sitting, and complete: it has a producer, a processor and a consumer, and `up` runs it.
+//! The project is small but complete: it has a producer, a processor and a consumer, and `topology up` runs it.
 
 use topology::json_schema;
 use topology::name::TopologyName;
@@ -8,7 +8,8 @@ use topology::name::TopologyName;
 use super::scaffold::GITIGNORE;
 use crate::file::File;
 
-/// What `new` writes: all of it belongs to the person. The crates follow from the manifest by `generate`.
+/// The files that `topology new` writes, all of which the user owns. `generate` then derives the crates from the
+/// manifest.
 pub fn new_project(name: &TopologyName) -> Vec<File> {
     let namespace = name.as_str().replace('-', "_");
     let named = |text: &str| text.replace("{{name}}", name.as_str()).replace("{{namespace}}", &namespace);

@@ -1,7 +1,7 @@
-//! A person's package of a service under the service's new name.
+//! Updates the user's package of a service after the service was renamed.
 //!
-//! Only what must change for it to compile is touched: the name of its package and executable, the generated library
-//! that it links, and where the code names that library. Everything else stays as it was, byte for byte.
+//! Only the edits that it needs to compile are made: the names of its package and executable, its dependency on the
+//! generated library, and the paths to that library in its code. All other bytes are preserved.
 
 use std::ops::Range;
 use std::str::FromStr;
@@ -13,27 +13,27 @@ use topology::name::ServiceName;
 use crate::crates::{ServiceCrates, rust_name};
 use crate::services::head::service_type;
 
-/// The names that a package of a service knows.
+/// The names in a service's package that depend on the name of the service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PackageNames {
     /// Its executable, such as `billing`.
     pub binary: String,
     /// The package of the generated library, such as `shop-billing`.
     pub library: String,
-    /// Where that library is, from the folder of the manifest: `generated/billing`.
+    /// The directory of that library, relative to the manifest: `generated/billing`.
     pub library_folder: String,
-    /// What the code calls the library's type or trait: `Billing`.
+    /// The name of the library's type or trait: `Billing`.
     service_type: String,
 }
 
-/// From the folder of a service to that of the manifest.
+/// The path from a service's directory to the manifest's directory.
 const TO_ROOT: &str = "../../";
 
-/// The tables of a `Cargo.toml` that name what a package links.
+/// The dependency tables of a `Cargo.toml`.
 const DEPENDENCIES: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
 
 impl PackageNames {
-    /// Those that the manifest leads to.
+    /// The names that follow from the manifest.
     pub fn of(crates: &ServiceCrates) -> Self {
         Self {
             binary: crates.binary.clone(),
@@ -43,7 +43,7 @@ impl PackageNames {
         }
     }
 
-    /// Those that a `Cargo.toml` has, where it links a generated library that `is_wanted`, given its folder.
+    /// Reads the names from a `Cargo.toml` that depends on a generated library whose directory satisfies `is_wanted`.
     pub fn read(cargo_toml: &str, is_wanted: impl Fn(&str) -> bool) -> Option<Self> {
         let document = Document::parse(cargo_toml).ok()?;
         let dependencies = DEPENDENCIES.iter().filter_map(|table| document.get(table)?.as_table_like());
@@ -60,20 +60,20 @@ impl PackageNames {
 }
 
 impl PackageNames {
-    /// The service that the library is of.
+    /// The service that the library belongs to.
     pub fn service(&self) -> &str {
         self.library_folder.trim_start_matches("generated/")
     }
 }
 
-/// What names the executable: the first `[[bin]]`, else the package.
+/// The name of the executable: that of the first `[[bin]]`, or else that of the package.
 fn executable<S>(document: &Document<S>) -> Option<&Item> {
     let binaries = document.get("bin").and_then(Item::as_array_of_tables);
     let named = binaries.and_then(|binaries| binaries.iter().find_map(|binary| binary.get("name")));
     named.or_else(|| document.get("package")?.get("name"))
 }
 
-/// Another text for a part of a file.
+/// The replacement of a byte range in a file.
 struct Edit {
     range: Range<usize>,
     text: String,
@@ -91,7 +91,8 @@ fn apply(text: &str, mut edits: Vec<Edit>) -> String {
     result + &text[end..]
 }
 
-/// The `Cargo.toml` of a service with its new names. One that does not read stays as it is, for cargo to explain.
+/// Updates the names in a service's `Cargo.toml`. A file that cannot be parsed is returned unchanged, so that cargo
+/// reports the error.
 pub fn cargo_toml(text: &str, from: &PackageNames, to: &PackageNames) -> String {
     let Ok(document) = Document::parse(text) else { return text.to_owned() };
     let mut edits = Vec::new();
@@ -116,7 +117,7 @@ pub fn cargo_toml(text: &str, from: &PackageNames, to: &PackageNames) -> String 
             }
             replace(path, path.and_then(Item::as_str).unwrap_or_default(), &format!("{TO_ROOT}{}", to.library_folder));
             replace(item.get("package"), &from.library, &to.library);
-            // Under a name of the person's own it keeps that name.
+            // A dependency that the user has renamed keeps its key.
             keys.extend(table.key(key).filter(|key| key.get() == from.library).and_then(toml_edit::Key::span));
         }
     }
@@ -124,7 +125,7 @@ pub fn cargo_toml(text: &str, from: &PackageNames, to: &PackageNames) -> String 
     apply(text, edits)
 }
 
-/// The workspace's `Cargo.toml` with another folder for a member that it names one by one.
+/// Replaces the member directory `from` with `to` in the workspace's `Cargo.toml`, if it is listed explicitly.
 pub fn workspace(text: &str, from: &str, to: &str) -> String {
     let Ok(document) = Document::parse(text) else { return text.to_owned() };
     let lists = ["members", "default-members"].into_iter();
@@ -134,15 +135,15 @@ pub fn workspace(text: &str, from: &str, to: &str) -> String {
     apply(text, edits.collect())
 }
 
-/// The folders that the workspace's `Cargo.toml` keeps out of the build.
+/// The directories in `workspace.exclude` of the workspace's `Cargo.toml`.
 pub fn excluded(text: &str) -> Vec<String> {
     let document = Document::parse(text).ok();
     let list = document.as_ref().and_then(|document| document.get("workspace")?.get("exclude")?.as_array());
     list.into_iter().flatten().filter_map(|folder| Some(folder.as_str()?.trim_end_matches('/').to_owned())).collect()
 }
 
-/// Rust code with the library's new name. Its type keeps the old one within the file, by an `as` where it is imported.
-/// What is no Rust stays as it is, for rustc to explain.
+/// Updates the library's name in Rust source. The service's type is imported `as` its old name, so other uses need no
+/// edit. Source that cannot be tokenized is returned unchanged, so that rustc reports the error.
 pub fn source(text: &str, from: &PackageNames, to: &PackageNames) -> String {
     let (mark, code) = text.split_at(if text.starts_with('\u{feff}') { '\u{feff}'.len_utf8() } else { 0 });
     let Ok(tokens) = TokenStream::from_str(code) else { return text.to_owned() };
@@ -152,22 +153,22 @@ pub fn source(text: &str, from: &PackageNames, to: &PackageNames) -> String {
     format!("{mark}{}", apply(code, paths.edits))
 }
 
-/// Where tokens stand.
+/// The syntactic context of a token.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Place {
     Code,
-    /// In a `use`, where a name can be given another one.
+    /// In a `use` declaration, where `as` can rename an item.
     Import,
-    /// In the braces right after the library's name.
+    /// In the braces that directly follow the library's name in a `use`.
     ImportedNames,
 }
 
-/// Finds the library's name in code, and that of its type behind it.
+/// Collects the edits for the library's name, and for the service's type in paths that start with it.
 struct Paths<'a> {
     from: &'a PackageNames,
     to: &'a PackageNames,
     old_crate: String,
-    /// Whether the file knows the type by a name that the library no longer has.
+    /// Whether the file mentions the old name of the service's type, and that name has changed.
     is_needed: bool,
     edits: Vec<Edit>,
 }
@@ -194,7 +195,7 @@ impl Paths<'_> {
                     continue;
                 }
                 TokenTree::Ident(word) if after_library || place == Place::ImportedNames => {
-                    // Deeper in a path, or the new name of something else, it is another thing.
+                    // Later in a path, or after `as`, the same identifier names another item.
                     let is_first = after_library || index == 0 || is_punct(tokens.get(index - 1), ',');
                     if self.is_needed && *word == self.from.service_type && is_first {
                         self.rename_type(token, place_now, next);
@@ -221,7 +222,7 @@ impl Paths<'_> {
         self.replace(token, text);
     }
 
-    /// The type under the name that the code knows.
+    /// The import of the new type under its old name.
     fn imported_type(&self) -> String {
         format!("{} as {}", self.to.service_type, self.from.service_type)
     }
@@ -235,7 +236,7 @@ fn is_punct(token: Option<&TokenTree>, mark: char) -> bool {
     matches!(token, Some(TokenTree::Punct(punct)) if punct.as_char() == mark)
 }
 
-/// Whether code has a word.
+/// Whether the tokens contain the identifier `name`.
 fn mentions(tokens: TokenStream, name: &str) -> bool {
     tokens.into_iter().any(|token| match token {
         TokenTree::Ident(word) => word == name,

@@ -1,7 +1,8 @@
-//! The binaries that a person fills in, and the workspace.
+//! The workspace, and the binaries that the user completes.
 //!
-//! They compile and run as they are: a producer sends an example a second, a consumer logs what it gets, a processor
-//! has nothing to fill in unless it asks other systems. Once written they belong to the person.
+//! The binaries compile and run unmodified: a producer sends one sample record per second, and a consumer logs the
+//! records that it receives. A processor needs user code only for its `enrich` stages. Once written, the files belong
+//! to the user.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
@@ -20,7 +21,7 @@ use crate::services::head::{output_type, service_type};
 use crate::services::names::{Names, ident};
 use crate::services::settings;
 
-/// The workspace finds its packages by itself, so that a new service needs no change here.
+/// The workspace lists its members by glob, so that a new service needs no change here.
 const WORKSPACE: &str = r#"[workspace]
 resolver = "3"
 members = ["generated/*", "services/*"]
@@ -39,12 +40,12 @@ debug = false
 /// A pattern with a final `/` would not match a symbolic link to another disk.
 pub(super) const GITIGNORE: &str = "/target\n/.topology\n";
 
-/// The files that are written once.
+/// The scaffold files, which are written only once.
 pub fn files(topology: &Topology) -> Vec<File> {
     let names = Names::new(topology);
     let crates = service_crates(topology);
     let mut files = vec![File::scaffold(".gitignore", GITIGNORE)];
-    // To cargo, a workspace is an error until there are packages for all of its members.
+    // Cargo rejects a workspace with a member pattern that matches no package.
     files.extend((!crates.is_empty()).then(|| File::scaffold("Cargo.toml", WORKSPACE)));
     for (service, crates) in topology.generated_services().zip(&crates) {
         let (dependencies, main) = match &service.kind {
@@ -186,7 +187,7 @@ fn consumer(names: &Names<'_>, crates: &ServiceCrates, service: &Service, consum
     }
 }
 
-/// A test that hands an example to the handler of a topic; none where that needs more than a line.
+/// A test that passes a sample record to the handler of a topic; `None` if that needs more than a line of code.
 fn consumer_test(names: &Names<'_>, library: &Ident, service: &Service, topic: TopicId) -> Option<TokenStream> {
     let node = &names.topology[topic];
     if node.tombstones {
@@ -225,7 +226,8 @@ fn consumer_test(names: &Names<'_>, library: &Ident, service: &Service, topic: T
     })
 }
 
-/// Statements that define `settings`, with the defaults and an example for each required setting; none without settings.
+/// Statements that define `settings` from the defaults and a sample value for each required setting; `None` without
+/// settings.
 fn example_settings(library: &Ident, service: &Service) -> Option<TokenStream> {
     let required = service.settings.iter().filter(|setting| setting.default.is_none()).map(|setting| {
         let variable = format!("TOPOLOGY_SETTING_{}", setting.name.as_str().to_uppercase());
@@ -294,7 +296,7 @@ fn producer(names: &Names<'_>, crates: &ServiceCrates, producer: &Producer) -> s
     }
 }
 
-/// Runs a producer with the database that the environment names.
+/// Runs a producer with the database in `DATABASE_URL`.
 fn run_with(database: Database, library: &Ident, name: &str) -> TokenStream {
     let default = match database {
         Database::Postgres => format!("postgres://localhost/{name}"),
@@ -306,7 +308,7 @@ fn run_with(database: Database, library: &Ident, name: &str) -> TokenStream {
     }
 }
 
-/// Begins a transaction that writes.
+/// Begins a write transaction.
 fn begin(database: Database) -> TokenStream {
     let begin = match database {
         Database::Postgres => quote!(begin()),
@@ -315,7 +317,7 @@ fn begin(database: Database) -> TokenStream {
     quote!(let mut transaction = service.database().#begin.await?;)
 }
 
-/// A test that lets the producer send its first example to a topic.
+/// A test that checks that the producer sends its first sample record to a topic.
 fn producer_test(names: &Names<'_>, library: &Ident, topic: TopicId) -> TokenStream {
     let (constant, name) = (names.constant(topic), format_ident!("sends_{}", names.handler(topic).unraw()));
     quote! {
@@ -336,7 +338,7 @@ fn producer_test(names: &Names<'_>, library: &Ident, topic: TopicId) -> TokenStr
     }
 }
 
-/// Sends an example to a topic, or inserts it into a transaction; none where the schema has no finite value.
+/// Sends a sample record to a topic, or inserts it into the outbox; `None` if the schema has no finite value.
 fn send(names: &Names<'_>, topic: TopicId, outbox: Option<Database>) -> Option<TokenStream> {
     let node = &names.topology[topic];
     let method = names.method(if outbox.is_some() { "insert" } else { "queue" }, topic);

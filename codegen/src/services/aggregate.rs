@@ -14,7 +14,7 @@ use super::names::{Names, StageNames, ident};
 pub(crate) struct Result<'a> {
     /// The functions of its expressions.
     pub(crate) functions: Functions,
-    /// The aggregate function or expression that computes it.
+    /// The aggregate function or the expression that computes the value.
     pub(crate) outcome: &'a Outcome,
     /// Its destination in the output.
     pub(crate) target: Target,
@@ -30,18 +30,18 @@ pub(crate) struct Result<'a> {
     item: Option<[TokenStream; 2]>,
     /// Whether its accumulator stores all values, in order to retract them.
     stores_all: bool,
-    /// Whether it also reads the state of a release in which it did not.
+    /// Whether it must also read the state of earlier releases, in which it did not store all values.
     is_upgraded: bool,
 }
 
 /// The functions generated for the expressions of one result.
 pub(crate) struct Functions {
-    /// For the per-record argument, or for the result itself.
+    /// The function for the per-record argument, or for the result itself.
     pub(crate) own: Ident,
-    /// For a fold: merging two results, and retracting a record.
+    /// The functions with which a fold merges two results and retracts a record.
     pub(crate) merge: Ident,
     pub(crate) remove: Ident,
-    /// For its condition, and for what `max_by` or `min_by` compares.
+    /// The functions for the `filter` argument, and for the value that `max_by` or `min_by` compares.
     pub(crate) filter: Ident,
     pub(crate) rank: Ident,
 }
@@ -50,12 +50,12 @@ pub(crate) struct Functions {
 pub(crate) enum Target {
     /// A field of the record.
     Field(Field),
-    /// It is the whole value.
+    /// The whole output value.
     Whole(Payload),
 }
 
 impl<'a> Result<'a> {
-    /// Every value of an aggregate.
+    /// All output values of an aggregation.
     pub(crate) fn all(
         (names, stages): (&Names<'_>, &StageNames),
         processor: &Processor,
@@ -154,7 +154,7 @@ impl<'a> Result<'a> {
         }
     }
 
-    /// Whether what `max_by` or `min_by` compares may be null, in which case the function ignores the record.
+    /// Whether the value that `max_by` or `min_by` compares may be null, in which case the function ignores the record.
     pub(crate) fn skips_null_ranks(&self) -> bool {
         self.is_nullable() || self.outcome.limit().is_some()
     }
@@ -255,7 +255,8 @@ impl<'a> Result<'a> {
         Some(format!("{} {meaning}{selection}{}{retracts}", function.name(), schema.unwrap_or_default()))
     }
 
-    /// The fingerprint of the Avro record that is its result, where [`form`](Self::form) has only the name of that.
+    /// The fingerprint of its result if that is a whole Avro record, of which
+    /// [`fingerprint_input`](Self::fingerprint_input) covers only the name.
     pub(crate) fn whole_record(&self, names: &Names<'_>) -> Option<u64> {
         self.whole_schema(names).filter(|_| !self.is_ranked() && self.outcome.input().is_some())
     }
@@ -288,7 +289,7 @@ impl<'a> Result<'a> {
         quote!(#prepare if expressions::#filter(#arguments) { #statement })
     }
 
-    /// The statement that prepares the variable `kept` for retractions, if the function can round.
+    /// The statement that prepares the variable `kept` for retractions, if the function has rounding errors.
     pub(crate) fn make_retractable(&self) -> Option<TokenStream> {
         let name = self.name();
         matches!(self.outcome, Outcome::Function { function: Function::Sum | Function::Average, .. })
@@ -338,14 +339,15 @@ impl<'a> Result<'a> {
         })
     }
 
-    /// The function, if it can tell that it has no values and sees all rows except those with a null argument.
+    /// The aggregate function, if it has no `filter` and can detect that it holds no values. It then sees every row
+    /// whose arguments are not null.
     fn unfiltered(&self) -> Option<Function> {
         let Outcome::Function { function, filter: None, .. } = self.outcome else { return None };
         let retracts = matches!(function, Function::Count | Function::Average | Function::Collect) || self.stores_all;
         (retracts && !self.is_upgraded).then_some(*function)
     }
 
-    /// The functions of its arguments that may return null, in which case it ignores the row.
+    /// The argument functions that may return null, in which case the row is ignored.
     fn nullable_arguments(&self) -> impl Iterator<Item = &Ident> {
         let has_argument = matches!(self.outcome, Outcome::Function { argument: Some(_), .. });
         let value = (has_argument && self.skips_nulls()).then_some(&self.functions.own);
@@ -358,8 +360,8 @@ impl<'a> Result<'a> {
             && self.nullable_arguments().count() == 0
     }
 
-    /// An `Option` of whether the row that was just retracted from the variable `kept` was the last of its group. The function knows that
-    /// if the compiler finds that its arguments cannot be null.
+    /// An `Option<bool>` expression: whether the row just retracted from the variable `kept` was the last of its group.
+    /// It is `Some` if the compiler finds that the arguments cannot be null.
     pub(crate) fn has_lost_last_row(&self, arguments: &TokenStream) -> Option<TokenStream> {
         let (name, nullable) = (self.name(), self.nullable_arguments());
         let is_list = self.unfiltered()? == Function::Collect;
@@ -367,7 +369,8 @@ impl<'a> Result<'a> {
         Some(quote!(#is_empty #(.filter(|_| expressions::#nullable(#arguments).is_required()))*))
     }
 
-    /// A `Result` that says whether the value in the variable `kept` fits its type; none where it always does.
+    /// A `Result` expression that checks whether the value in the variable `kept` fits its type; `None` if it always
+    /// fits.
     pub(crate) fn range_check(&self, stage: &Stage) -> Option<TokenStream> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
         let (name, stored) = (self.name(), &self.stored);
@@ -396,7 +399,7 @@ impl<'a> Result<'a> {
         matches!(self.outcome, Outcome::Function { function: Function::Fold, .. })
     }
 
-    /// The value for its field; none if it is the whole value.
+    /// The value of its field; `None` if the target is the whole value.
     pub(crate) fn field_value(&self, shared: &TokenStream) -> Option<Value<'_>> {
         let Target::Field(field) = &self.target else { return None };
         let (name, expression) = (self.name(), &self.functions.own);
@@ -406,7 +409,8 @@ impl<'a> Result<'a> {
                 let code = if is_optional { quote!(Some(kept.#name.values())) } else { quote!(kept.#name.values()) };
                 Value { field, code, is_converted: false }
             }
-            // All of its values may be null or retracted, and a stage of a cogroup may have had no record of the key.
+            // The accumulator can be empty: all values may be null or retracted, or a cogroup input may have had no
+            // record for the key.
             Outcome::Function { function, .. }
                 if is_optional && (function.needs_a_record() || *function == Function::Sum) =>
             {
@@ -422,7 +426,7 @@ impl<'a> Result<'a> {
         })
     }
 
-    /// The value alone.
+    /// The expression for the result, if the target is the whole value.
     pub(crate) fn value(&self, shared: &TokenStream) -> TokenStream {
         let (name, expression) = (self.name(), &self.functions.own);
         match self.outcome {

@@ -1,4 +1,4 @@
-//! The crate of a consumer: the trait of its handlers, with a method for each topic, what they write, and `run`.
+//! Generates the crate of a consumer: the handler trait with one method per topic, the output type, and `run`.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;
@@ -167,7 +167,7 @@ fn about(text: Option<&str>) -> Option<TokenStream> {
     Some(quote!(#[doc = ""] #lines))
 }
 
-/// The type through which handlers write.
+/// The output type, through which handlers produce records.
 fn writing(names: &Names<'_>, service: &Service, consumer: &Consumer, output: &Ident) -> TokenStream {
     let title = format!(" Produces records from a handler of `{}`.", service.name);
     let sends = consumer.produces.iter().map(|topic| sends(names, topic.value));

@@ -41,7 +41,7 @@ pub(super) fn arguments(context: RecordContext) -> TokenStream {
     quote!(#time #window)
 }
 
-/// The body of a stage's function, after the definitions of those arguments if it has any.
+/// Prepends the definitions of the context arguments that `body` uses.
 pub(super) fn define(body: &TokenStream) -> TokenStream {
     let time = mentions(body, "record_time")
         .then(|| quote!(let record_time = topology_runtime::codec::TimestampMillis(output.time());));

@@ -1,9 +1,11 @@
-//! The expressions of the manifest as functions, one each.
+//! Generates one function for each expression of the manifest.
 //!
-//! They have a module of their own, which imports every event type by a glob: a record called `Output` or `Message`
-//! is what the expression means by that name, and the flow beside it is not disturbed. A function binds the fields
-//! that its expression uses and ends with the expression itself, token for token, which is how
-//! [`locate`](crate::locate) finds the way back.
+//! The functions have their own module, which glob-imports every event type. A record called `Output` or `Message` is
+//! therefore available to expressions, and does not collide with the names in the flow's module. Each function binds
+//! the fields that its expression uses and ends with the expression's unchanged tokens, which lets
+//! [`locate`](crate::locate) map compiler errors back to the manifest.
+//!
+//! The module `site` lists the expressions with their parameters and return types.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
@@ -25,7 +27,7 @@ use super::{context, settings};
 /// The path of the module in the service's crate.
 pub(crate) const PATH: &str = "src/expressions.rs";
 
-/// The runtime's function for the headers of a record.
+/// The name of the runtime's function that reads a record header.
 const HEADER: &str = "header";
 
 /// An expression of a flow, with its generated function, inputs and result.
@@ -34,20 +36,20 @@ pub(crate) struct Site<'a> {
     pub(crate) expression: &'a Expression,
     /// The key type.
     key: Payload,
-    /// The value type; nothing if the expression covers many records.
+    /// The value type; `Payload::Nothing` if the expression applies to a group of records.
     pub(crate) event: Payload,
     /// Parameters that replace the value.
     instead: Option<TokenStream>,
     /// The parameters that follow the value.
     context: RecordContext,
-    /// Whether there may be no value.
+    /// Whether the value may be absent.
     is_optional: bool,
     /// The value type of a join's other side, and whether it is optional.
     other: Option<(Payload, bool)>,
     /// The type of a fold's previous result, if that is in scope.
     before: Option<TokenStream>,
     makes: Makes,
-    /// What it is, such as "the field `amount` of stage `payment`".
+    /// A description for messages, such as "the field `amount` of stage `payment`".
     pub(crate) title: String,
 }
 
@@ -81,13 +83,13 @@ enum Makes {
     Values(Payload),
     /// A key, or null.
     Key(Payload),
-    /// Anything that can be written as a string.
+    /// Any type that implements `Display`.
     Header,
     /// The per-record argument of an aggregate function, of this type.
     Argument(TokenStream),
-    /// The same, or null.
+    /// The nullable argument of an aggregate function, of this type.
     NullableArgument(TokenStream),
-    /// No value: it updates the state and sends records.
+    /// No value: a `process` expression updates the state and emits records.
     Calls {
         state: Payload,
         into: Payload,
@@ -179,12 +181,12 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
     sites
 }
 
-/// Whether the function of a `key_by` expression returns a `Nullable`, and not the record of the key schema itself.
+/// Whether the function of a `key_by` expression returns a `Nullable` instead of the key record itself.
 pub(super) fn may_be_null(key: &Expression, into: Payload) -> bool {
     !matches!(into, Payload::Schema(_)) || !is_inferred(&parsed(key))
 }
 
-/// The expressions of one value of an aggregate.
+/// The expressions of one output value of an aggregation.
 fn of_result<'a>(
     processor: &Processor,
     (stage, aggregate): (&Stage, &Aggregate),
@@ -220,7 +222,7 @@ fn of_result<'a>(
     }
 }
 
-/// The expressions of an aggregate function: its arguments, with and without names.
+/// The expressions of an aggregate function: its positional and named arguments.
 fn of_function<'a>(
     result: &Result<'a>,
     title: &str,
@@ -263,7 +265,7 @@ fn target(names: &Names<'_>, into: Payload, field: &str) -> Option<Field> {
     fields::target(names, schema, field)
 }
 
-/// `expressions.rs`; none for a flow without expressions.
+/// Generates `expressions.rs`; `None` for a flow without expressions.
 pub(crate) fn module(
     names: &Names<'_>,
     service: &Service,
@@ -345,7 +347,7 @@ fn function(
             use ::topology_runtime::nullable::NotNull as _;
         )
     });
-    // It precedes the bindings, so a record field of the same name hides it.
+    // This statement precedes the bindings, so a record field named `settings` shadows it.
     let settings = (used.contains(Setting::VARIABLE) && !service.expression_settings().is_empty()).then(|| {
         let name = settings::type_name(service);
         quote!(let settings = crate::#name::current();)
@@ -361,7 +363,8 @@ fn function(
             #bindings
         }
     };
-    // As a tree, not as tokens: `match a { .. } == b` would be something else at the end of a block.
+    // The expression is added as a syntax tree: as tokens, `match a { .. } == b` would parse differently at the end of
+    // a block.
     function.block.stmts.push(match site.makes {
         Makes::Effect => parse_quote!(let _ = #expression;),
         _ if is_nullable => Stmt::Expr(syntax::nullable(&owned(names, site, expression)), None),
@@ -370,7 +373,7 @@ fn function(
     function
 }
 
-/// The expression with a path before each function that a variable hides: in `total(total)`, the argument is the field.
+/// Qualifies each call of a function that a variable shadows: in `total(total)`, only the argument is the field.
 fn with_qualified_calls(names: &Names<'_>, site: &Site<'_>, processor: &Processor) -> Expr {
     let expression = parsed(site.expression);
     let used = Used::of(&expression);
@@ -383,7 +386,7 @@ fn with_qualified_calls(names: &Names<'_>, site: &Site<'_>, processor: &Processo
         .fold(expression, |expression, (name, module)| qualify_calls(&expression, name, &module).unwrap_or(expression))
 }
 
-/// Whether an expression means the runtime's `header`, and no field or function of that name.
+/// Whether an expression uses the runtime's `header`, rather than a field or a user function of that name.
 pub(super) fn asks_for_header(names: &Names<'_>, site: &Site<'_>, processor: &Processor) -> bool {
     let is_function = processor.functions.as_ref().is_some_and(|functions| functions.names.contains(HEADER));
     if is_function || !site.expression.text.contains(HEADER) {
@@ -397,7 +400,7 @@ pub(super) fn asks_for_header(names: &Names<'_>, site: &Site<'_>, processor: &Pr
     }
 }
 
-/// The expression in a function of [`module`].
+/// Extracts the manifest expression from a function that [`module`] generated.
 pub(crate) fn body(function: &ItemFn) -> Option<&Expr> {
     match function.block.stmts.last()? {
         // An assignment is written with a semicolon.
@@ -407,7 +410,7 @@ pub(crate) fn body(function: &ItemFn) -> Option<&Expr> {
     }
 }
 
-/// What the function of an expression returns, if anything.
+/// The return type of an expression's function, if it has one.
 fn returned(names: &Names<'_>, makes: &Makes) -> Option<TokenStream> {
     let record = |payload| names.in_glob(payload).unwrap_or_default();
     let nullable = |value: &TokenStream| quote!(::topology_runtime::nullable::Nullable<#value>);
@@ -443,12 +446,12 @@ fn returned(names: &Names<'_>, makes: &Makes) -> Option<TokenStream> {
     })
 }
 
-/// The type of a payload, where the events are imported by a glob.
+/// The type of a payload, in a module that glob-imports the events crate.
 fn named(names: &Names<'_>, payload: Payload) -> TokenStream {
     names.in_glob(payload).unwrap_or_else(|| names.owned(payload))
 }
 
-/// The type of a parameter. If that is a reference, it has this lifetime.
+/// The type of a parameter. A reference gets the given lifetime.
 fn passed(names: &Names<'_>, payload: Payload, lifetime: Option<&Lifetime>) -> syn::Type {
     let passed = names.in_glob(payload).map_or_else(|| names.passed(payload), |record| quote!(&#record));
     match parse_quote!(#passed) {
@@ -473,7 +476,7 @@ fn shared_lifetime(names: &Names<'_>, site: &Site<'_>, used: &Used, returns: &To
     (mentions(returns, "impl") && parameters.count() > 1).then(|| parse_quote!('record))
 }
 
-/// Parses an expression. Lint reports a syntax error; generating regardless produces a compile error.
+/// Parses an expression. Lint reports syntax errors; if code is generated anyway, it contains a `compile_error!`.
 fn parsed(expression: &Expression) -> Expr {
     let parsed = expression.parse().ok().filter(|parsed| {
         let mut printable = Printable(true);
@@ -500,7 +503,7 @@ fn owned(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
     }
 }
 
-/// The method call that copies a variable; none where the function can return the variable itself.
+/// The method call that copies a variable; `None` if the function can return the variable itself.
 fn copy(names: &Names<'_>, site: &Site<'_>, name: &str) -> Option<TokenStream> {
     if let Some(field) = site.seen(names).into_iter().find(|field| field.ident == name) {
         return (field.bound == Bound::Reference).then(|| quote!(clone()));
@@ -520,7 +523,8 @@ fn copy(names: &Names<'_>, site: &Site<'_>, name: &str) -> Option<TokenStream> {
     }
 }
 
-/// A variable for each field that is used. A field called `event` comes last: the others are taken from the event.
+/// Binds a variable for each field that is used. A field called `event` comes last, because it shadows the event that
+/// the other bindings read.
 fn bindings(mut bound: Vec<Field>, used: &Used) -> TokenStream {
     bound.retain(|field| used.contains(&field.ident));
     bound.sort_by_key(|field| field.ident == "event");
@@ -535,7 +539,8 @@ fn bindings(mut bound: Vec<Field>, used: &Used) -> TokenStream {
     quote!(#(#bindings)*)
 }
 
-/// Whether `prettyplease` can write it: it has no tree for syntax that is not stable.
+/// Checks that `prettyplease` can print an expression. It cannot print unstable syntax, which `syn` does not parse into
+/// a tree.
 struct Printable(bool);
 
 impl<'ast> Visit<'ast> for Printable {

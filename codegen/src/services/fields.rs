@@ -26,7 +26,8 @@ pub(crate) struct Field {
     pub(crate) made: TokenStream,
     /// Whether that value is converted with `into`.
     pub(crate) is_converted: bool,
-    /// The variant of a `oneof` that it is, and whether that is boxed. Expressions see the `oneof` instead.
+    /// If it is in a `oneof`: its variant, and whether the value is boxed. Expressions see the `oneof` instead of its
+    /// members.
     variant: Option<(TokenStream, bool)>,
     /// Whether the schema marks it as deprecated.
     pub(crate) is_deprecated: bool,
@@ -113,7 +114,7 @@ fn of_avro(names: &Names<'_>, name: &str, field: &RustField) -> Field {
         _ => Bound::Reference,
     };
     let made = Field::new(name, &field.ident, bound, rust_type);
-    // The function yields anything that becomes a `String`, so that `&str` fields need no `.to_owned()`.
+    // The function returns any `Into<String>`, so that `&str` fields need no `.to_owned()`.
     if bound == Bound::Text { made.converted(quote!(impl Into<String>)) } else { made }
 }
 

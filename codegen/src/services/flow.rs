@@ -8,23 +8,23 @@
 //! (`key_by`, `flat_map`, `aggregate`) drops it, and `drops` reports that.
 //!
 //! * `operation`: the function of each operation.
-//! * `totals`: `aggregate` and `late` stages; `held`: `suppress` stages.
+//! * `aggregation`: `aggregate` and `late` stages; `suppress`: `suppress` stages.
 //! * `join`: tables and stream-table joins; `stream_join`: stream-stream joins.
 //! * `range`: checks that an aggregate has a result.
 //! * `groups`: deletes a group with its last row.
 //! * `drops`: reports what a stage drops.
 //! * `collections`: accumulators that spill large collections.
 //! * `keys`: keys that expressions compute.
-//! * `rows`: stages that consume retractions; `diamond`: joins and merges whose inputs change together.
+//! * `retractions`: stages that consume retractions; `diamond`: joins and merges whose inputs change together.
 //! * `process`: user code with per-key state and timers.
 //! * `enrich`: calls to external systems.
 //! * `watermarks`: event time, and the records emitted when it advances.
 //! * `decide`: event-sourced aggregates.
-//! * `references`: foreign-key joins.
+//! * `foreign_key_join`: foreign-key joins.
 //! * `sink`: topic selection and producing.
-//! * `subtotals`: partial aggregation before repartitioning.
+//! * `partial_aggregate`: partial aggregation before repartitioning.
 //! * `state`: state stores and internal topics.
-//! * `form`: the fingerprint that identifies the format of stored state; `evolution`: the schemas of stored rows.
+//! * `fingerprint`: identifies the format of stored state; `evolution`: the schemas of stored rows.
 //! * `identity`: what the content of each store depends on.
 //! * `wiring`: which function reads which topic.
 
@@ -75,7 +75,7 @@ pub(super) struct Flow<'a> {
     stages: &'a StageNames,
     facts: Vec<Facts>,
     gives: Vec<Gives>,
-    /// What the expressions of each stage use.
+    /// The context variables that the expressions of each stage use.
     contexts: Vec<RecordContext>,
     retractions: Retractions,
     schedule: Schedule<'a>,
@@ -89,7 +89,7 @@ pub(super) struct Flow<'a> {
 struct Facts {
     /// Whether values may be null.
     tombstones: bool,
-    /// The downstream stages that have an effect: called directly, and (`apart`) through a repartition topic.
+    /// The downstream stages that have an effect: those called directly, and those that read a repartition topic.
     readers: Vec<Reader>,
     apart: Vec<Reader>,
     /// The `else` and `late` stages that receive the records this stage drops, and have an effect.
@@ -104,7 +104,7 @@ struct Reader {
     stage: usize,
     /// Which of its functions receives the records: see [`StageNames::input`].
     position: usize,
-    /// The stage that it reads, if it subscribes to that stage and does not have it as an input.
+    /// The upstream stage that it subscribes to, if it is called as a subscriber rather than through an input.
     subscription: Option<usize>,
 }
 
@@ -217,7 +217,7 @@ impl<'a> Flow<'a> {
     }
 }
 
-/// `flow.rs`.
+/// Generates `flow.rs`.
 pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     let title = format!(" The flow of `{}`: one function per stage, which calls its downstream stages.", service.name);
     let stages = (0..flow.processor.flow.len()).filter_map(|stage| flow.function(stage)).chain(flow.row_functions());
@@ -230,7 +230,7 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     let functions: Vec<TokenStream> = stages.chain(subtotals).chain(again).chain(flow.ticks()).collect();
     let uses = |word: &str| functions.iter().any(|function| mentions(function, word));
     let own = ["events", "expressions", "state", "topics"].into_iter().filter(|word| {
-        // A variable is called `state` as well.
+        // Searching for the identifier would also find the variable `state`.
         if *word == "state" { flow.processor.has_state() } else { uses(word) }
     });
     let own: Vec<Ident> = own.map(ident).collect();
@@ -303,7 +303,8 @@ impl Flow<'_> {
         quote!(output.count(#place); #body)
     }
 
-    /// A function that consumes a stage's records from a topic. It runs in the sub-topology of the stage `part`.
+    /// A function that consumes the records of `stage` from a topic. It runs in the sub-topology that contains the
+    /// stage `part`.
     fn source(&self, name: &Ident, doc: &str, [stage, part]: [usize; 2], onward: &TokenStream) -> TokenStream {
         let Stage { key, value, .. } = &self.processor.flow[stage];
         let key = self.names.borrowed(*key);
@@ -320,8 +321,8 @@ impl Flow<'_> {
         self.signature(&quote!(pub(crate) fn #name), doc, &key, ("event", &event), part, &body)
     }
 
-    /// Runs `onward` with the event time extracted from the value, if the stage has `time`. A tombstone uses its record
-    /// timestamp.
+    /// Runs `forward` with the event time extracted from the value, if the stage has `time`. A tombstone uses its
+    /// record timestamp.
     fn timed(&self, stage: usize, onward: &TokenStream) -> TokenStream {
         if self.processor.flow[stage].time.is_none() {
             return onward.clone();
@@ -400,7 +401,7 @@ impl Flow<'_> {
         self.reading(&self.stages.stage(index), index, from, doc, body)
     }
 
-    /// The function of a stage that receives the output of `from`.
+    /// The function of stage `index` that receives the output of `from`.
     fn reading(&self, name: &Ident, index: usize, from: StageId, doc: &str, body: &TokenStream) -> TokenStream {
         let key = self.names.borrowed(self.processor.stage(from).key);
         let (event_name, event) = if self.follows_rows(index) {

@@ -1,4 +1,4 @@
-//! The preamble shared by all generated service libraries.
+//! The code that all generated service libraries share: crate attributes, constants and error-handling configuration.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::names::{Names, ident};
 use crate::crates::{events_package, rust_name};
 use crate::events::doc;
 
-/// Names that mean something else in the libraries.
+/// The names that generated libraries already use, so that a service's type cannot have them.
 const TAKEN: [&str; 34] = [
     "Arc",
     "Box",
@@ -70,7 +70,7 @@ impl Names<'_> {
         }
     }
 
-    /// The event types, under the one name that all services have for them.
+    /// Re-exports the events crate as `events`.
     pub(super) fn events_export(&self) -> TokenStream {
         let events = ident(&rust_name(&events_package(self.topology)));
         quote!(pub use #events as events;)
@@ -93,7 +93,7 @@ pub(crate) fn service_type(service: &ServiceName) -> Ident {
     if TAKEN.contains(&name.as_str()) { ident(&format!("{name}Service")) } else { ident(&name) }
 }
 
-/// The type through which the handlers of a consumer write: `BillingOutput`.
+/// The type through which the handlers of a consumer produce records: `BillingOutput`.
 pub(crate) fn output_type(service: &ServiceName) -> Ident {
     ident(&format!("{}Output", service_type(service)))
 }

@@ -33,7 +33,7 @@ impl Value<'_> {
 }
 
 impl Names<'_> {
-    /// A record of these values.
+    /// An expression that constructs a record from these values.
     pub(crate) fn made(&self, schema: SchemaId, values: &[Value<'_>]) -> TokenStream {
         let record = self.schema(schema);
         let all = fields::all(self, schema);

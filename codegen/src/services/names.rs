@@ -1,11 +1,11 @@
-//! What topics and stages are called in Rust.
+//! The Rust identifiers of topics and stages.
 //!
-//! Their names allow more than Rust does: dots, dashes, capitals, a digit first, keywords. Each becomes the nearest
-//! identifier, and where two become the same, one gets a number ([`rust_ident::allocate`]). Names are given once for the
-//! whole topology, so that a topic has one name in all services.
+//! Their names can contain dots, dashes and capitals, start with a digit, or be keywords. Each becomes the closest
+//! valid identifier, and a number resolves collisions ([`rust_ident::allocate`]). Topic names are assigned once for the
+//! whole topology, so that a topic has the same identifier in all services.
 //!
-//! Everything that is named after a stage begins with [`PREFIX`], and no other generated name does. A stage therefore cannot
-//! collide with a variable or a function that generated code has, now or later.
+//! Every identifier that derives from a stage starts with [`PREFIX`], and no other generated name does. A stage
+//! therefore cannot collide with a current or future variable or function of generated code.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
@@ -40,7 +40,7 @@ impl<'a> Names<'a> {
         Self { topology, types, catalog, companions, topics }
     }
 
-    /// The names that a glob import of the events crate brings.
+    /// The names that a glob import of the events crate brings into scope.
     pub(crate) fn events_at_root(&self) -> BTreeSet<String> {
         let avro = self.topology.avro.iter().map(|(id, _)| self.types.path(id));
         let paths = avro.chain(self.types.unions().map(|(_, union)| &union.path));
@@ -66,7 +66,7 @@ impl<'a> Names<'a> {
         ident(&unraw(&self.topics[topic.index()]).to_uppercase())
     }
 
-    /// A method that does something with a topic: `send_order_events`.
+    /// A method for a topic: `send_order_events`.
     pub(crate) fn method(&self, verb: &str, topic: TopicId) -> Ident {
         ident(&format!("{verb}_{}", unraw(&self.topics[topic.index()]).trim_start_matches('_')))
     }
@@ -82,16 +82,16 @@ pub(crate) struct StageNames {
     derived: BTreeMap<&'static str, Vec<String>>,
     /// For each stage, the functions of its fields.
     fields: Vec<Vec<String>>,
-    /// For each stage, the functions for the records of each stage of its `cogroup`.
+    /// For each `cogroup` stage, the functions that receive the records of each input.
     members: Vec<Vec<String>>,
-    /// For each suffix in [`BESIDE`] and each stage, those functions of the whole value or of each field.
+    /// The functions for named arguments: by suffix in [`ARGUMENT_SUFFIXES`], then by stage, then by output value.
     beside: BTreeMap<&'static str, Vec<Vec<String>>>,
 }
 
-/// The start of every function, state store and constant that is named after a stage.
+/// The prefix of every function, state store and constant that is named after a stage.
 const PREFIX: &str = "stage";
 
-/// Stage names whose `enrich` method has a number at its end. The methods are public, so this list never changes.
+/// The stage names whose `enrich` method gets a numeric suffix. The methods are public, so this list must never change.
 const NUMBERED_METHODS: [&str; 20] = [
     "answer",
     "change",
@@ -132,7 +132,7 @@ const DERIVED: [&str; 13] = [
     "partition",
 ];
 
-/// The suffixes of the functions for a fold's named arguments.
+/// The suffixes of the functions for the additional arguments of an aggregate function.
 const BESIDE: [&str; 4] = ["merge", "remove", "filter", "rank"];
 
 impl StageNames {
@@ -184,7 +184,7 @@ impl StageNames {
         ident(&self.methods[stage])
     }
 
-    /// The function for the records of a stage that this one reads, by its position: a join and a cogroup have one for each.
+    /// The function that receives the input at `position`. A join and a cogroup have one function for each input.
     pub(crate) fn input(&self, stage: usize, position: usize) -> Ident {
         match self.members[stage].get(position) {
             Some(member) => ident(member),
@@ -198,7 +198,7 @@ impl StageNames {
         ident(&self.derived["other"][stage])
     }
 
-    /// The function for the partition that a sink writes a record to.
+    /// The function that selects the partition of a sink's record.
     pub(crate) fn partition(&self, stage: usize) -> Ident {
         ident(&self.derived["partition"][stage])
     }
@@ -273,7 +273,7 @@ impl StageNames {
         ident(&self.fields[stage][field])
     }
 
-    /// The function for a further argument, such as `merge`, of the aggregate function at position `field`.
+    /// The function for an additional argument, such as `merge`, of the aggregate function at position `field`.
     pub(crate) fn beside(&self, what: &str, stage: usize, field: usize) -> Ident {
         ident(&self.beside[what][stage][field])
     }

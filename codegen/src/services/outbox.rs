@@ -19,7 +19,7 @@ pub(super) fn feature(database: Database) -> &'static str {
     }
 }
 
-/// The database, its connections and their pool, as `sqlx` calls them.
+/// The `sqlx` types of the database, of a connection and of a pool.
 fn types(database: Database) -> [TokenStream; 3] {
     match database {
         Database::Postgres => [quote!(sqlx::Postgres), quote!(sqlx::PgConnection), quote!(sqlx::PgPool)],

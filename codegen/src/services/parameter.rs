@@ -1,4 +1,4 @@
-//! The keys and values of a topic as parameters of the methods that write it.
+//! The keys and values of a topic as parameters of the methods that produce to it.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -9,11 +9,11 @@ use super::names::{Names, ident};
 
 /// A key or value as a parameter and as an argument. A payload that is always null has no parameter.
 pub(super) struct Parameter {
-    /// The parameter of a method that waits, and of one whose return value borrows it.
+    /// The parameter of an `async` method, and of a method whose return value borrows the parameter.
     pub(super) declared: TokenStream,
     pub(super) lent: TokenStream,
     pub(super) is_lent: bool,
-    /// The argument of a call that borrows it, and of one that may take ownership.
+    /// The argument of `send`, which borrows it, and of `queue`, which may take ownership.
     pub(super) sent: TokenStream,
     pub(super) queued: TokenStream,
     pub(super) format: TokenStream,

@@ -1,4 +1,4 @@
-//! The crate of a processor: its flow, and `run`. The user implements only the calls to external systems.
+//! Generates the crate of a processor: its flow, and `run`. The user implements only the calls to external systems.
 
 use std::collections::BTreeMap;
 
@@ -83,7 +83,7 @@ fn library(
     let others = others.iter().filter_map(|(path, _)| Some(ident(path.strip_prefix("src/")?.strip_suffix(".rs")?)));
     let others = others.map(|name| quote!(mod #name;));
     let functions = service.processor().and_then(|processor| processor.functions.as_ref()).map(|functions| {
-        // From the folder of this file to that of the manifest.
+        // The path is relative to the directory of the generated `lib.rs`.
         let path = format!("../../../{}", functions.path);
         quote!(#[path = #path] mod functions;)
     });

@@ -1,4 +1,4 @@
-//! The crate of a producer: a handle with a method for each of its topics, and `run`.
+//! Generates the crate of a producer: a handle with methods for each of its topics, and `run`.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
@@ -134,7 +134,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
     }
 }
 
-/// The topics of a producer that hold the commands of aggregates.
+/// The topics of a producer that are the command topics of aggregates, each with its aggregate.
 pub(super) fn asked<'t>(names: &Names<'t>, producer: &'t Producer) -> Vec<(TopicId, &'t Service)> {
     names.topology.asked(producer).map(|(topic, aggregate)| (topic.value, aggregate)).collect()
 }
@@ -187,7 +187,7 @@ fn methods(names: &Names<'_>, topic: TopicId) -> TokenStream {
     quote!(#sends #deletes)
 }
 
-/// The words for an operation in the names and documentation of its two methods.
+/// The wording of an operation in the names and doc comments of its two methods.
 struct Verb {
     queue: &'static str,
     send: &'static str,
@@ -205,7 +205,7 @@ impl Verb {
     };
 }
 
-/// The method that queues, for many records, and the one that waits for the brokers, for one.
+/// The two methods of an operation: one queues the record, for throughput, and the other waits for the acknowledgement.
 fn pair(
     names: &Names<'_>,
     topic: TopicId,

@@ -11,7 +11,7 @@ use topology::rust::ident::{self as rust_ident, upper_camel_case};
 use super::head;
 use super::names::{Names, ident};
 
-/// `routes.rs`: a type for each topic, which wraps the user's handler.
+/// Generates `routes.rs`: one type for each topic, which wraps the user's handler.
 pub(super) fn module(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::File {
     let title = format!(
         " Routes the records of each topic to the matching method of [`{}`](crate::{0}).",
@@ -38,7 +38,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service, consumer: &Consumer) 
     }
 }
 
-/// The types of that module, in the order of the consumer's topics: `PaymentsRoute`.
+/// The names of the route types, in the order of the consumer's topics: `PaymentsRoute`.
 pub(super) fn types(names: &Names<'_>, consumer: &Consumer) -> Vec<Ident> {
     let topics: Vec<&str> = consumer.topics.iter().map(|topic| names.topology[topic.value].name.as_str()).collect();
     let types = rust_ident::allocate(&topics, |name| upper_camel_case(&format!("{name}-route")), &BTreeSet::new());

@@ -23,7 +23,7 @@ pub(super) fn event(service: &Service) -> Option<Ident> {
     has_old.then(|| quote::format_ident!("{}Event", aggregate(service)))
 }
 
-/// The module; none for a processor that is no aggregate.
+/// Generates the module; `None` unless the processor is an event-sourced aggregate.
 pub(super) fn module(names: &Names<'_>, service: &Service) -> Option<syn::File> {
     let processor = service.processor()?;
     let (stage, state) = processor.aggregate()?;

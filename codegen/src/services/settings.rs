@@ -1,4 +1,4 @@
-//! The type of a service's own settings.
+//! Generates the type for a service's custom settings.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
@@ -8,7 +8,7 @@ use super::head::service_type;
 use super::names::ident;
 use crate::events::doc;
 
-/// `Settings`, with a field for each; nothing if the service has none.
+/// The struct `Settings`, with one field per setting; `None` if the service has no settings.
 pub(super) fn of(service: &Service) -> Option<TokenStream> {
     if service.settings.is_empty() {
         return None;

@@ -11,7 +11,7 @@ use super::flow::mentions;
 /// Functions and methods whose result type may be inferred from the type that is expected of them.
 const INFERRED: [&str; 7] = ["default", "expect", "into", "unwrap", "unwrap_or", "unwrap_or_default", "unwrap_or_else"];
 
-/// The name that an expression consists of.
+/// The identifier, if the expression is only an identifier.
 pub(super) fn bare_name(expression: &Expr) -> Option<String> {
     let Expr::Path(path) = expression else { return None };
     path.path.get_ident().map(ToString::to_string)
@@ -36,9 +36,9 @@ pub(super) fn is_inferred(expression: &Expr) -> bool {
     name.is_some_and(|name| INFERRED.iter().any(|inferred| name == inferred))
 }
 
-/// The value of an expression as the runtime's `Nullable`. It needs the trait `NotNull` in scope.
+/// Wraps an expression in the runtime's `Nullable`. The generated code needs the trait `NotNull` in scope.
 pub(super) fn nullable(expression: &Expr) -> Expr {
-    // A `return` has to end the expression, not the function around it.
+    // A `return` must end only the expression, not the enclosing function.
     let value: Expr = if mentions(&expression.to_token_stream(), "return") {
         parse_quote!((|| #expression)())
     } else {
@@ -47,7 +47,7 @@ pub(super) fn nullable(expression: &Expr) -> Expr {
     parse_quote!(::topology_runtime::nullable::Evaluated(#value).nullable())
 }
 
-/// The expression inside of what [`nullable`] returns; any other expression as it is.
+/// The inverse of [`nullable`]. Any other expression is returned unchanged.
 pub(super) fn without_nullable(expression: &Expr) -> &Expr {
     match expression {
         Expr::MethodCall(call) if call.method == "nullable" => match &*call.receiver {
@@ -58,7 +58,7 @@ pub(super) fn without_nullable(expression: &Expr) -> &Expr {
     }
 }
 
-/// The expression with `module` before each call of the function `name`; none if it has no such call.
+/// Qualifies each call of the function `name` with `module`; `None` if the expression has no such call.
 pub(super) fn qualify_calls(expression: &Expr, name: &str, module: &TokenStream) -> Option<Expr> {
     let qualified = syn::parse2(qualify(expression.to_token_stream(), name, module)).ok()?;
     (qualified != *expression).then_some(qualified)

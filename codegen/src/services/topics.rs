@@ -11,7 +11,7 @@ use super::names::{Names, ident};
 use crate::events::doc;
 use crate::events::one_of::alternatives;
 
-/// `topics.rs`: a constant for each topic of a service, in the order of the manifest.
+/// Generates `topics.rs`: one constant for each topic of a service, in manifest order.
 pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
     let topics: BTreeSet<TopicId> = service.reads().chain(service.writes()).map(|topic| topic.value).collect();
     let title = format!(" The topics of `{}`, with the formats of their keys and values.", service.name);
@@ -50,7 +50,7 @@ fn largest_batch(topic: &Topic) -> Option<TokenStream> {
     Some(quote!(.with_max_message_bytes(#bytes)))
 }
 
-/// Names the subjects of a side whose subjects are not named after the topic.
+/// The builder call that lists the subjects of the keys or values, unless they use the topic name strategy.
 fn subjects(names: &Names<'_>, topic: &Topic, side: Side) -> Option<TokenStream> {
     let payload = topic.payload(side).value;
     if topic.strategy(side) == SubjectNameStrategy::Topic {

@@ -1,4 +1,4 @@
-//! The Rust types of payloads and fields, as generated services write them.
+//! The Rust types of payloads and fields, as generated services name them.
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
@@ -10,7 +10,7 @@ use topology::rust::{RustType, TypePath};
 use super::names::{Names, ident};
 use crate::events::value::codec_name;
 
-/// How the types of the events crate are written.
+/// How the types of the events crate are named: through a glob import, or qualified with `events::`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Paths {
     Glob,
@@ -62,7 +62,7 @@ impl Names<'_> {
         if topic.tombstones { quote!(Option<#value>) } else { value }
     }
 
-    /// What a payload is borrowed as.
+    /// The borrowed type of a payload.
     pub(super) fn borrowed(&self, payload: Payload) -> TokenStream {
         match payload {
             Payload::Bytes => quote!(&[u8]),
@@ -92,7 +92,7 @@ impl Names<'_> {
         self.catalog.schema(schema).map_or_else(unsupported, path)
     }
 
-    /// A payload that has a schema where the events crate is imported by a glob.
+    /// The type of a payload in a module that glob-imports the events crate; `None` if the payload has no schema.
     pub(super) fn in_glob(&self, payload: Payload) -> Option<TokenStream> {
         let path = match payload {
             Payload::Schema(schema) => self.catalog.schema(schema),
@@ -129,7 +129,7 @@ impl Names<'_> {
         }
     }
 
-    /// The type of a field or of something in it, where the events crate is imported by a glob.
+    /// The type of a field or of its elements, in a module that glob-imports the events crate.
     pub(crate) fn rust_type(&self, rust_type: &RustType) -> TokenStream {
         self.written(rust_type, Paths::Glob)
     }

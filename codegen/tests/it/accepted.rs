@@ -1,4 +1,4 @@
-//! Crates that must compile, without a warning of rustc, clippy or rustdoc.
+//! Tests generated crates that must compile without warnings from rustc, clippy or rustdoc.
 
 use std::fmt::Write;
 
@@ -34,7 +34,7 @@ fn awkward_names_and_a_new_project_compile_without_a_warning() {
     workspace.expect_success(&["doc", "--workspace", "--no-deps", "--lib"]);
 }
 
-/// The golden of services: one text with every file of them.
+/// One snapshot contains every file of the services.
 #[test]
 fn awkward_services_stay_as_they_are() {
     let mut golden = String::new();
@@ -45,7 +45,7 @@ fn awkward_services_stay_as_they_are() {
     insta::assert_snapshot!("awkward", golden.replace(&root, "[repository]"));
 }
 
-/// The examples are the goldens of what most projects look like.
+/// The examples serve as golden files for typical projects.
 #[test]
 fn the_examples_are_what_the_generator_makes() {
     for example in ["shop", "parcels"] {

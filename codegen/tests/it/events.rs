@@ -1,4 +1,4 @@
-//! The events crate for the shop and for awkward schemas.
+//! Tests the events crate for the shop example and for edge-case schemas.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use topology_codegen::events::source::Source;
 
 use crate::workspace::Workspace;
 
-/// The files of an events crate for these schemas, all of whose roots are schemas of the manifest.
+/// Generates an events crate in which the root of every file is a schema of the manifest.
 fn generate(name: &str, schemas: &[(String, String)]) -> Vec<(String, String)> {
     let files: Vec<File<'_>> = schemas.iter().map(|(name, text)| File { name, text }).collect();
     let parsed = schema::avro::parse(&files);
@@ -34,7 +34,7 @@ fn generate(name: &str, schemas: &[(String, String)]) -> Vec<(String, String)> {
     source.files()
 }
 
-/// Every file on its own line of hashes, for one snapshot.
+/// Concatenates the files for one snapshot, each under a line with its path.
 fn listing(files: &[(String, String)]) -> String {
     let texts: Vec<String> = files.iter().map(|(path, text)| format!("==== {path}\n{text}\n")).collect();
     texts.concat()
@@ -58,7 +58,7 @@ fn the_shop() {
     insta::assert_snapshot!(listing(&generate("shop", &shop())));
 }
 
-/// Schemas that other generators are known to break on, in the order of their names.
+/// Schemas that are known to break other generators, sorted by name.
 fn awkward() -> Vec<(String, String)> {
     let entries = std::fs::read_dir(folder("tests/schemas")).expect("the folder is in the repository");
     let mut paths: Vec<PathBuf> =
@@ -67,7 +67,7 @@ fn awkward() -> Vec<(String, String)> {
     paths.iter().map(|path| read(path)).collect()
 }
 
-/// A record of 301 fields that contains itself.
+/// A recursive record with 301 fields.
 fn wide() -> (String, String) {
     let number = |n| format!(r#"{{"name": "field{n}", "type": "long", "default": {n}}}"#);
     let next = r#"{"name": "next", "type": ["null", "Wide"], "default": null}"#.to_owned();
@@ -155,7 +155,7 @@ fn with_oracle() -> Workspace {
     workspace
 }
 
-/// Those of the events crate.
+/// The features of the events crate.
 const FEATURES: &str = "\n[features]\nserde = [\"topology-codec/serde\"]\n";
 
 fn codec() -> String {
@@ -167,10 +167,10 @@ fn package(name: &str, dependencies: &[String]) -> String {
     format!("[package]\nname = \"{name}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\n[dependencies]\n{dependencies}\n")
 }
 
-/// The paths of the records that have a schema, in the generated crate.
+/// The Rust paths of the records that implement `Record` in the generated crate.
 ///
-/// Without `namespaces`: `apache-avro` 0.22 takes types without a namespace, inside of ones with a namespace, for
-/// types of that namespace.
+/// `namespaces` is excluded: `apache-avro` 0.22 wrongly puts a type without a namespace into the namespace of the
+/// enclosing type.
 fn roots(schemas: &[(String, String)]) -> Vec<String> {
     let files: Vec<File<'_>> = schemas.iter().map(|(name, text)| File { name, text }).collect();
     let parsed = schema::avro::parse(&files).schemas;

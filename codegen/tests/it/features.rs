@@ -1,4 +1,4 @@
-//! The features of the crates that generated code links. The other tests enable one fixed set of them.
+//! Tests the features of the crates that generated code links. The other tests enable one fixed set of features.
 
 use topology_codegen::File;
 
@@ -16,7 +16,7 @@ fn the_codec_compiles_without_a_warning_with_every_feature() {
     expect_success(&cargo(&repository(), &arguments));
 }
 
-/// Third-party crates have the shared features here, so that they are checked once.
+/// Third-party crates use the shared feature set here, so that they are compiled only once.
 #[test]
 fn the_runtime_compiles_without_a_warning_with_each_feature_alone() {
     let workspace = Workspace::of_services();
@@ -28,7 +28,7 @@ fn the_runtime_compiles_without_a_warning_with_each_feature_alone() {
     }
 }
 
-/// Finds a feature of a third-party crate that the runtime uses, but that only another crate enables.
+/// Detects a third-party feature that the runtime needs, but that only another crate enables.
 #[test]
 fn the_runtime_compiles_with_only_its_own_dependencies() {
     let workspace = Workspace::of_services();
@@ -46,7 +46,7 @@ fn codec() -> String {
 
 /// Each feature of the runtime that projects enable, as the content of a TOML array.
 fn runtime() -> Vec<String> {
-    // `outbox` is only a part of two other features. `default` is empty.
+    // `outbox` is only enabled through two other features. `default` is empty.
     let features = features("runtime").into_iter().filter(|feature| feature != "outbox");
     features.map(|feature| format!("'{feature}'")).collect()
 }

@@ -1,4 +1,4 @@
-//! Protobuf, JSON Schema and several schemas for one topic: crates that compile, and values that come back as they were.
+//! Tests that the types of Protobuf, JSON Schema and multi-schema topics compile, and that their values round-trip.
 
 use std::fmt::Write;
 
@@ -6,7 +6,7 @@ use topology_codegen::File;
 
 use crate::workspace::{Workspace, files, load, repository};
 
-/// What the generated code is held against, as dependencies.
+/// The dependencies on the reference implementations that the generated code is compared with.
 const PEERS: &str = "prost-reflect = { version = \"0.16.5\", features = [\"serde\"] }\nserde = \"1\"\nprotox = \"0.10.0\"\n\
                      jsonschema = { version = \"0.61\", default-features = false }\n";
 
@@ -51,7 +51,7 @@ fn program(name: &str, features: &str, dependencies: &str) -> [File; 2] {
         .map(|(path, text)| File::scaffold(format!("services/{name}/{path}"), text))
 }
 
-/// The golden of the types, and of how services name them.
+/// Snapshots the types, and the service files that name them.
 #[test]
 fn the_types_of_every_format_stay_as_they_are() {
     let mut golden = String::new();

@@ -1,4 +1,4 @@
-//! What is generated, judged by the compiler: its text, and whether it compiles, works, or is refused where it must be.
+//! Tests generated code: its text, that it compiles and works, and that the compiler rejects invalid expressions.
 
 #![expect(
     clippy::disallowed_methods,
@@ -17,8 +17,8 @@ mod rejected;
 
 use std::path::{Path, PathBuf};
 
-/// The target folder that built this test. Generated workspaces are built there too, so that librdkafka and everything
-/// else that they share with this repository is compiled once.
+/// The target directory of this test. Generated workspaces are built there too, so that librdkafka and the other
+/// dependencies that they share with this repository are compiled only once.
 fn shared_target() -> PathBuf {
     let own = Path::new(env!("CARGO_TARGET_TMPDIR"));
     own.parent().expect("cargo's folder for tests lies in the target folder").to_owned()

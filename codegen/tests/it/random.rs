@@ -1,10 +1,10 @@
-//! The property that a flow compiles if `lint` has no error for it.
+//! Tests the property that a flow compiles if `lint` reports no error for it.
 //!
-//! Each seed grows one processor. Stages are drawn at random, with little regard for types, and `lint` alone decides which of them
-//! stay. All processors are compiled in one run of cargo. `TOPOLOGY_FLOWS=100..150` tries other seeds.
+//! Each seed grows one processor. Stages are generated at random, mostly ignoring types, and `lint` alone decides which
+//! ones are accepted. All processors are compiled in one run of cargo. `TOPOLOGY_FLOWS=100..150` selects other seeds.
 //!
 //! * `manifest`: writes the manifest, and runs `lint` on it.
-//! * `stages`: draws stages and their expressions.
+//! * `stages`: generates stages and their expressions.
 
 mod manifest;
 mod stages;
@@ -20,7 +20,7 @@ use stages::{Draw, OPERATORS};
 
 const SEEDS: Range<u64> = 0..3;
 
-/// How often a stage is drawn before its operator is skipped.
+/// The number of stages to try before an operator is skipped.
 const ATTEMPTS: usize = 24;
 
 #[test]
@@ -45,7 +45,7 @@ fn flows_that_pass_lint_compile() {
     assert!(output.status.success(), "{}\n{errors}", manifest::text(&failed));
 }
 
-/// A processor with each operator about twice.
+/// Generates a processor that uses each operator about twice.
 fn grow(seed: u64, names: &[String]) -> Flow {
     let mut draw = Draw::new(seed, names);
     let mut flow = Flow::new(seed);
@@ -63,7 +63,7 @@ fn grow(seed: u64, names: &[String]) -> Flow {
     flow
 }
 
-/// Guards against a generator whose stages `lint` rejects all the time.
+/// Guards against a generator whose stages `lint` always rejects.
 fn assert_all_operators(topology: &Topology) {
     let stages = topology.processors().flat_map(|(_, processor)| &processor.flow);
     let drawn: BTreeSet<&str> = stages.map(|stage| stage.operation.word()).collect();

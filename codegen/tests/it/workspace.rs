@@ -1,4 +1,4 @@
-//! Projects on disk, for cargo.
+//! Writes projects to disk, and runs cargo on them.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -8,7 +8,7 @@ use topology::ir::RuntimeSource;
 use topology_codegen::{File, Options, generate};
 use topology_tests::project::{FEATURES_PACKAGE, RuntimeFeatures, share_dependencies};
 
-/// A workspace in a folder that goes when the test ends.
+/// A workspace in a temporary directory.
 pub(crate) struct Workspace {
     folder: tempfile::TempDir,
 }
@@ -29,14 +29,14 @@ pub(crate) fn load(manifest: &Path) -> Loaded {
     loaded
 }
 
-/// Everything that the generator makes of a project.
+/// Generates all files of a project.
 pub(crate) fn files(loaded: &Loaded) -> Vec<File> {
     assert!(loaded.is_whole(), "{:#?}", loaded.diagnostics);
     generate(loaded.topology.as_ref().expect("it is whole"), &Options::default())
 }
 
 impl Workspace {
-    /// An empty workspace that shares the third-party crates of this repository, and enables features of the runtime by itself.
+    /// An empty workspace that shares the third-party crates of this repository, but selects its own runtime features.
     pub(crate) fn new() -> Self {
         // Inside the repository, so that its cargo configuration applies.
         let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("there is room for a folder");
@@ -45,7 +45,7 @@ impl Workspace {
         workspace
     }
 
-    /// The same, with the packages in `services` as its members.
+    /// A workspace whose members are the packages in `services`.
     pub(crate) fn of_services() -> Self {
         let workspace = Self::new();
         let manifest = "[workspace]\nresolver = \"3\"\nmembers = [\"services/*\"]\n";
@@ -57,7 +57,7 @@ impl Workspace {
         self.folder.path().join(path)
     }
 
-    /// Writes a project into a folder of the workspace.
+    /// Writes a project into a directory of the workspace.
     pub(crate) fn write(&self, folder: &str, files: &[File]) {
         for file in files {
             let path = self.path(folder).join(&file.path);
@@ -66,18 +66,19 @@ impl Workspace {
         }
     }
 
-    /// Runs cargo here. All workspaces share one target folder, so that librdkafka is compiled once.
+    /// Runs cargo in the workspace. All workspaces share one target directory, so that librdkafka is compiled once.
     pub(crate) fn cargo(&self, arguments: &[&str]) -> Output {
         cargo(self.folder.path(), arguments)
     }
 
-    /// Runs cargo here, which must succeed.
+    /// Runs cargo in the workspace, and asserts that it succeeds.
     #[track_caller]
     pub(crate) fn expect_success(&self, arguments: &[&str]) {
         expect_success(&self.cargo(arguments));
     }
 
-    /// Builds and runs the program of a package, which must succeed. `cargo run` cannot select a second package.
+    /// Builds and runs the binary of a package, and asserts that it succeeds. `cargo run` could not also select the
+    /// package with the shared features.
     #[track_caller]
     pub(crate) fn run(&self, package: &str) {
         self.expect_success(&["build", "--package", package]);
@@ -89,7 +90,8 @@ impl Workspace {
     }
 }
 
-/// Runs cargo with the shared target directory. A selection of packages also gets the one with the shared features.
+/// Runs cargo with the shared target directory. If packages are selected, the package with the shared features is
+/// added.
 pub(crate) fn cargo(directory: &Path, arguments: &[&str]) -> Output {
     let (command, options) = arguments.split_first().expect("cargo needs a command");
     let mut cargo = Command::new(env!("CARGO"));

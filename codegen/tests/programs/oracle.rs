@@ -1,8 +1,8 @@
 //! Compares the generated codecs with `apache-avro`.
 //!
-//! For every record: random values that `apache-avro` makes and encodes are decoded by ours, encoded by ours, and
-//! decoded by `apache-avro`; what comes back must be what was made. So each side reads what the other writes. The value
-//! also comes back from JSON, and as a key.
+//! For every record type, `apache-avro` encodes random values. The generated code decodes and re-encodes them, and
+//! `apache-avro` must decode the original value from the result, so each side reads what the other writes. Each value
+//! must also round-trip through JSON, and work as a `HashSet` key.
 
 mod roots;
 
@@ -27,7 +27,7 @@ fn main() {
     former_names_still_work();
 }
 
-/// What people may have written against the names that unions in collections had at first.
+/// User code that uses the former names of unions in collections must still compile.
 fn former_names_still_work() {
     use awkward_events::{UnionsInArray, UnionsInArrayView};
     fn length(item: &awkward_events::unions::UnionsInArray) -> usize {
@@ -74,7 +74,7 @@ where
     println!("{}: {ROUNDS} values exchanged", T::NAME);
 }
 
-/// Damaged bytes are an error or another value, and never a panic; and the view says the same as the value.
+/// Corrupt bytes must give an error or another value, never a panic, and the view must agree with the owned value.
 fn survives_damage<T: Record + Viewable>(bytes: &[u8], random: &mut Random<'_>) {
     let survives = |bytes: &[u8]| {
         let ours = from_bytes::<T>(bytes).ok().map(|value| to_bytes(&value));
@@ -93,7 +93,7 @@ fn survives_damage<T: Record + Viewable>(bytes: &[u8], random: &mut Random<'_>) 
     }
 }
 
-/// The value's encoding, if the bytes have a view, all of which can be read.
+/// Decodes the bytes as a view, reads all its fields, and encodes the owned value again.
 fn through_view<T: Record + Viewable>(bytes: &[u8]) -> Option<Vec<u8>> {
     let view = view::<T>(bytes).ok()?;
     assert!(!format!("{view:?}").is_empty());
@@ -115,11 +115,11 @@ fn collect_names(schema: &Schema, names: &mut Names) {
     }
 }
 
-/// A small deterministic generator (xorshift) of values.
+/// A small deterministic generator of values.
 struct Random<'a> {
     state: u64,
     names: &'a HashMap<Name, Schema>,
-    /// How many more collections and unions may be filled; then they stay small, so that recursion ends.
+    /// The remaining budget for collections and unions. Once it is spent they stay minimal, so that recursion ends.
     size: u32,
 }
 
@@ -140,7 +140,7 @@ impl Random<'_> {
         has
     }
 
-    /// Numbers of every length.
+    /// A number of random bit length.
     fn long(&mut self) -> i64 {
         let bits = self.below(64);
         let number = (self.next() as i64) << 7 ^ self.next() as i64;
@@ -158,7 +158,7 @@ impl Random<'_> {
     }
 
     fn decimal(&mut self, schema: &DecimalSchema) -> Value {
-        // The oracle keeps as many bytes as it is given, so they must be as few as ours.
+        // The oracle preserves the number of bytes, so the input must have the minimal length that our encoder writes.
         let bytes = match &schema.inner {
             InnerDecimalSchema::Fixed(fixed) => {
                 let mut bytes = self.bytes(fixed.size);
@@ -248,7 +248,7 @@ impl Random<'_> {
     }
 }
 
-/// What cannot be asked of the oracle.
+/// Checks the behaviour that the oracle cannot verify.
 fn checks_by_hand() {
     use awkward_events::defaults::{Defaults, Inner, State};
     let defaults = Defaults::default();
@@ -271,7 +271,7 @@ fn checks_by_hand() {
     stops_at_depth();
 }
 
-/// A list of a million nodes is an error and not the end of the stack, on a thread as services have them.
+/// A list of a million nodes must give an error, not a stack overflow, on a thread with the default stack size.
 fn stops_at_depth() {
     let deep: Vec<u8> = [0x02, 0x02].repeat(1_000_000);
     let wide: Vec<u8> = [[0; 300].as_slice(), &[0x02]].concat().repeat(1_000);

@@ -1,7 +1,7 @@
-//! Random values of awkward schemas, written by one and read by the other: generated types against `prost-reflect`, which
-//! knows the `.proto` files, and against the `jsonschema` crate, which knows the JSON Schemas.
+//! Exchanges random values of edge-case schemas between the generated types and reference implementations:
+//! `prost-reflect` for the `.proto` files, and the `jsonschema` crate for the JSON Schemas.
 //!
-//! `SCHEMAS` is the folder of the schemas.
+//! The environment variable `SCHEMAS` is the directory of the schemas.
 
 use std::collections::HashMap;
 
@@ -45,9 +45,9 @@ where
         let mut written = Vec::new();
         ours.write(&mut written);
         let back = DynamicMessage::decode(descriptor.clone(), &written[..]).expect("it is the message");
-        // Not `assert_eq`: a descriptor that refers to itself has no end in `Debug`.
+        // `assert_eq` cannot be used, because `Debug` never ends for a recursive descriptor.
         assert!(back == value, "{file}\n{bytes:02x?}\n{written:02x?}");
-        // Not every value has JSON: a time may be out of range, and a type unknown.
+        // Not every value has a JSON form: a time may be out of range, or a type may be unknown.
         if let Ok(expected) = serde_json::to_value(&value) {
             with_json += 1;
             assert_eq!(serde_json::to_value(&ours).expect("it has JSON"), expected, "{file}");
@@ -80,7 +80,7 @@ fn json_schema<T: Event>(folder: &str, file: &str, dice: &mut Dice) {
     assert!(valid > ROUNDS / 2, "{file}: only {valid} values are valid");
 }
 
-/// What is valid by exactly one branch is read as that branch, and written back as the same JSON.
+/// A value that matches exactly one branch is read as that branch, and written back as the same JSON.
 fn branches(folder: &str, file: &str, dice: &mut Dice) {
     let text = std::fs::read_to_string(format!("{folder}/{file}")).expect("the file is there");
     let root: Json = serde_json::from_str(&text).expect("it is JSON");
@@ -90,7 +90,7 @@ fn branches(folder: &str, file: &str, dice: &mut Dice) {
         let validators = branches.iter().map(|branch| {
             let mut whole = resolved(&root, branch).clone();
             whole["$defs"] = root["$defs"].clone();
-            // Properties alone let every other value pass; who writes them means an object.
+            // A schema with only `properties` also accepts every non-object, but its author means an object.
             if whole.get("properties").is_some() {
                 whole["type"] = json!("object");
             }
@@ -127,7 +127,7 @@ fn resolved<'a>(root: &'a Json, schema: &'a Json) -> &'a Json {
     })
 }
 
-/// Every double is the same to the last bit once it was read and written.
+/// Every double round-trips bit for bit.
 fn doubles(dice: &mut Dice) {
     for round in 0..100_000 {
         let bits = if round % 2 == 0 { dice.next() } else { (dice.next() >> 12) | 0x3FE0_0000_0000_0000 };
@@ -145,7 +145,7 @@ fn doubles(dice: &mut Dice) {
     }
 }
 
-/// A value without members that are null, and with numbers of one kind.
+/// Normalizes a value: removes null fields, and converts whole numbers to integers.
 fn normal(value: &Json) -> Json {
     match value {
         Json::Object(members) => {
@@ -161,7 +161,7 @@ fn normal(value: &Json) -> Json {
     }
 }
 
-/// Xorshift: the same numbers on every machine.
+/// A xorshift generator, which gives the same numbers on every machine.
 struct Dice(u64);
 
 impl Dice {
@@ -230,7 +230,7 @@ impl Dice {
         }
     }
 
-    /// A value that a schema likely accepts; none where it accepts nothing.
+    /// A value that the schema probably accepts; `None` if it accepts nothing.
     fn instance(&mut self, root: &Json, schema: &Json, depth: usize) -> Option<Json> {
         let Json::Object(keywords) = schema else {
             return (*schema == Json::Bool(true)).then(|| self.anything());

@@ -20,7 +20,7 @@ fn roundtrip<T: Viewable + PartialEq + std::fmt::Debug>(value: &T) -> Vec<u8> {
     bytes
 }
 
-/// Every type can be a key, whatever is in it, and what is not a number equals itself.
+/// Every type can be a `HashSet` key, whatever its fields, and NaN equals itself.
 fn keys() {
     use events::protobuf::prost_types::{Value, value::Kind};
     fn is_key<T: Clone + Eq + std::hash::Hash>(value: &T) {
@@ -50,7 +50,6 @@ fn protobuf() {
     };
     let bytes = roundtrip(&customer);
     assert_eq!(bytes[..5], [0x0a, 3, b'c', b'-', b'1']);
-    // An unknown field is skipped.
     let with_unknown = [&bytes[..], &[0xa2, 0x06, 1, b'x']].concat();
     assert_eq!(events::Customer::read(0, &with_unknown).expect("unknown fields are skipped"), customer);
     let error = events::Customer::read(0, &[0x0a, 9]).expect_err("it is cut off");
@@ -67,7 +66,7 @@ fn protobuf() {
     assert_eq!(contract.references.iter().map(|reference| reference.name).collect::<Vec<_>>(), ["money.proto"]);
     assert!(contract.references[0].text.contains("message Money {\n  int64 units = 1;\n"));
     assert_eq!(contract.indexes, [0]);
-    // The entries of a map come first in the descriptor, and are not counted.
+    // Map entry types come first in the descriptor, but are not counted in message indexes.
     assert_eq!(events::Address::CONTRACTS[0].indexes, [0, 0]);
 }
 

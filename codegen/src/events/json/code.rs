@@ -14,7 +14,7 @@ use crate::events::source::ident;
 use crate::events::{doc, symbols};
 
 impl Json {
-    /// One file of types.
+    /// Generates the file of one module.
     pub(super) fn module(&self, module: &str) -> syn::File {
         let inside = self.types.definitions().iter().enumerate().filter(|(_, definition)| definition.module == module);
         let types = inside.map(|(id, definition)| self.definition(id, definition));
@@ -180,12 +180,13 @@ impl Json {
         }
     }
 
-    /// A type in the definition of `owner`.
+    /// The Rust type of a shape, as the definition of `owner` names it.
     fn rust_type(&self, owner: DefinitionId, shape: &Shape, place: Place) -> TokenStream {
         self.written(owner, shape, place, None)
     }
 
-    /// A type of `owner`, in its module or below a `root`.
+    /// The Rust type of a shape in `owner`. Paths start at `root` if it is given, and otherwise at the module of
+    /// `owner`.
     fn written(&self, owner: DefinitionId, shape: &Shape, place: Place, root: Option<&TokenStream>) -> TokenStream {
         match shape {
             Shape::Any(_) => quote!(#root::serde_json::Value),
@@ -218,7 +219,8 @@ impl Json {
         }
     }
 
-    /// The type of a field of `owner`, where `root` is the module around those of all files.
+    /// The type of a field of `owner`, as another crate names it. `root` is that crate's path to the JSON Schema
+    /// modules.
     pub(super) fn outside(&self, owner: DefinitionId, shape: &Shape, root: &TokenStream) -> TokenStream {
         self.written(owner, shape, Place::Direct, Some(root))
     }
@@ -237,7 +239,7 @@ impl Json {
         quote!(#root::#module::#name)
     }
 
-    /// Whether a value of `outer` has one of `inner` in itself, with no vector or map between them.
+    /// Whether `outer` contains `inner` inline, without a `Vec` or a map between them.
     fn contains(&self, outer: DefinitionId, inner: DefinitionId) -> bool {
         let mut seen = BTreeSet::new();
         let mut work = vec![outer];

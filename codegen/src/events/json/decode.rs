@@ -21,7 +21,7 @@ const READING: [(&str, &str); 3] = [
 ];
 
 impl Json {
-    /// The files of the module that reads values.
+    /// The files of the module `reading`.
     pub(super) fn reading_files(&self) -> impl Iterator<Item = (String, String)> {
         let file =
             |(path, text): (&str, &str)| (format!("src/{}{path}", self.reading), format!("// {HEADER}\n\n{text}"));
@@ -211,7 +211,7 @@ impl Json {
         }
     }
 
-    /// The next value of `members`.
+    /// An expression that reads the next value from the map `members`.
     fn next(&self, members: &proc_macro2::Ident, shape: &Shape) -> TokenStream {
         if let Some(seed) = self.seed(shape) {
             quote!(#members.next_value_seed(#seed)?)

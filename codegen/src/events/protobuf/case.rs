@@ -5,7 +5,7 @@
 
 use heck::{ToSnakeCase, ToUpperCamelCase};
 
-/// Keywords that are written raw, and those that cannot be.
+/// The keywords that become raw identifiers. Those in `NEVER_RAW` cannot be raw.
 const RAW: [&str; 47] = [
     "abstract", "as", "async", "await", "become", "box", "break", "const", "continue", "do", "dyn", "else", "enum",
     "false", "final", "fn", "for", "gen", "if", "impl", "in", "let", "loop", "macro", "match", "mod", "move", "mut",
@@ -14,17 +14,17 @@ const RAW: [&str; 47] = [
 ];
 const NEVER_RAW: [&str; 6] = ["_", "super", "self", "Self", "extern", "crate"];
 
-/// A field or a module.
+/// The name of a field or a module.
 pub(super) fn snake(name: &str) -> String {
     sanitize(&name.to_snake_case())
 }
 
-/// A type or a variant.
+/// The name of a type or a variant.
 pub(super) fn camel(name: &str) -> String {
     sanitize(&name.to_upper_camel_case())
 }
 
-/// The variant of an enum's value: without the name of the enum, if it begins with that.
+/// The variant for an enum value, without the name of the enum as a prefix.
 pub(super) fn variant(enum_type: &str, value: &str) -> String {
     let whole = camel(value);
     match whole.strip_prefix(enum_type) {

@@ -1,4 +1,4 @@
-//! The fields of messages with their types, as code outside of the events crate writes them.
+//! The fields of Protobuf messages, with their types as service crates name them.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -17,11 +17,11 @@ pub(crate) struct MessageField {
     pub(crate) name: String,
     /// The field of the struct.
     pub(crate) ident: String,
-    /// Its type; of the variant, if it is in a `oneof`.
+    /// Its type, or the type of its variant if it is in a `oneof`.
     pub(crate) rust_type: TokenStream,
     /// The kind of value that it accepts.
     pub(crate) takes: Takes,
-    /// Its variant, if it is in a `oneof`: the path, and whether what is in it is boxed.
+    /// If it is in a `oneof`: the path of its variant, and whether the value is boxed.
     pub(crate) variant: Option<(TokenStream, bool)>,
     /// Whether the schema marks it as deprecated.
     pub(crate) is_deprecated: bool,
@@ -76,7 +76,7 @@ impl Protobuf {
         found
     }
 
-    /// A field of a `oneof`, whose field in the struct is `whole`.
+    /// A member of a `oneof`. `whole` is the struct field that holds the `oneof`.
     fn member(
         &self,
         whole: &MessageField,
@@ -105,7 +105,7 @@ impl Protobuf {
         })
     }
 
-    /// An item by its modules: those of a package, then those of messages.
+    /// Finds an item by its module path: the package's modules, followed by those of enclosing messages.
     fn item(&self, modules: &[String], name: &str) -> Option<&Item> {
         (0..=modules.len()).rev().find_map(|end| {
             let items = self.packages.get(&modules[..end])?;
@@ -185,7 +185,7 @@ fn joined(segments: &[String], root: &TokenStream) -> TokenStream {
     quote!(#root #(::#segments)*)
 }
 
-/// A type as it is written outside of the events crate, which alone links `prost`.
+/// A type as a service crate names it. Only the events crate depends on `prost`.
 fn outside(rust_type: &Type, modules: &[String], root: &TokenStream) -> TokenStream {
     let Type::Path(path) = rust_type else { return quote!(#rust_type) };
     let path = &path.path;

@@ -39,9 +39,9 @@ const KNOWN: &str = "google.protobuf";
 /// Where the well-known types come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Origin {
-    /// From `prost-types`, by their own names.
+    /// They come from `prost-types`, and keep their names.
     Linked,
-    /// They are generated like all others.
+    /// They are generated like other messages.
     Generated,
 }
 
@@ -53,17 +53,17 @@ pub(super) fn is_known(name: &str) -> bool {
 /// The mapping between original and new names.
 #[derive(Debug, Default)]
 pub(super) struct Names {
-    /// The full names of messages in the schemas, by those in the descriptors.
+    /// The original full name of each message, keyed by its new full name.
     pub(super) messages: BTreeMap<String, String>,
-    /// The values of enums that were renamed: new and old names, by the module and the type.
+    /// The renamed values of each enum, keyed by its module and type.
     pub(super) texts: BTreeMap<(Vec<String>, String), Texts>,
-    /// The packages of messages in the schemas and in the descriptors, by the full name in the schemas.
+    /// The original and the new package of each message, keyed by its original full name.
     pub(super) packages: BTreeMap<String, (String, String)>,
-    /// The fields of each message, by its full name in the schemas.
+    /// The fields of each message, keyed by its original full name.
     pub(super) fields: BTreeMap<String, Vec<NamedField>>,
-    /// The new full names of types, by the old ones, both with a dot before.
+    /// The new full name of each type, keyed by its original one. Both have a leading dot.
     types: BTreeMap<String, String>,
-    /// The variants' values in the descriptors, by the enum's full name there and the value's name in the schema.
+    /// The new name of each enum value, keyed by the enum's new full name and the value's original name.
     values: BTreeMap<String, String>,
 }
 
@@ -73,9 +73,9 @@ type Texts = Vec<(String, String)>;
 /// Whether singular fields track presence by default.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Presence {
-    /// They do: proto2.
+    /// They track presence, as in proto2.
     Explicit,
-    /// They do not: proto3.
+    /// They do not track presence, as in proto3.
     Implicit,
 }
 
@@ -86,7 +86,7 @@ pub(super) struct NamedField {
     pub(super) name: String,
     /// Its name in JSON.
     pub(super) json: String,
-    /// The field of the struct; of the `oneof`, if it is in one.
+    /// The struct field that holds it, or that holds its `oneof`.
     pub(super) ident: String,
     /// The name of its `oneof` in the schema, if it is in one.
     pub(super) one_of: Option<String>,
@@ -94,17 +94,17 @@ pub(super) struct NamedField {
     pub(super) variant: Option<String>,
 }
 
-/// The declarations of a module that is being named.
+/// The declarations of one Rust module, while their names are being assigned.
 #[derive(Default)]
 struct Scope {
     entries: Vec<Entry>,
-    /// Names that types and modules have taken.
+    /// The names that are already assigned to types and modules.
     taken: BTreeSet<String>,
 }
 
 /// A message or an enum of a module.
 struct Entry {
-    /// The path of the descriptor: the file, then positions of messages; the last is that of an enum if it is one.
+    /// The indexes that lead to its descriptor: the file, the enclosing messages, and the message or enum itself.
     path: Vec<usize>,
     is_enum: bool,
     name: String,
@@ -227,7 +227,7 @@ impl Scope {
     }
 }
 
-/// A name, and the same with a number at its end.
+/// Yields `name`, followed by `name` with increasing numeric suffixes.
 fn candidates(name: &str) -> impl Iterator<Item = String> {
     let is_blank = !name.contains(|c: char| c.is_ascii_alphanumeric());
     let name = if is_blank { "Underscore".to_owned() } else { name.to_owned() };
@@ -285,7 +285,8 @@ fn enumeration<'f>(files: &'f mut [FileDescriptorProto], path: &[usize]) -> &'f 
     }
 }
 
-/// Names the values of an enum; of aliases, only the first is a variant. Returns pairs of new and original names.
+/// Assigns names to the values of an enum. Among aliases of one number, only the first becomes a variant. Returns pairs
+/// of new and original names.
 fn values(declared: &mut EnumDescriptorProto, full_name: &str, renamed: &mut BTreeMap<String, String>) -> Texts {
     let mut texts = Vec::new();
     let enum_type = camel(declared.name());
@@ -311,7 +312,8 @@ fn values(declared: &mut EnumDescriptorProto, full_name: &str, renamed: &mut BTr
     texts
 }
 
-/// Names the fields of a message and of those in it, and lets them refer to types by their new names.
+/// Assigns names to the fields of a message and its nested messages, and updates their type references to the new
+/// names.
 fn members(message: &mut DescriptorProto, full_name: &str, presence: Presence, names: &mut Names) {
     for inner in &mut message.nested_type {
         members(inner, &format!("{full_name}.{}", inner.name()), presence, names);
@@ -379,7 +381,7 @@ fn members(message: &mut DescriptorProto, full_name: &str, presence: Presence, n
             continue;
         }
         let declared = &mut message.oneof_decl[position];
-        // `prost` adds this where a nested type has the name.
+        // `prost` appends `OneOf` if a nested type has the same name.
         let enum_name = |name: &str| {
             let ident = camel(name);
             if nested.contains(&ident) { format!("{ident}OneOf") } else { ident }
@@ -430,7 +432,7 @@ fn methods(field: &FieldDescriptorProto, presence: Presence) -> &'static [&'stat
     }
 }
 
-/// Names that the fields of a struct and their methods have taken.
+/// The field and method names that are already assigned in a struct.
 #[derive(Default)]
 struct StructNames {
     fields: BTreeSet<String>,

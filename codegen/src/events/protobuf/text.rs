@@ -15,11 +15,11 @@ use crate::events::source::ident;
 pub(super) struct Texts<'a> {
     /// The fields of each message, by its full name.
     pub(super) fields: &'a BTreeMap<String, Vec<NamedField>>,
-    /// The module of the crate's root with the JSON of well-known types.
+    /// The name of the top-level module with the JSON mapping of well-known types.
     pub(super) well_known: &'a str,
 }
 
-/// A field or a variant: its names in JSON, its name in Rust, and its form if that is not plain.
+/// The macro input for a field or a variant: its JSON names, its Rust name, and its `Form` unless that is `Plain`.
 type Entry = TokenStream;
 
 impl Texts<'_> {
@@ -101,7 +101,7 @@ impl Texts<'_> {
         told
     }
 
-    /// The form of a field, unless it is plain. `module` is the one that the type is named in, if it is another.
+    /// The `Form` of a field; `None` for `Plain`. `module` is the nested module that declares the field, or empty.
     fn form(
         &self,
         rust_type: &Type,
@@ -138,7 +138,7 @@ impl Texts<'_> {
     }
 }
 
-/// The enums of `oneof`s in a module, by their paths from outside.
+/// The `oneof` enums in a module, with their paths from the parent module.
 fn one_ofs(item: &Item) -> Vec<(String, ItemEnum)> {
     let Item::Mod(ItemMod { ident, content: Some((_, items)), .. }) = item else { return Vec::new() };
     let found = items.iter().filter_map(|item| match item {

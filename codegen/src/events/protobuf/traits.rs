@@ -9,7 +9,7 @@ use syn::{Attribute, Item, ItemEnum, ItemMod, ItemStruct, Path, Type, parse_quot
 
 use crate::events::equality::{self, Holds};
 
-/// The well-known types that have the traits, of those that `prost-types` has.
+/// The `prost-types` messages that already implement `Eq` and `Hash`.
 const EXACT: [&str; 4] = ["Any", "Duration", "FieldMask", "Timestamp"];
 
 /// Implements the traits for all types that lack them.
@@ -93,7 +93,7 @@ fn paths(derive: &Attribute) -> Vec<Path> {
     paths
 }
 
-/// The same `derive` with all of the traits, in the order that `prost` has them, or with none of them.
+/// Rewrites a `derive`: adds `Eq` and `Hash` in `prost`'s order if `is_exact`, and otherwise removes `PartialEq`.
 fn derive(attribute: &Attribute, is_exact: bool) -> Attribute {
     let paths = paths(attribute).into_iter().map(|path| match path.is_ident("PartialEq") {
         true if is_exact => quote!(PartialEq, Eq, Hash,),

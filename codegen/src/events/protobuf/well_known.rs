@@ -8,7 +8,7 @@ use syn::parse_quote;
 
 use crate::events::source::ident;
 
-/// The module with the forms of these messages of `prost-types`.
+/// Generates the module that implements `Form` for these `prost-types` messages.
 pub(super) fn module(messages: &BTreeSet<String>) -> syn::File {
     let values = ["ListValue", "Struct", "Value"];
     let has_values = messages.iter().any(|name| values.contains(&name.as_str()));

@@ -114,7 +114,7 @@ impl Flow<'_> {
 
     fn diamond(&self, index: usize, store: StageId) -> Diamond {
         let mut diamond = Diamond::default();
-        // With each stage, whether only merges lie between it and the subscriber.
+        // Each entry has a flag that is true if only merges lie between the stage and the subscriber.
         let mut open = vec![(StageId(index), true)];
         while let Some((stage, is_direct)) = open.pop() {
             let is_merge = self.processor.stage(stage).operation.is_merge();
@@ -131,7 +131,7 @@ impl Flow<'_> {
         diamond
     }
 
-    /// A stage if its rows can be looked up; of a merge, those of its inputs.
+    /// The stage itself if its rows can be looked up. For a merge, the queryable stages among its inputs.
     fn queryable_inputs(&self, stage: StageId) -> Vec<StageId> {
         let (mut found, mut open, mut seen) = (Vec::new(), vec![stage], BTreeSet::new());
         while let Some(stage) = open.pop() {

@@ -44,7 +44,8 @@ impl Flow<'_> {
         self.facts[index].tombstones.then_some(report)
     }
 
-    /// The `else` branch for a record that some `windows` accept, which reports it if others have closed.
+    /// The `else` branch for a record that at least one window accepts. It reports the record if its other windows have
+    /// closed.
     pub(super) fn report_closed_windows(&self, index: usize, shape: WindowShape) -> Option<TokenStream> {
         let (store, dropped) = (self.stages.stage(index), self.dropped(index, "PartlyLate"));
         let has_closed = match shape {

@@ -21,7 +21,7 @@ pub(crate) struct Method {
 }
 
 impl Method {
-    /// One for each `enrich` of a processor.
+    /// The methods of all `enrich` stages of a processor.
     pub(crate) fn all(names: &Names<'_>, processor: &Processor) -> Vec<Self> {
         let stages = StageNames::new(processor);
         let method = |(id, enrich): (StageId, &Enrich)| {

@@ -70,7 +70,8 @@ impl Flow<'_> {
         Some(quote!(.aggregation(#definition, [#(#functions),*]) #(.with_unversioned(#unversioned, #record))*))
     }
 
-    /// Identifies one version of the schemas of a store. Unlike its fingerprint, it changes with every detail of them.
+    /// Identifies one version of the schemas of a store. Unlike the fingerprint, the id changes with every detail of
+    /// the schemas.
     pub(in crate::services) fn schema_id(&self, stage: StageId) -> Option<u64> {
         let stored = self.names.topology.stored_rows(self.processor, stage)?;
         let mut texts: Vec<String> = stored.rows.iter().flat_map(|payload| self.schema_texts(*payload)).collect();

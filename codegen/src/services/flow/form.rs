@@ -41,7 +41,8 @@ impl Flow<'_> {
         Some(number(&meaning))
     }
 
-    /// The fingerprint of an aggregation in release 0.1.0, if that did not cover the schema of its result.
+    /// The fingerprint of an aggregation in release 0.1.0, if it differs because it did not cover the schema of the
+    /// result.
     pub(in crate::services) fn unversioned_form(&self, id: StageId) -> Option<u32> {
         let Operation::Aggregate(aggregate) = &self.processor.stage(id).operation else { return None };
         Some(number(&self.accumulator_meaning(id, aggregate))).filter(|form| Some(*form) != self.form(id))
@@ -74,7 +75,6 @@ impl Flow<'_> {
     }
 }
 
-/// FNV-1a, which is the same in every release.
 pub(super) fn number(meaning: &str) -> u32 {
     let fold = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     meaning.bytes().fold(0x811c_9dc5, fold)

@@ -1,7 +1,8 @@
 //! Deletes a group of an aggregation when its last row is retracted.
 //!
-//! A function that counts every row says when that is, so most accumulators need no further state. The others end with a `RowCount`.
-//! An empty group that an earlier release has stored was emitted, so it exists, and is retracted, like any other.
+//! A function that counts every row detects the last one, so most accumulators need no further state. The others end
+//! with a `RowCount`. An empty group that an earlier release stored was also emitted, so it is treated as existing, and
+//! is retracted like any other group.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
@@ -37,7 +38,7 @@ impl Flow<'_> {
         Some([quote!(kept.#field.remove(#stage, || #was_last);), quote!(kept.#field.add();)])
     }
 
-    /// Whether the group in the variable `kept` has no rows; none if it always has.
+    /// An expression that tests whether the group in the variable `kept` has no rows; `None` if it cannot become empty.
     pub(super) fn is_empty_group(&self, index: usize) -> Option<TokenStream> {
         let counting = self.results_of_groups(index)?.iter().find(|result| result.counts_every_row()).map(Result::name);
         let field = counting.or_else(|| self.row_count(index))?;

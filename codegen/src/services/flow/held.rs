@@ -35,7 +35,7 @@ impl Flow<'_> {
         self.stage_function(index, &doc, &body)
     }
 
-    /// Emits the buffered values of a `suppress` whose wait has elapsed. `note` runs before each.
+    /// Emits the buffered values of a `suppress` whose wait has elapsed. `before_each` runs before each value.
     pub(super) fn held_long_enough(&self, index: usize, from: StageId, note: &TokenStream) -> TokenStream {
         if self.follows_rows(index) {
             let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(key)));

@@ -1,4 +1,5 @@
-//! Declares what the content of each state store depends on, so that the service can refuse the state of another flow.
+//! Declares what the content of each state store depends on, so that the service can reject the state of an
+//! incompatible flow.
 
 use codec::state_identity::StateIdentity;
 use proc_macro2::TokenStream;

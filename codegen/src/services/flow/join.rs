@@ -147,7 +147,7 @@ impl Flow<'_> {
         self.joined(index, from, with, join, (&row.unwrap_or_default(), &other))
     }
 
-    /// The function that joins each record with `other`, an `Option` of the row that `row` looks up.
+    /// The function that joins each record with `other`: an `Option` of the row that the statement `row` looks up.
     pub(super) fn joined(
         &self,
         index: usize,
@@ -194,12 +194,14 @@ impl Flow<'_> {
         self.stage_function(index, &doc, &self.with_value(index, from, &quote!(#expired #body)))
     }
 
-    /// A join with a grace period buffers each record, and runs `body` for it when the watermark has passed its time by that period.
+    /// A join with a grace period. It buffers each record, and runs `body` for it once the watermark is that period
+    /// past the record's time.
     fn delayed(&self, index: usize, [from, with]: [StageId; 2], doc: &str, body: &TokenStream) -> TokenStream {
         let (store, due, look_up) = (self.stages.stage(index), self.stages.pair(index), self.stages.call(index));
         let (name, stream) = (self.name(index), self.processor.stage(from));
         let row = self.keep(stream.value, &quote!(event));
-        // The table retains the version of a buffered record, so that can only have expired before.
+        // The table retains the version that a buffered record needs, so the version can only have expired before
+        // buffering.
         let expired = self.report_expired_versions(index, with);
         let buffer = quote! {
             #expired
@@ -234,7 +236,8 @@ impl Flow<'_> {
         }
     }
 
-    /// The statements that keep the versioned tables of a sub-topology from expiring rows that delayed records will look up.
+    /// The statements that stop the versioned tables of a sub-topology from expiring rows that delayed records will
+    /// look up.
     pub(super) fn retain_versions(&self, part: &Part) -> TokenStream {
         let mut joins: BTreeMap<StageId, Vec<Ident>> = BTreeMap::new();
         for id in &part.stages {

@@ -35,7 +35,7 @@ impl Flow<'_> {
         quote!(#all #one)
     }
 
-    /// Fires every timer that is due. `note` runs before each.
+    /// Fires every timer that is due. `before_each` runs before each timer.
     pub(super) fn timers(&self, index: usize, from: StageId, note: &TokenStream) -> TokenStream {
         let (store, call) = (self.stages.stage(index), self.stages.call(index));
         let key = self.borrow_key(from, &quote!(due.key));

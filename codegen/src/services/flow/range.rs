@@ -1,7 +1,9 @@
-//! Checks that an aggregate has a result before it emits one: that its sums and counts fit their types, and that it has a minimum.
+//! Checks that an aggregation has a result before emitting it: sums and counts must fit their types, and functions such
+//! as `min` need at least one row.
 //!
-//! A record that takes a result out of range fails, which undoes it. A change of a row cannot be undone that way: its retraction
-//! would still arrive, and corrupt the sum. Such a change is applied, and the key has no result until the sum fits again.
+//! A record that takes a result out of range fails, and is rolled back. A change of a row cannot be rolled back that
+//! way, because its retraction would still arrive and corrupt the sum. Such a change is applied, and the key has no
+//! result until the sum fits again.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -17,12 +19,14 @@ impl Flow<'_> {
         Some(quote!(#check.map_err(HandlerError::reject)?;))
     }
 
-    /// A `Result` that says whether the state in the variable `kept` is in range; none where stored state always is.
+    /// A `Result` expression that checks whether the state in the variable `kept` is in range; `None` if stored state
+    /// always is.
     fn stored_range(&self, index: usize) -> Option<TokenStream> {
         self.range_check(index).filter(|_| self.tolerates_overflow(index))
     }
 
-    /// Whether the group in the variable `kept` still has the rows that a result needs; none where no result needs any.
+    /// An expression that tests whether the group in the variable `kept` still has the rows that a result needs; `None`
+    /// if no result needs any.
     pub(super) fn has_rows(&self, index: usize) -> Option<TokenStream> {
         let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return None };
         let position = self.processor.deletes_empty_groups(StageId(index), &self.retractions.modes)?;
@@ -30,12 +34,13 @@ impl Flow<'_> {
         Some(quote!(!kept.#name.is_empty()))
     }
 
-    /// Whether the state in the variable `kept` has a result; none where it always has.
+    /// An expression that tests whether the state in the variable `kept` has a result; `None` if it always has one.
     pub(super) fn has_result(&self, index: usize) -> Option<TokenStream> {
         both(self.has_rows(index), self.stored_range(index).map(|range| quote!(#range.is_ok())))
     }
 
-    /// The same for state that has just changed. It reports a result that is out of range.
+    /// Like [`has_result`](Self::has_result), for state that has just changed. It also reports a result that is out of
+    /// range.
     pub(super) fn has_new_result(&self, index: usize) -> Option<TokenStream> {
         let dropped = self.dropped(index, "OutOfRange");
         let fits = |range| quote!(#range.inspect_err(|error| { error.log(); #dropped }).is_ok());

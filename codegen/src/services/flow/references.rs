@@ -52,7 +52,7 @@ impl Flow<'_> {
                 return Ok(());
             }
             #(if change.new.is_some() { #dropped })*
-            // The row is deleted, or its reference is null: it has no partner.
+            // The row is deleted or its foreign key is null, so it matches no right row.
             let row = change.new.as_ref().and_then(|event| #both(key, Some(event), None));
             let change = state.#store.change(key, output.time(), row);
             if change.old.is_none() && change.new.is_none() {
@@ -100,7 +100,7 @@ impl Flow<'_> {
         let (referred, foreign_key) = (self.names.format(referred), self.foreign_key(index, from));
         let body = quote! {
             let row = #row;
-            // A row with another foreign key has subscribed again.
+            // Ignore a stale response: a row whose foreign key has changed has sent a new subscription.
             let row = row.filter(|(event, _)| answer.applies_to::<#referred, _>(event, #foreign_key));
             let Some((event, time)) = row else { return Ok(()) };
             let row = #both(key, Some(&event), answer.row.as_ref());
@@ -114,7 +114,7 @@ impl Flow<'_> {
         self.own_reader(FlowRole::Answers(StageId(index)), &doc, "answer", StageId(index), &body)
     }
 
-    /// A function that consumes a subscription or response topic, in the sub-topology of the stage `part`.
+    /// A function that consumes a subscription or response topic, in the sub-topology that contains the stage `part`.
     fn own_reader(&self, role: FlowRole, doc: &str, what: &str, part: StageId, body: &TokenStream) -> TokenStream {
         let [referred, by] = self.reference_keys(role.stage());
         let key = self.names.borrowed(if matches!(role, FlowRole::Questions(_)) { referred } else { by });

@@ -31,7 +31,8 @@ impl Flow<'_> {
         self.onward_change_to(index, &self.facts[index].readers, key)
     }
 
-    /// The same, to its repartition topic and to only some of the stages that it calls.
+    /// Forwards the variable `change` to the stage's repartition topic, and to `readers` among the stages that it calls
+    /// directly.
     pub(super) fn onward_change_to(&self, index: usize, readers: &[Reader], key: &TokenStream) -> TokenStream {
         // A stage that forwards its input unchanged already holds a reference.
         let is_lent = matches!(self.processor.flow[index].operation, Operation::Else | Operation::Peek { .. });
@@ -67,7 +68,7 @@ impl Flow<'_> {
             if !self.facts[index].tombstones {
                 quote!(event.map_or(Ok(()), |event| #call))
             } else if is_aggregated && !self.retractions.stores_deletions(StageId(reader.stage)) {
-                // What a `process` receives from an aggregate must not depend on whether another reader needs deletions.
+                // The input of a `process` must not depend on whether another reader of the aggregate needs deletions.
                 let dropped = deletes_groups.then(|| self.dropped(reader.stage, "Tombstone")).into_iter();
                 quote!(#(if event.is_none() { #dropped })* event.map_or(Ok(()), |_| #call))
             } else {
@@ -277,7 +278,7 @@ impl Flow<'_> {
         }
     }
 
-    /// The stages from whose rows those of a stage are computed. An `else` tests the input of its filter.
+    /// The stages from whose rows the rows of this stage are computed. An `else` tests the input of its filter.
     pub(super) fn row_inputs(&self, index: usize) -> Vec<StageId> {
         let stage = &self.processor.flow[index];
         match (&stage.operation, stage.inputs.first()) {

@@ -1,4 +1,4 @@
-//! Sinks: which topic and partition a record goes to, and the ways to write it there.
+//! Sinks: selects the topic and the partition of a record, and produces it.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;

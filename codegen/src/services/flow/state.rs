@@ -284,8 +284,8 @@ impl Flow<'_> {
         Some(self.form(id)? ^ if self.retracts_results(id) { RETRACTING } else { 0 })
     }
 
-    /// Whether a stage is an aggregate that retracts updates which are not those of a declared table. Earlier releases
-    /// added each of them.
+    /// Whether a stage is an aggregation that retracts updates which do not come from a declared table. Earlier
+    /// releases added each such update without retracting the previous one.
     pub(in crate::services) fn retracts_results(&self, id: StageId) -> bool {
         let stage = self.processor.stage(id);
         matches!(stage.operation, Operation::Aggregate(_))
@@ -350,7 +350,7 @@ impl Flow<'_> {
                 let new = quote!(stream::StreamJoin::new(#form, #within, stream::Join::#kind));
                 (quote!(stream::StreamJoin<#key, #(#types),*>), new)
             }
-            // To the buffer, this is a left join with a stream that has no records.
+            // The buffer is that of a left join with an empty stream.
             Operation::Join(Join { grace: Some(grace), .. }) => {
                 let (row, grace) =
                     (self.kept_type(self.processor.inputs(stage).next()?.value), milliseconds(grace.value));

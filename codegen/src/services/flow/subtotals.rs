@@ -15,7 +15,7 @@ use super::Flow;
 use super::form::number;
 use crate::services::aggregate::Result;
 
-/// The most functions in a partial aggregate. A reader may have to try all their orders.
+/// The maximum number of functions in a partial aggregate. A reader may have to try every permutation of them.
 const MAX_FUNCTIONS: usize = 6;
 
 impl Flow<'_> {
@@ -70,13 +70,14 @@ impl Flow<'_> {
             .then_some(index)
     }
 
-    /// Whether the fingerprint of a partial aggregate shows the order of its functions, which can change while it is in flight.
+    /// Whether the fingerprint of a partial aggregate identifies the order of its functions, which a deployment can
+    /// change while the partial aggregate is in flight.
     fn shows_order(&self, results: &[Result<'_>]) -> bool {
         let forms: Vec<String> = results.iter().filter_map(|result| result.form(self.names)).collect();
         forms.len() <= MAX_FUNCTIONS && (0..forms.len()).all(|position| !forms[..position].contains(&forms[position]))
     }
 
-    /// Whether only the last of several values that a stage emits at once for a key is observable downstream.
+    /// Whether downstream stages observe only the last value, when a stage emits several values for a key at once.
     fn tells_the_last_value(&self, stage: usize) -> bool {
         let reads = |index: &usize| self.processor.flow[*index].inputs.iter().any(|input| input.value.0 == stage);
         (0..self.processor.flow.len()).filter(reads).all(|reader| match self.processor.flow[reader].operation {
@@ -114,7 +115,7 @@ impl Flow<'_> {
         quote!(state::#constant #(.with_subtotals::<state::#kept>())*)
     }
 
-    /// The value type of a repartition topic, and code that handles the variable `event`. `onward` handles an ordinary
+    /// The value type of a repartition topic, and code that handles the variable `event`. `forward` handles an ordinary
     /// record. `None` if the topic cannot hold partial aggregates.
     pub(super) fn subtotals(&self, stage: usize, onward: &TokenStream) -> Option<(TokenStream, TokenStream)> {
         let value = self.names.owned(self.processor.flow[stage].value);

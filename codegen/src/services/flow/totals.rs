@@ -185,7 +185,8 @@ impl Flow<'_> {
         !self.facts[index].readers.is_empty() || !self.facts[index].apart.is_empty()
     }
 
-    /// A statement that retracts a result which is out of range only from the stages that consume retractions, so that sinks keep it.
+    /// A statement that retracts an out-of-range result only from the stages that consume retractions, so that sinks
+    /// retain the last result.
     fn retract_out_of_range(&self, index: usize) -> Option<TokenStream> {
         let (consumers, others): (Vec<Reader>, Vec<Reader>) =
             self.facts[index].readers.iter().partition(|reader| self.follows_rows(reader.stage));
@@ -249,7 +250,8 @@ impl Flow<'_> {
         }
     }
 
-    /// Runs `onward` with the variable `time` as event time and, if a downstream stage needs it, with the variable `window`.
+    /// Runs `forward` with the variable `time` as event time and, if a downstream stage needs it, with the variable
+    /// `window`.
     pub(super) fn emit(&self, index: usize, onward: &TokenStream) -> TokenStream {
         let needs_window = |(stage, context): (&Stage, &RecordContext)| {
             (context.has_window || matches!(stage.operation, Operation::Suppress { .. }))
@@ -295,7 +297,7 @@ impl Flow<'_> {
         })
     }
 
-    /// Emits the final results of closed windows. `note` runs before each.
+    /// Emits the final results of closed windows. `before_each` runs before each result.
     pub(super) fn finals(
         &self,
         (index, from): (usize, StageId),
@@ -304,7 +306,7 @@ impl Flow<'_> {
     ) -> TokenStream {
         let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(closed.key)));
         let pass_on = self.pass_on(index, aggregate);
-        // Earlier releases have stored empty groups.
+        // Earlier releases stored empty groups.
         let skip = self.is_empty_group(index).map(|is_empty| quote!(if #is_empty { continue; }));
         quote! {
             while let Some(closed) = state.#store.next_final() {

@@ -70,7 +70,8 @@ impl Flow<'_> {
         extractors.chain(shuffles).chain(tables).chain(waits).chain(delay).chain(skew).collect()
     }
 
-    /// The event time of a topic's records, if a source has `time`. Where several read the topic, it is the earliest of theirs.
+    /// The timestamp extractor of a topic, if a source has `time`. If several sources read the topic, it returns the
+    /// earliest of their times.
     fn extractor(&self, topic: TopicId, sources: &[StageId]) -> Option<TokenStream> {
         let timed = *sources.iter().find(|source| self.processor.stage(**source).time.is_some())?;
         let time = |source: &StageId| {
@@ -79,7 +80,8 @@ impl Flow<'_> {
             match (&stage.time, self.facts[source.0].tombstones, &stage.operation) {
                 (None, ..) => quote!(Some(timestamp)),
                 (_, false, _) => quote!(Some(#time)),
-                // A tombstone has no value for the expression. The runtime moves its timestamp back to the next row.
+                // A tombstone has no value to evaluate the expression on. The runtime moves its timestamp back to that
+                // of the next row.
                 (Some(expression), true, Operation::Table { .. }) => {
                     let constant = expression.parse().ok().filter(|parsed| matches!(parsed, syn::Expr::Lit(_)));
                     let deleted = constant.map_or_else(|| quote!(timestamp), |constant| quote!(#constant));
@@ -99,7 +101,7 @@ impl Flow<'_> {
     fn dependencies(&self, Dependencies { inputs, after }: &Dependencies) -> TokenStream {
         let mut inputs: Vec<String> = inputs.iter().map(|input| self.topic_name(*input)).collect();
         let mut after: Vec<&str> = after.iter().map(|stage| self.name(stage.0)).collect();
-        // The first input names the writer in stored records, so it must not depend on how the manifest is arranged.
+        // The first input identifies the writer in stored records, so it must not depend on the order in the manifest.
         inputs.sort_unstable();
         after.sort_unstable();
         quote!(inputs: &[#(#inputs),*], after: &[#(#after),*])

@@ -1,4 +1,4 @@
-//! Writes drawn flows as a manifest, and loads it.
+//! Writes random flows as a manifest, and loads it.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

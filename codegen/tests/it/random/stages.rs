@@ -1,7 +1,7 @@
-//! Draws stages and their expressions.
+//! Generates random stages and their expressions.
 //!
-//! Names and paths of fields are drawn whatever their types, because `lint` claims to know these. Other expressions, and whole
-//! values of Protobuf and JSON Schema, are the compiler's to check, and are drawn with the right type.
+//! Field names and paths are chosen regardless of their types, because `lint` claims to check these. Only the compiler
+//! checks other expressions and whole Protobuf or JSON Schema values, so they always get the right type.
 
 use topology::ir::{Payload, Stage, Topology};
 use topology::rust::ident::snake_case;
@@ -38,13 +38,13 @@ const FUNCTIONS: [&str; 10] =
     ["count", "sum", "avg", "min", "max", "first", "last", "collect", "count_distinct", "fold"];
 const WINDOWS: [&str; 4] = ["tumbling: 1m", "hopping: 2m, every: 1m", "sliding: 1m", "session: 1m"];
 
-/// A seeded source of stages.
+/// A seeded generator of stages.
 pub(super) struct Draw<'n> {
     state: u64,
     names: &'n [String],
 }
 
-/// A stage that a new one reads.
+/// An existing stage as the input of a new stage.
 #[derive(Clone, Copy)]
 struct Input<'t> {
     topology: &'t Topology,
@@ -56,7 +56,7 @@ impl<'n> Draw<'n> {
         Self { state: seed, names }
     }
 
-    /// `SplitMix64`, so that a seed means the same on every machine.
+    /// A random number below `end`. It uses `SplitMix64`, so that a seed gives the same flow on every machine.
     fn below(&mut self, end: usize) -> usize {
         self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.state ^ (self.state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -72,7 +72,7 @@ impl<'n> Draw<'n> {
         (!items.is_empty()).then(|| items[self.below(items.len())].clone())
     }
 
-    /// The operators of a flow, in the order in which they are added. Every fifth flow or so has no state.
+    /// The operators of a flow, in the order in which they are added. About one flow in five is stateless.
     pub(super) fn operators(&mut self) -> Vec<&'static str> {
         if self.state % 5 == 4 {
             let stateless =
@@ -87,7 +87,7 @@ impl<'n> Draw<'n> {
         operators
     }
 
-    /// The flow with one more stage; none if the draw is obviously impossible.
+    /// The flow with one more stage; `None` if the random choice is obviously impossible.
     pub(super) fn stage(&mut self, operator: &str, flow: &Flow, topology: Option<&Topology>) -> Option<Flow> {
         let mut flow = flow.clone();
         let name = self.pick(self.names).filter(|name| !flow.has_stage(name))?;
@@ -259,7 +259,7 @@ impl<'n> Draw<'n> {
         })
     }
 
-    /// What a `map` or a `key_by` says: one expression, or one for a field.
+    /// The argument of a `map` or a `key_by`: an expression for the whole value, or for one field.
     fn mapping(&mut self, from: Input<'_>, into: &str) -> Option<String> {
         if !matches!(into, "wide" | "narrow" | "message") || self.one_in(3) {
             return Some(format!("'{}'", self.value(from, into)?));
@@ -349,7 +349,7 @@ fn is_opaque(topology: &Topology, payload: Payload) -> bool {
     }
 }
 
-/// An expression of a type that uses no variable.
+/// A constant expression of the given type.
 fn constant(of: &str) -> &'static str {
     match of {
         "string" => "\"a\"",
