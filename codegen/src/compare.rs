@@ -83,7 +83,7 @@ mod tests {
     use crate::file::File;
 
     #[test]
-    fn tells_missing_stale_and_extra_files_apart_and_leaves_a_persons_alone() {
+    fn reports_missing_stale_and_extra_files_but_not_scaffolds() {
         let expected = [
             File::generated("generated/a.rs", "a\n"),
             File::generated("generated/b.rs", "new\n"),

@@ -51,7 +51,7 @@ use topology::rust::RustTypes;
 
 use crate::crates::events_package;
 use crate::file::File;
-use crate::package::{Dependency, Package, part_of_runtime};
+use crate::package::{Dependency, Package, runtime_crate_path};
 
 use catalog::Catalog;
 use companions::Companions;
@@ -69,7 +69,7 @@ const FEATURES: [(&str, &str); 4] = [
 pub fn files(topology: &Topology) -> Vec<File> {
     let types = RustTypes::new(&topology.avro);
     let catalog = Catalog::new(topology, &types);
-    let codec = Dependency::path("topology-codec", part_of_runtime(&topology.runtime, "codec"));
+    let codec = Dependency::path("topology-codec", runtime_crate_path(&topology.runtime, "codec"));
     let mut dependencies = catalog.dependencies();
     dependencies.push(codec);
     let package = Package {

@@ -47,7 +47,7 @@ pub fn compiler_diagnostics(topology: &Topology, messages: &[Value], read: &dyn 
         if message.is_summary() {
             continue;
         }
-        match Found::of(&names, &message, read) {
+        match ExpressionMessage::of(&names, &message, read) {
             Some(found) => {
                 let diagnostic = found.diagnostic(&names, &message);
                 if !located.diagnostics.contains(&diagnostic) {
@@ -107,14 +107,14 @@ impl<'a> Function<'a> {
 }
 
 /// A compiler message about a manifest expression.
-struct Found<'a, 'm> {
+struct ExpressionMessage<'a, 'm> {
     function: Function<'a>,
     primary: &'m RustcSpan,
 }
 
-impl<'a, 'm> Found<'a, 'm> {
+impl<'a, 'm> ExpressionMessage<'a, 'm> {
     fn of(names: &Names<'a>, message: &'m Message, read: &dyn Fn(&str) -> Option<String>) -> Option<Self> {
-        let primary = message.spans.iter().find(|span| span.is_primary)?.written();
+        let primary = message.spans.iter().find(|span| span.is_primary)?.source_span();
         let path = primary.path();
         expressions::processor_at(names.topology, &path)?;
         let function = Function::at(names, &path, read(&path)?, primary.range().start)?;
@@ -122,24 +122,24 @@ impl<'a, 'm> Found<'a, 'm> {
     }
 
     fn diagnostic(&self, names: &Names<'_>, message: &Message) -> Diagnostic {
-        let (location, label) = self.place(message);
+        let (location, label) = self.location_and_label(message);
         let severity = if message.level == "error" { Severity::Error } else { Severity::Warning };
-        let words = advice::Words::new(names);
+        let stripper = advice::PathStripper::new(names);
         Diagnostic {
             code: CODE,
             severity,
-            message: words.plain(&message.text),
+            message: stripper.strip(&message.text),
             labels: Vec::new(),
-            note: Some(self.note(&words, message)),
+            note: Some(self.note(&stripper, message)),
             help: advice::help(names, &self.function, self.primary, message),
             fix: None,
         }
-        .label(location, words.plain(&label))
+        .label(location, stripper.strip(&label))
     }
 
     /// The exact location and its label. If rustc's primary span is the generated signature, a secondary span inside
     /// the expression is preferred.
-    fn place(&self, message: &Message) -> (Location, String) {
+    fn location_and_label(&self, message: &Message) -> (Location, String) {
         let labelled = |span: &RustcSpan| span.label.clone().filter(|label| !label.is_empty());
         let first = message.spans.iter().find(|span| span.is_primary).and_then(labelled);
         let first = first.unwrap_or_else(|| "the compiler rejects this".to_owned());
@@ -151,10 +151,10 @@ impl<'a, 'm> Found<'a, 'm> {
         better.unwrap_or((self.function.site.expression.location, first))
     }
 
-    fn note(&self, words: &advice::Words, message: &Message) -> String {
+    fn note(&self, stripper: &advice::PathStripper, message: &Message) -> String {
         let mut notes = vec![format!("This is {}.", self.function.site.title)];
         let children = message.children.iter().filter(|child| child.level == "note" && child.spans.is_empty());
-        notes.extend(children.map(|child| words.sentence(&child.text)));
+        notes.extend(children.map(|child| stripper.sentence(&child.text)));
         if let Some(code) = &message.code {
             notes.push(format!("For more information, run `rustc --explain {}`.", code.code));
         }

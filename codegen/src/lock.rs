@@ -86,7 +86,7 @@ fn fingerprint(topology: &Topology, node: &topology::ir::Schema) -> String {
 /// The SHA-256 of a text, in hexadecimal as in the lock file.
 pub fn sha256(text: &str) -> String {
     Sha256::digest(text.as_bytes()).iter().fold(String::new(), |mut hex, byte| {
-        write!(hex, "{byte:02x}").expect("a String takes everything");
+        write!(hex, "{byte:02x}").expect("writing to a String cannot fail");
         hex
     })
 }

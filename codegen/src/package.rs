@@ -103,10 +103,10 @@ fn text(text: &str) -> Item {
 }
 
 /// The directory of the runtime crate `name`, relative to a crate in `generated/`.
-pub(crate) fn part_of_runtime(runtime: &RuntimeSource, part: &str) -> String {
+pub(crate) fn runtime_crate_path(runtime: &RuntimeSource, name: &str) -> String {
     match runtime {
-        RuntimeSource::Vendored => format!("../{part}"),
-        RuntimeSource::Path(path) if path.starts_with('/') => format!("{}/{part}", path.trim_end_matches('/')),
-        RuntimeSource::Path(path) => format!("../../{}/{part}", path.trim_end_matches('/')),
+        RuntimeSource::Vendored => format!("../{name}"),
+        RuntimeSource::Path(path) if path.starts_with('/') => format!("{}/{name}", path.trim_end_matches('/')),
+        RuntimeSource::Path(path) => format!("../../{}/{name}", path.trim_end_matches('/')),
     }
 }

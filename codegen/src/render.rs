@@ -27,7 +27,7 @@ pub(crate) fn plain(file: syn::File) -> String {
         text.push('\n');
     }
     for item in file.items {
-        if previous.as_ref().is_some_and(|previous| !stands_with(previous, &item)) {
+        if previous.as_ref().is_some_and(|previous| !is_grouped_with(previous, &item)) {
             text.push('\n');
         }
         text += &spaced(&item);
@@ -37,7 +37,7 @@ pub(crate) fn plain(file: syn::File) -> String {
 }
 
 /// Whether two adjacent items are written without a blank line between them.
-fn stands_with(first: &Item, second: &Item) -> bool {
+fn is_grouped_with(first: &Item, second: &Item) -> bool {
     match (first, second) {
         (Item::Use(first), Item::Use(second)) => first.vis == second.vis && is_std(&first.tree) == is_std(&second.tree),
         (Item::Mod(_), Item::Mod(_)) => true,

@@ -23,8 +23,8 @@
 pub(crate) mod names;
 pub(crate) mod types;
 pub(crate) mod fields;
-pub(crate) mod made;
-pub(crate) mod head;
+pub(crate) mod constructor;
+pub(crate) mod preamble;
 mod topics;
 pub(crate) mod settings;
 mod parameter;
@@ -34,7 +34,7 @@ mod consumer;
 mod context;
 mod routes;
 mod processor;
-mod rules;
+mod decider;
 pub(crate) mod flow;
 pub(crate) mod aggregate;
 pub(crate) mod expressions;
@@ -50,7 +50,7 @@ use topology::name::TopicName;
 
 use crate::crates::{ServiceCrates, events_package, service_crates};
 use crate::file::File;
-use crate::package::{Dependency, Package, part_of_runtime};
+use crate::package::{Dependency, Package, runtime_crate_path};
 use crate::render;
 
 use names::{Names, StageNames};
@@ -105,10 +105,11 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     {
         features.push("streams");
     }
-    if matches!(&service.kind, ServiceKind::Producer(producer) if !producer::asked(names, producer).is_empty()) {
+    if matches!(&service.kind, ServiceKind::Producer(producer) if !producer::command_topics(names, producer).is_empty())
+    {
         features.push("streams");
     }
-    if matches!(&service.kind, ServiceKind::Processor(processor) if flow::state::keeps_messages(topology, processor)) {
+    if matches!(&service.kind, ServiceKind::Processor(processor) if flow::state::uses_protobuf(topology, processor)) {
         features.push("protobuf");
     }
     if topology.environments.iter().any(needs_tls) {
@@ -122,7 +123,7 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     if let ServiceKind::Producer(producer) = &service.kind {
         features.extend(producer.outbox.map(outbox::feature));
     }
-    let path = part_of_runtime(&topology.runtime, "runtime");
+    let path = runtime_crate_path(&topology.runtime, "runtime");
     Dependency { features, ..Dependency::path("topology-runtime", path) }
 }
 
@@ -182,7 +183,7 @@ pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
             let FlowRole::Changelog(id) = topic.role else { return None };
             let (form, retracts_results) = (flow.fingerprint(id)?, flow.retracts_results(id));
             let rows = topology.stored_rows(processor, id).zip(flow.schema_id(id));
-            let (stage, unversioned) = (processor.stage(id), flow.unversioned_form(id));
+            let (stage, unversioned) = (processor.stage(id), flow.unversioned_fingerprint(id));
             Some(Store { service, stage, changelog: topic.name, form, rows, retracts_results, unversioned })
         }));
     }

@@ -110,9 +110,9 @@ impl Catalog {
         for name in fixed.chain(avro.iter().filter(|path| path.at_root).map(|path| path.ident.clone())) {
             taken.insert(name, 2);
         }
-        let mine = |path: &&mut TypePath| path.modules.first().is_some_and(|module| self.modules.contains(module));
+        let own = |path: &&mut TypePath| path.modules.first().is_some_and(|module| self.modules.contains(module));
         let mut paths: Vec<&mut TypePath> =
-            self.schemas.values_mut().chain(self.choices.values_mut()).filter(mine).collect();
+            self.schemas.values_mut().chain(self.choices.values_mut()).filter(own).collect();
         let distinct: BTreeSet<TypePath> = paths.iter().map(|path| (**path).clone()).collect();
         for path in distinct {
             *taken.entry(path.ident).or_default() += 1;
@@ -209,8 +209,8 @@ impl Catalog {
                 mod #contracts;
             )
         });
-        let mine: BTreeSet<&TypePath> = self.paths().collect();
-        let exports = mine
+        let own: BTreeSet<&TypePath> = self.paths().collect();
+        let exports = own
             .into_iter()
             .filter(|path| path.at_root && path.modules.first().is_some_and(|module| self.modules.contains(module)));
         let exports = exports.map(|path| {
@@ -285,7 +285,7 @@ impl Catalog {
 
             #(#implementations)*
         };
-        (!implementations.is_empty()).then(|| syn::parse2(tokens).expect("what is generated is Rust"))
+        (!implementations.is_empty()).then(|| syn::parse2(tokens).expect("the generated code is valid Rust"))
     }
 
     /// The dependencies that these formats need.

@@ -16,19 +16,19 @@ use super::source::{Scope, Source, ident};
 use super::{default, doc};
 
 /// The maximum number of positional parameters of `new`.
-const PARAMETERS: usize = 7;
+const MAX_PARAMETERS: usize = 7;
 
 const DOC: &str = " Creates a record from the required fields. Other fields get their schema default, or `None`.";
 
 /// Whether the fields are passed as a struct.
 pub(super) fn has_struct(fields: &[Field]) -> bool {
-    fields.iter().filter(|field| default::is_required(field)).count() > PARAMETERS
+    fields.iter().filter(|field| default::is_required(field)).count() > MAX_PARAMETERS
 }
 
 /// What generated services need to know to call `new`.
 pub(crate) struct Signature<'a> {
     /// The indexes of the fields that `new` takes.
-    pub(crate) takes: Vec<usize>,
+    pub(crate) field_indexes: Vec<usize>,
     /// The argument struct, if there are many fields.
     pub(crate) parameters: Option<&'a TypePath>,
 }
@@ -44,16 +44,16 @@ pub(crate) fn signature<'a>(
     let source = Source { name: "", avro, types, companions, roots: &roots, contracts: &contracts, others: &others };
     let scope = Scope { source, modules: &[] };
     let NamedKind::Record(fields) = &avro.get(record).kind else {
-        return Signature { takes: Vec::new(), parameters: None };
+        return Signature { field_indexes: Vec::new(), parameters: None };
     };
     let pairs = fields.iter().zip(types.fields(record)).enumerate();
     let taken =
         pairs.filter(|(_, (field, rust_field))| default::of_field(&scope, field, &rust_field.rust_type).is_none());
-    Signature { takes: taken.map(|(place, _)| place).collect(), parameters: companions.required(record) }
+    Signature { field_indexes: taken.map(|(index, _)| index).collect(), parameters: companions.required(record) }
 }
 
 /// A field of the record.
-struct Part<'a> {
+struct Initializer<'a> {
     field: &'a Field,
     name: Ident,
     rust_type: &'a RustType,
@@ -65,14 +65,15 @@ struct Part<'a> {
 pub(super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
     let record = ident(&scope.types().path(id).ident);
     let pairs = fields.iter().zip(scope.types().fields(id));
-    let parts: Vec<Part<'_>> = pairs.map(|(field, rust_field)| Part::new(scope, field, rust_field)).collect();
+    let initializers: Vec<Initializer<'_>> =
+        pairs.map(|(field, rust_field)| Initializer::new(scope, field, rust_field)).collect();
     match scope.source.companions.required(id) {
-        Some(path) => with_struct(scope, &record, &ident(&path.ident), &parts),
-        None => with_parameters(scope, &record, &parts),
+        Some(path) => with_struct(scope, &record, &ident(&path.ident), &initializers),
+        None => with_parameters(scope, &record, &initializers),
     }
 }
 
-impl<'a> Part<'a> {
+impl<'a> Initializer<'a> {
     fn new(scope: &Scope<'_>, field: &'a Field, rust_field: &'a RustField) -> Self {
         let rust_type = &rust_field.rust_type;
         let default = default::of_field(scope, field, rust_type);
@@ -80,21 +81,23 @@ impl<'a> Part<'a> {
     }
 }
 
-fn with_parameters(scope: &Scope<'_>, record: &Ident, parts: &[Part<'_>]) -> TokenStream {
-    let parameters = parts.iter().filter(|part| part.default.is_none()).map(|Part { name, rust_type, .. }| {
-        let owned = scope.rust_type(rust_type);
-        if **rust_type == RustType::String {
-            quote!(#name: impl ::std::convert::Into<#owned>)
-        } else {
-            quote!(#name: #owned)
-        }
-    });
-    let members = parts.iter().map(|Part { name, rust_type, default, .. }| match default {
+fn with_parameters(scope: &Scope<'_>, record: &Ident, initializers: &[Initializer<'_>]) -> TokenStream {
+    let parameters = initializers.iter().filter(|initializer| initializer.default.is_none()).map(
+        |Initializer { name, rust_type, .. }| {
+            let owned = scope.rust_type(rust_type);
+            if **rust_type == RustType::String {
+                quote!(#name: impl ::std::convert::Into<#owned>)
+            } else {
+                quote!(#name: #owned)
+            }
+        },
+    );
+    let members = initializers.iter().map(|Initializer { name, rust_type, default, .. }| match default {
         Some(value) => quote!(#name: #value),
         None if **rust_type == RustType::String => quote!(#name: ::std::convert::Into::into(#name)),
         None => quote!(#name),
     });
-    let default = parts.iter().all(|part| part.default.is_some()).then(|| {
+    let default = initializers.iter().all(|initializer| initializer.default.is_some()).then(|| {
         quote! {
             impl ::std::default::Default for #record {
                 #[doc = " Sets every field to its schema default, or to `None`."]
@@ -116,14 +119,16 @@ fn with_parameters(scope: &Scope<'_>, record: &Ident, parts: &[Part<'_>]) -> Tok
     }
 }
 
-fn with_struct(scope: &Scope<'_>, record: &Ident, required: &Ident, parts: &[Part<'_>]) -> TokenStream {
+fn with_struct(scope: &Scope<'_>, record: &Ident, required: &Ident, initializers: &[Initializer<'_>]) -> TokenStream {
     let doc = format!(" The required fields of [`{record}`], for [`{record}::new`].");
-    let fields = parts.iter().filter(|part| part.default.is_none()).map(|Part { field, name, rust_type, .. }| {
-        let doc = doc::of(field.doc.as_deref(), &format!("The field `{}`.", field.name));
-        let rust_type = scope.rust_type(rust_type);
-        quote!(#doc pub #name: #rust_type)
-    });
-    let members = parts.iter().map(|Part { name, default, .. }| {
+    let fields = initializers.iter().filter(|initializer| initializer.default.is_none()).map(
+        |Initializer { field, name, rust_type, .. }| {
+            let doc = doc::of(field.doc.as_deref(), &format!("The field `{}`.", field.name));
+            let rust_type = scope.rust_type(rust_type);
+            quote!(#doc pub #name: #rust_type)
+        },
+    );
+    let members = initializers.iter().map(|Initializer { name, default, .. }| {
         let given = || quote!(required.#name);
         let value = default.clone().unwrap_or_else(given);
         quote!(#name: #value)

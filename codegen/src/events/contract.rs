@@ -25,9 +25,9 @@ pub(super) fn of(topology: &Topology, id: SchemaId) -> TokenStream {
     let definition = schema.avro_root().map(|root| topology.avro.self_contained(&schema::avro::Type::Named(root)));
     let definition = text_literal(&definition.unwrap_or_default());
     let indexes = indexes.iter().map(|index| Literal::u32_unsuffixed(*index));
-    let needed = needed(topology, schema.source);
-    let refers_to = names(needed.last().map(|(_, file)| *file));
-    let references = needed.iter().rev().skip(1).rev().map(|(name, file)| {
+    let with_references = with_references(topology, schema.source);
+    let refers_to = names(with_references.last().map(|(_, file)| *file));
+    let references = with_references.iter().rev().skip(1).rev().map(|(name, file)| {
         let owner = topology.schemas().find(|(_, schema)| topology.files[&schema.source].path == file.path);
         let text = text_literal(&owner.map_or_else(|| file.text.clone(), |(id, _)| topology.registered_text(id)));
         let refers_to = names(Some(*file));
@@ -59,7 +59,7 @@ fn names(file: Option<&SchemaFile>) -> TokenStream {
 }
 
 /// A file and its transitive references in dependency order. The file itself is last, and unnamed.
-fn needed(topology: &Topology, root: FileId) -> Vec<(&str, &SchemaFile)> {
+fn with_references(topology: &Topology, root: FileId) -> Vec<(&str, &SchemaFile)> {
     let mut found = Vec::new();
     let mut seen = BTreeSet::new();
     let mut work = vec![("", root, false)];

@@ -11,7 +11,7 @@ use super::source::ident;
 
 /// What a field or a variant contains, which determines how it is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Holds {
+pub(super) enum Contents {
     /// The unit type, whose values are all equal.
     Nothing,
     /// A type that implements `Eq` and `Hash`.
@@ -37,43 +37,43 @@ pub(super) fn of_union(name: &Ident, union: &Union) -> Option<TokenStream> {
 }
 
 /// The trait implementations of a struct with these fields; `None` if it can derive them.
-pub(super) fn of_struct(name: &Ident, fields: &[(impl ToTokens, Holds)]) -> Option<TokenStream> {
-    if fields.iter().all(|(_, holds)| holds.is_exact()) {
+pub(super) fn of_struct(name: &Ident, fields: &[(impl ToTokens, Contents)]) -> Option<TokenStream> {
+    if fields.iter().all(|(_, contents)| contents.is_exact()) {
         return None;
     }
-    let fields = fields.iter().filter(|(_, holds)| *holds != Holds::Nothing);
-    let parts = fields.map(|(name, holds)| {
+    let fields = fields.iter().filter(|(_, contents)| *contents != Contents::Nothing);
+    let parts = fields.map(|(name, contents)| {
         let (ours, theirs) = (quote!(self.#name), quote!(other.#name));
-        let comparison = match holds {
-            Holds::Floats | Holds::Foreign => holds.comparison(&quote!(&#ours), &quote!(&#theirs)),
-            _ => holds.comparison(&ours, &theirs),
+        let comparison = match contents {
+            Contents::Floats | Contents::Foreign => contents.comparison(&quote!(&#ours), &quote!(&#theirs)),
+            _ => contents.comparison(&ours, &theirs),
         };
-        let value = if *holds == Holds::ForeignValues { ours } else { quote!(&#ours) };
-        (comparison, holds.hash(&value))
+        let value = if *contents == Contents::ForeignValues { ours } else { quote!(&#ours) };
+        (comparison, contents.hash(&value))
     });
     let (comparisons, hashes): (Vec<_>, Vec<_>) = parts.unzip();
     Some(traits(name, &quote!(#(#comparisons)&&*), &quote!(#(#hashes;)*)))
 }
 
 /// The trait implementations of an enum whose variants have one value each; `None` if it can derive them.
-pub(super) fn of_enum(name: &Ident, variants: &[(Ident, Holds)]) -> Option<TokenStream> {
-    if variants.iter().all(|(_, holds)| holds.is_exact()) {
+pub(super) fn of_enum(name: &Ident, variants: &[(Ident, Contents)]) -> Option<TokenStream> {
+    if variants.iter().all(|(_, contents)| contents.is_exact()) {
         return None;
     }
-    let comparisons = variants.iter().map(|(name, holds)| {
-        if *holds == Holds::Nothing {
+    let comparisons = variants.iter().map(|(name, contents)| {
+        if *contents == Contents::Nothing {
             return quote!((Self::#name(()), Self::#name(())) => true,);
         }
-        let comparison = match holds {
-            Holds::Foreign => holds.comparison(&quote!([value]), &quote!([other])),
-            _ => holds.comparison(&quote!(value), &quote!(other)),
+        let comparison = match contents {
+            Contents::Foreign => contents.comparison(&quote!([value]), &quote!([other])),
+            _ => contents.comparison(&quote!(value), &quote!(other)),
         };
         quote!((Self::#name(value), Self::#name(other)) => #comparison,)
     });
     // With a single variant, a wildcard arm would be unreachable.
     let others = (variants.len() > 1).then(|| quote!(_ => false,));
-    let hashes = variants.iter().map(|(name, holds)| {
-        let hash = holds.hash(&if *holds == Holds::Foreign { quote!([value]) } else { quote!(value) });
+    let hashes = variants.iter().map(|(name, contents)| {
+        let hash = contents.hash(&if *contents == Contents::Foreign { quote!([value]) } else { quote!(value) });
         quote!(Self::#name(value) => #hash,)
     });
     let hashes = quote! {
@@ -83,7 +83,7 @@ pub(super) fn of_enum(name: &Ident, variants: &[(Ident, Holds)]) -> Option<Token
     Some(traits(name, &quote!(match (self, other) { #(#comparisons)* #others }), &hashes))
 }
 
-impl Holds {
+impl Contents {
     /// Whether the derived `==` and `Hash` are correct.
     fn is_exact(self) -> bool {
         matches!(self, Self::Nothing | Self::Exact)
@@ -134,14 +134,14 @@ fn traits(name: &Ident, comparison: &TokenStream, hash: &TokenStream) -> TokenSt
     }
 }
 
-fn of_type(rust_type: &RustType) -> Holds {
+fn of_type(rust_type: &RustType) -> Contents {
     match rust_type {
-        RustType::Unit => Holds::Nothing,
-        RustType::F32 | RustType::F64 => Holds::Floats,
+        RustType::Unit => Contents::Nothing,
+        RustType::F32 | RustType::F64 => Contents::Floats,
         RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner) => match of_type(inner) {
-            Holds::Floats => Holds::Floats,
-            _ => Holds::Exact,
+            Contents::Floats => Contents::Floats,
+            _ => Contents::Exact,
         },
-        _ => Holds::Exact,
+        _ => Contents::Exact,
     }
 }

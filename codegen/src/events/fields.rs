@@ -14,7 +14,7 @@ use topology::rust::{RustField, RustType};
 use super::source::{Scope, ident};
 
 /// The maximum number of strings decoded in one call.
-const TEXTS: usize = 8;
+const MAX_BATCHED_STRINGS: usize = 8;
 
 /// The type to decode into.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,48 +26,49 @@ pub(super) enum Target {
 }
 
 /// The body of a function that decodes `Self` from `cursor`.
-pub(super) fn reading(scope: &Scope<'_>, id: TypeId, fields: &[Field], target: Target) -> TokenStream {
+pub(super) fn decode_body(scope: &Scope<'_>, id: TypeId, fields: &[Field], target: Target) -> TokenStream {
     let rust_fields = scope.types().fields(id);
-    let end_of_rows = rust_fields.windows(2).rposition(|pair| pair.iter().all(is_text)).map_or(0, |at| at + 2);
+    let end_of_runs = rust_fields.windows(2).rposition(|pair| pair.iter().all(is_string)).map_or(0, |at| at + 2);
     let variables = variables(rust_fields);
-    let mut reading = Reading { target, statements: Vec::new(), members: Vec::new() };
+    let mut body = DecodeBody { target, statements: Vec::new(), members: Vec::new() };
     let mut at = 0;
-    for row in rust_fields.chunk_by(|a, b| is_text(a) && is_text(b)).flat_map(|row| row.chunks(TEXTS)) {
-        if row.len() > 1 {
-            reading.texts(row, &variables[at..at + row.len()]);
+    for run in rust_fields.chunk_by(|a, b| is_string(a) && is_string(b)).flat_map(|run| run.chunks(MAX_BATCHED_STRINGS))
+    {
+        if run.len() > 1 {
+            body.strings(run, &variables[at..at + run.len()]);
         } else {
             let place = format!("{}.{}", scope.named(id).name, fields[at].name);
             let value = match target {
-                Target::Owned => scope.read(&row[0].rust_type, &place),
-                Target::View => scope.view_read(&row[0].rust_type, &place),
+                Target::Owned => scope.read(&run[0].rust_type, &place),
+                Target::View => scope.view_read(&run[0].rust_type, &place),
             };
-            reading.value(&row[0], &value, (at < end_of_rows).then_some(&variables[at]));
+            body.value(&run[0], &value, (at < end_of_runs).then_some(&variables[at]));
         }
-        at += row.len();
+        at += run.len();
     }
-    let Reading { statements, members, .. } = reading;
-    let reading = quote!(#(#statements)* Ok(Self { #(#members),* }));
+    let DecodeBody { statements, members, .. } = body;
+    let body = quote!(#(#statements)* Ok(Self { #(#members),* }));
     let is_body_of_closure = scope.types().traits().is_recursive(id);
-    if is_body_of_closure && !statements.is_empty() { quote!({ #reading }) } else { reading }
+    if is_body_of_closure && !statements.is_empty() { quote!({ #body }) } else { body }
 }
 
 /// Inlines the functions of a small record into loops over lists, where a call would cost as much as the body. A small
 /// record has few fields, all of them strings or `Copy`.
 pub(super) fn inline(scope: &Scope<'_>, id: TypeId) -> Option<TokenStream> {
     let fields = scope.types().fields(id);
-    let is_simple = |field: &RustField| is_text(field) || scope.types().is_copy(&field.rust_type);
+    let is_simple = |field: &RustField| is_string(field) || scope.types().is_copy(&field.rust_type);
     (fields.len() <= 8 && fields.iter().all(is_simple)).then(|| quote!(#[inline(always)]))
 }
 
 /// A decode function under construction.
-struct Reading {
+struct DecodeBody {
     target: Target,
     statements: Vec<TokenStream>,
     members: Vec<TokenStream>,
 }
 
-impl Reading {
-    fn texts(&mut self, fields: &[RustField], variables: &[Ident]) {
+impl DecodeBody {
+    fn strings(&mut self, fields: &[RustField], variables: &[Ident]) {
         self.statements.push(quote!(let [#(#variables),*] = cursor.strs()?;));
         for (field, variable) in fields.iter().zip(variables) {
             self.members.push(match self.target {
@@ -93,7 +94,7 @@ fn member(field: &RustField, value: &TokenStream) -> TokenStream {
     if name == value.to_string() { quote!(#name) } else { quote!(#name: #value) }
 }
 
-fn is_text(field: &RustField) -> bool {
+fn is_string(field: &RustField) -> bool {
     field.rust_type == RustType::String
 }
 

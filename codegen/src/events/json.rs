@@ -74,7 +74,7 @@ impl Json {
     pub(crate) fn members(&self, schema: SchemaId, root: &TokenStream) -> Vec<ObjectMember> {
         let Some((owner, fields)) = self.types.fields(schema) else { return Vec::new() };
         let member = |field: &Field| {
-            let rust_type = self.outside(owner, &field.shape, root);
+            let rust_type = self.external_type(owner, &field.shape, root);
             let is_optional = !field.is_required && !matches!(field.shape, Shape::Option(_));
             ObjectMember {
                 key: field.key.clone(),

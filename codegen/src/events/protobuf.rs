@@ -17,7 +17,7 @@ mod fields;
 mod names;
 mod restore;
 mod traits;
-mod text;
+mod json_mapping;
 mod well_known;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +35,7 @@ use names::{NamedField, Origin};
 use super::source::ident;
 use crate::render;
 
-pub(crate) use fields::{MessageField, Takes};
+pub(crate) use fields::{Accepts, MessageField};
 
 /// The generated modules.
 #[derive(Debug, Default)]
@@ -60,12 +60,13 @@ impl Protobuf {
     pub(crate) fn new(topology: &Topology, well_known: &str) -> Self {
         let files: Vec<FileDescriptorProto> = files(topology).into_values().collect();
         let is_known_record = |schema: &Schema| match &schema.kind {
-            SchemaKind::Protobuf { message, .. } => names::is_known(message),
+            SchemaKind::Protobuf { message, .. } => names::is_well_known(message),
             _ => false,
         };
         let has_known_records = topology.schemas.iter().any(is_known_record);
         // Keys and values must be local types. Those of `prost-types` are foreign, and some are not structs.
-        let known = files.iter().filter(|file| has_known_records && names::is_known(file.package())).cloned().collect();
+        let known =
+            files.iter().filter(|file| has_known_records && names::is_well_known(file.package())).cloned().collect();
         let mut protobuf = Self { well_known: well_known.to_owned(), ..Self::default() };
         protobuf.add(files, Origin::Linked);
         protobuf.add(known, Origin::Generated);
@@ -91,8 +92,8 @@ impl Protobuf {
             names.restore(&mut items, &modules);
             document(&mut items);
             traits::complete(&mut items);
-            let texts = text::Texts { fields: &names.fields, well_known: &self.well_known };
-            texts.tell(&mut items, &mut self.known_messages);
+            let serde = json_mapping::SerdeSupport { fields: &names.fields, well_known: &self.well_known };
+            serde.append_impls(&mut items, &mut self.known_messages);
             find_messages(&items, &modules, &mut self.messages);
             self.packages.insert(modules, items);
         }
@@ -127,7 +128,7 @@ impl Protobuf {
         for path in paths.into_iter().rev() {
             let Some((child, parent)) = path.split_last() else { continue };
             let items = packages.get(&path).cloned().unwrap_or_default();
-            let siblings = packages.get_mut(parent).expect("the parents of all packages are there");
+            let siblings = packages.get_mut(parent).expect("every parent package was inserted above");
             // A package can have the same name as the module for a message's nested declarations. The two are then
             // merged.
             let nested = siblings.iter_mut().find_map(|item| module_of(item, child));
@@ -242,14 +243,14 @@ fn full_name(implementation: &syn::ItemImpl) -> Option<String> {
         _ => None,
     })?;
     let mut text = None;
-    find_text(quote!(#block), &mut text);
+    first_literal(quote!(#block), &mut text);
     text
 }
 
-fn find_text(tokens: proc_macro2::TokenStream, found: &mut Option<String>) {
+fn first_literal(tokens: proc_macro2::TokenStream, found: &mut Option<String>) {
     for token in tokens {
         match token {
-            proc_macro2::TokenTree::Group(group) => find_text(group.stream(), found),
+            proc_macro2::TokenTree::Group(group) => first_literal(group.stream(), found),
             proc_macro2::TokenTree::Literal(literal) if found.is_none() => {
                 *found = Some(literal.to_string().trim_matches('"').to_owned());
             }

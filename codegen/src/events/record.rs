@@ -60,7 +60,7 @@ fn codec(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
         scope.write(&field.rust_type, &Place::owned(&quote!(self.#name)))
     });
     let writes: Vec<TokenStream> = writes.filter(|write| !write.is_empty()).collect();
-    let reads = fields::reading(scope, id, fields, Target::Owned);
+    let reads = fields::decode_body(scope, id, fields, Target::Owned);
     let reads_bytes = rust_fields.iter().any(|field| field.rust_type != RustType::Unit);
     let inline = fields::inline(scope, id);
     let (out, cursor) = (unused_unless(!writes.is_empty(), "out"), unused_unless(reads_bytes, "cursor"));

@@ -106,7 +106,7 @@ impl Source<'_> {
         let types = module.types.values().map(|item| scope.item(*item));
         let others = if path.is_empty() { self.others } else { &TokenStream::new() };
         let tokens = quote!(#head #(#children)* #exports #others #(#types)*);
-        syn::parse2(tokens).expect("what is generated is Rust")
+        syn::parse2(tokens).expect("the generated code is valid Rust")
     }
 
     fn root_head(&self) -> TokenStream {
@@ -195,7 +195,7 @@ fn file_path(modules: &[String]) -> String {
 }
 
 /// Creates an identifier from a name, which may have the prefix `r#`.
-pub(super) fn ident(name: &str) -> Ident {
+pub(crate) fn ident(name: &str) -> Ident {
     match name.strip_prefix("r#") {
         Some(raw) => Ident::new_raw(raw, Span::call_site()),
         None => Ident::new(name, Span::call_site()),

@@ -16,7 +16,7 @@ pub(super) fn definition(scope: &Scope<'_>, id: TypeId, symbols: &[Symbol]) -> T
     let variants: Vec<_> = scope.types().symbols(id).iter().map(|variant| ident(variant)).collect();
     let texts: Vec<&str> = symbols.iter().map(|symbol| &*symbol.name).collect();
     let variant_docs = texts.iter().map(|text| doc::lines(&format!("`{text}`")));
-    let texts = texts_of(&name, &full_name, &variants, &texts);
+    let texts = string_conversions(&name, &full_name, &variants, &texts);
     quote! {
         #doc
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -47,7 +47,7 @@ pub(super) fn definition(scope: &Scope<'_>, id: TypeId, symbols: &[Symbol]) -> T
 }
 
 /// Conversions between an enum's variants and strings. `full_name` names the enum in errors.
-pub(super) fn texts_of(name: &Ident, full_name: &str, variants: &[Ident], texts: &[&str]) -> TokenStream {
+pub(super) fn string_conversions(name: &Ident, full_name: &str, variants: &[Ident], texts: &[&str]) -> TokenStream {
     let count = Literal::usize_unsuffixed(variants.len());
     quote! {
         impl #name {

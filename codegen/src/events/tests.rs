@@ -17,7 +17,7 @@ fn documentation(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_text_reads_as_it_was_written() {
+fn markdown_in_schema_docs_is_escaped() {
     for (text, expected) in [
         ("An order's id.", "An order's id."),
         ("See [Order::id](x).", r"See \[Order::id](x)."),
@@ -37,18 +37,18 @@ fn a_text_reads_as_it_was_written() {
 }
 
 #[test]
-fn code_blocks_are_not_tests() {
+fn code_blocks_do_not_become_doctests() {
     assert_eq!(documentation("```\npanic!()\n```\n\n    indented"), [r"\`\`\`", "panic!()", r"\`\`\`", "", "indented"]);
 }
 
 #[test]
-fn what_has_no_text_is_named() {
+fn a_blank_doc_uses_the_fallback() {
     assert_eq!(documentation(" \n "), ["fallback"]);
 }
 
 /// Lint lets a `map` omit a field whose default has a Rust value, so `new` must not require such a field.
 #[test]
-fn new_takes_the_fields_whose_defaults_have_no_value() {
+fn new_requires_only_the_defaults_that_rust_cannot_express() {
     let odd = r#"{"type": "record", "name": "Odd", "fields": [
         {"name": "price", "type": {"type": "fixed", "name": "Price", "size": 2, "logicalType": "decimal", "precision": 4}, "default": "\u0000\u0001"},
         {"name": "prices", "type": {"type": "array", "items": "Price"}, "default": ["\u0000\u0001"]},
@@ -69,9 +69,9 @@ fn new_takes_the_fields_whose_defaults_have_no_value() {
     for (id, named) in avro.iter() {
         let NamedKind::Record(fields) = &named.kind else { continue };
         let signature = constructor::signature(&avro, &types, &companions, id);
-        for (place, field) in fields.iter().enumerate() {
+        for (index, field) in fields.iter().enumerate() {
             let Some(default) = &field.default else { continue };
-            let is_taken = signature.takes.contains(&place);
+            let is_taken = signature.field_indexes.contains(&index);
             assert_eq!(is_taken, !default::has_value(&avro, &field.schema, default), "{} {}", named.name, field.name);
             taken.extend(is_taken.then(|| field.name.to_string()));
         }

@@ -68,7 +68,7 @@ fn conversion(scope: &Scope<'_>, union: &Union, variant: &Variant) -> TokenStrea
 fn codec(scope: &Scope<'_>, union: &Union) -> TokenStream {
     let name = ident(&union.path.ident);
     let write = write_arms(scope, union);
-    let read = reading(union, |rust_type| scope.read(rust_type, &union.place));
+    let read = decode_body(union, |rust_type| scope.read(rust_type, &union.place));
     quote! {
         impl ::topology_codec::Encode for #name {
             fn encode(&self, out: &mut ::std::vec::Vec<u8>) {
@@ -92,7 +92,7 @@ fn nullable_codec(scope: &Scope<'_>, union: &Union) -> TokenStream {
     let name = ident(&union.path.ident);
     let null = Literal::usize_unsuffixed(union.null.unwrap_or_default());
     let write = write_arms(scope, union);
-    let read = reading(union, |rust_type| scope.read(rust_type, &union.place));
+    let read = decode_body(union, |rust_type| scope.read(rust_type, &union.place));
     quote! {
         impl #name {
             #[doc = " Encodes the union; `None` is the null branch."]
@@ -132,7 +132,7 @@ fn write_arms(scope: &Scope<'_>, union: &Union) -> TokenStream {
 
 /// The body of a function that decodes the union from `cursor`. `read` returns the expression that decodes a branch.
 /// The result is an `Option` if the union has a null branch.
-pub(super) fn reading(union: &Union, read: impl Fn(&RustType) -> TokenStream) -> TokenStream {
+pub(super) fn decode_body(union: &Union, read: impl Fn(&RustType) -> TokenStream) -> TokenStream {
     let (place, count) = (&union.place, Literal::usize_unsuffixed(union.branches));
     // A `match` with one arm would cause a warning.
     if let ([only], None) = (union.variants.as_slice(), union.null) {

@@ -123,7 +123,7 @@ impl Scope<'_> {
         match rust_type {
             RustType::Option(inner, _) if self.types().is_copy(inner) => view.clone(),
             RustType::Option(inner, _) => {
-                let own = self.owner(inner, place);
+                let own = self.to_owned_function(inner, place);
                 quote!(#view.map(#own))
             }
             RustType::Vec(inner) | RustType::Map(inner) => {
@@ -135,14 +135,14 @@ impl Scope<'_> {
                 quote!(#view.map(::std::convert::From::from))
             }
             _ => {
-                let own = self.owner(rust_type, place);
+                let own = self.to_owned_function(rust_type, place);
                 quote!(#own(#view))
             }
         }
     }
 
     /// A function that converts a borrowed value to an owned value.
-    fn owner(&self, rust_type: &RustType, place: &str) -> TokenStream {
+    fn to_owned_function(&self, rust_type: &RustType, place: &str) -> TokenStream {
         match rust_type {
             RustType::String => quote!(::std::string::String::from),
             RustType::Bytes => quote!(::std::vec::Vec::from),

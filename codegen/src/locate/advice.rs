@@ -11,27 +11,27 @@ use crate::crates::{events_package, rust_name};
 use crate::services::names::Names;
 
 /// The maximum length of an expression that a help text quotes.
-const LONGEST: usize = 100;
+const MAX_QUOTED_LENGTH: usize = 100;
 
 /// Strips the paths of generated crates from compiler messages.
-pub(super) struct Words {
+pub(super) struct PathStripper {
     events: String,
 }
 
-impl Words {
+impl PathStripper {
     pub(super) fn new(names: &Names<'_>) -> Self {
         Self { events: format!("{}::", rust_name(&events_package(names.topology))) }
     }
 
     /// Removes the path of the events crate. Also shortens `std::string::String`, which rustc prints in full if any
     /// dependency has another item of that name.
-    pub(super) fn plain(&self, text: &str) -> String {
+    pub(super) fn strip(&self, text: &str) -> String {
         text.replace(&self.events, "").replace("std::string::String", "String")
     }
 
     /// Strips the paths, capitalizes the text, and ends it with a period.
     pub(super) fn sentence(&self, text: &str) -> String {
-        let text = self.plain(text);
+        let text = self.strip(text);
         let mut letters = text.chars();
         let first = letters.next().map(|first| first.to_uppercase().to_string()).unwrap_or_default();
         let stop = if text.ends_with(['.', '?', '!']) { "" } else { "." };
@@ -50,23 +50,23 @@ pub(super) fn help(
     let own = match code {
         "E0425" => unknown_name(names, function, primary),
         "E0599" => unknown_symbol(names, function, primary, message),
-        "E0277" => not_a_string(function, &Words::new(names).plain(&message.text)),
+        "E0277" => not_a_string(function, &PathStripper::new(names).strip(&message.text)),
         _ => None,
     };
     own.or_else(|| {
-        let words = Words::new(names);
+        let stripper = PathStripper::new(names);
         let helps = message.children.iter().filter(|child| child.level == "help");
-        let helps: Vec<String> = helps.filter_map(|help| rustc_help(&words, function, help)).collect();
+        let helps: Vec<String> = helps.filter_map(|help| rustc_help(&stripper, function, help)).collect();
         (!helps.is_empty()).then(|| helps.join("\n"))
     })
 }
 
 /// Suggestions for an unknown name. rustc does not know the fields that the expression does not use.
 fn unknown_name(names: &Names<'_>, function: &Function<'_>, primary: &RustcSpan) -> Option<String> {
-    let fields = function.site.seen(names);
+    let fields = function.site.in_scope(names);
     let fields: Vec<&str> = fields.iter().map(|field| field.ident.as_str()).collect();
     let unknown = function.text.get(primary.range())?;
-    meant(unknown, &fields).or_else(|| {
+    did_you_mean(unknown, &fields).or_else(|| {
         let known = (!fields.is_empty()).then(|| format!("the event has the fields `{}`", fields.join("`, `")));
         Some(known.unwrap_or_else(|| "the variables `event` and `key` are in scope".to_owned()))
     })
@@ -84,7 +84,7 @@ fn unknown_symbol(
     let (id, _) = names.topology.avro.iter().find(|(id, _)| names.types.path(*id).ident == owner)?;
     let symbols: Vec<&str> = names.types.symbols(id).iter().map(String::as_str).collect();
     let unknown = function.text.get(primary.range())?;
-    meant(unknown, &symbols)
+    did_you_mean(unknown, &symbols)
         .or_else(|| (!symbols.is_empty()).then(|| format!("`{owner}` has the symbols `{}`", symbols.join("`, `"))))
 }
 
@@ -96,22 +96,22 @@ fn not_a_string(function: &Function<'_>, message: &str) -> Option<String> {
 }
 
 /// A "did you mean" help with the nearest known name.
-fn meant(unknown: &str, known: &[&str]) -> Option<String> {
+fn did_you_mean(unknown: &str, known: &[&str]) -> Option<String> {
     schema::near::nearest(unknown, known).map(|near| format!("did you mean `{near}`?"))
 }
 
 /// One help of rustc, with its suggestion applied to the expression.
-fn rustc_help(words: &Words, function: &Function<'_>, help: &Message) -> Option<String> {
+fn rustc_help(stripper: &PathStripper, function: &Function<'_>, help: &Message) -> Option<String> {
     // This help lists types that are unrelated to the expression.
     if help.text.starts_with("the following other types implement") {
         return None;
     }
     let replacements = help.replacements();
     if replacements.is_empty() {
-        return Some(words.plain(&help.text));
+        return Some(stripper.strip(&help.text));
     }
     let suggested = apply(function, &replacements)?;
-    Some(format!("{}: `{suggested}`", words.plain(&help.text)))
+    Some(format!("{}: `{suggested}`", stripper.strip(&help.text)))
 }
 
 /// Applies rustc's replacements to the expression; `None` if one lies outside it, or if the result is too long.
@@ -126,5 +126,5 @@ fn apply(function: &Function<'_>, replacements: &[(Range<usize>, &str)]) -> Opti
         suggested.replace_range(start..end, text);
     }
     let line = suggested.split_whitespace().collect::<Vec<_>>().join(" ");
-    (line.chars().count() <= LONGEST).then_some(line)
+    (line.chars().count() <= MAX_QUOTED_LENGTH).then_some(line)
 }

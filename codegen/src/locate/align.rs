@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn finds_tokens_through_another_layout_and_added_punctuation() {
+    fn aligns_tokens_despite_reformatting_and_added_punctuation() {
         let written = "lines.iter().map( |l| l.price*2.0 ).sum::<f64>() > limit(a,b)";
         let generated =
             "lines.iter().map(|l| { l.price * 2.0 }).sum::<f64>()\n    > limit(\n        a,\n        b,\n    )";
@@ -82,17 +82,17 @@ mod tests {
     }
 
     #[test]
-    fn finds_a_part_of_a_token() {
+    fn aligns_part_of_a_token() {
         assert_eq!(aligned("f( \"{a} {b}\")", "f(\"{a} {b}\")", "b}"), Some("b}"));
     }
 
     #[test]
-    fn counts_bytes_beyond_ascii() {
+    fn handles_multi_byte_characters() {
         assert_eq!(aligned("\"größe\" == größe", "\"größe\"\n    == größe", "== größe"), Some("== größe"));
     }
 
     #[test]
-    fn has_no_place_for_a_token_that_the_printer_added() {
+    fn a_token_added_by_the_printer_has_no_location() {
         assert_eq!(aligned("f(a)", "f(a,)", ","), None);
     }
 }

@@ -60,12 +60,12 @@ impl Message {
 
 impl RustcSpan {
     /// The span in the source: for expanded code, the outermost macro invocation.
-    pub(super) fn written(&self) -> &Self {
-        let mut written = self;
-        while let Some(expansion) = &written.expansion {
-            written = &expansion.span;
+    pub(super) fn source_span(&self) -> &Self {
+        let mut source_span = self;
+        while let Some(expansion) = &source_span.expansion {
+            source_span = &expansion.span;
         }
-        written
+        source_span
     }
 
     /// The `/`-separated path of the file, relative to the project.

@@ -13,7 +13,7 @@ use crate::services::names::{Names, ident};
 use crate::services::types::path;
 
 /// The maximum nesting depth of a sample. A record that must contain itself has no finite value.
-const DEEPEST: usize = 12;
+const MAX_DEPTH: usize = 12;
 
 /// Generates sample values for the schemas of a topology.
 pub(super) struct Examples<'a> {
@@ -54,14 +54,14 @@ impl<'a> Examples<'a> {
             let record = self.names.schema(schema);
             // A field named `default` may have a getter that hides `Default::default`.
             let is_hidden =
-                fields::seen(self.names, Payload::Schema(schema)).iter().any(|field| field.ident == "default");
+                fields::in_scope(self.names, Payload::Schema(schema)).iter().any(|field| field.ident == "default");
             return Some(if is_hidden { quote!(<#record as Default>::default()) } else { quote!(#record::default()) });
         };
         self.named(root, 0)
     }
 
     fn value(&self, rust_type: &RustType, name: &str, depth: usize) -> Option<TokenStream> {
-        if depth > DEEPEST {
+        if depth > MAX_DEPTH {
             return None;
         }
         Some(match rust_type {
@@ -82,7 +82,7 @@ impl<'a> Examples<'a> {
                 instant @ (Logical::TimestampMillis | Logical::TimestampMicros | Logical::TimestampNanos),
             ) => self
                 .names
-                .passed_on(*instant)
+                .reexported_type(*instant)
                 .map_or_else(|| quote!(Default::default()), |name| quote!(events::#name::now())),
             RustType::Logical(_) => quote!(Default::default()),
             RustType::Boxed(inner) => {
@@ -112,8 +112,8 @@ impl<'a> Examples<'a> {
             NamedKind::Record(fields) => {
                 let (signature, rust_fields) = (self.names.signature(id), self.names.types.fields(id));
                 let argument =
-                    |place: &usize| self.value(&rust_fields[*place].rust_type, &fields[*place].name, depth + 1);
-                let arguments: Option<Vec<TokenStream>> = signature.takes.iter().map(argument).collect();
+                    |index: &usize| self.value(&rust_fields[*index].rust_type, &fields[*index].name, depth + 1);
+                let arguments: Option<Vec<TokenStream>> = signature.field_indexes.iter().map(argument).collect();
                 Some(self.names.new_record(id, &signature, &arguments?))
             }
             NamedKind::Enum { .. } => {

@@ -11,7 +11,8 @@ use toml_edit::{Document, Item, TableLike};
 use topology::name::ServiceName;
 
 use crate::crates::{ServiceCrates, rust_name};
-use crate::services::head::service_type;
+use crate::services::flow::mentions;
+use crate::services::preamble::service_type;
 
 /// The names in a service's package that depend on the name of the service.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -147,15 +148,15 @@ pub fn excluded(text: &str) -> Vec<String> {
 pub fn source(text: &str, from: &PackageNames, to: &PackageNames) -> String {
     let (mark, code) = text.split_at(if text.starts_with('\u{feff}') { '\u{feff}'.len_utf8() } else { 0 });
     let Ok(tokens) = TokenStream::from_str(code) else { return text.to_owned() };
-    let is_needed = from.service_type != to.service_type && mentions(tokens.clone(), &from.service_type);
-    let mut paths = Paths { from, to, old_crate: rust_name(&from.library), is_needed, edits: Vec::new() };
-    paths.visit(tokens, Place::Code);
+    let is_type_renamed = from.service_type != to.service_type && mentions(&tokens, &from.service_type);
+    let mut paths = Paths { from, to, old_crate: rust_name(&from.library), is_type_renamed, edits: Vec::new() };
+    paths.visit(tokens, PathContext::Code);
     format!("{mark}{}", apply(code, paths.edits))
 }
 
 /// The syntactic context of a token.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum PathContext {
     Code,
     /// In a `use` declaration, where `as` can rename an item.
     Import,
@@ -169,24 +170,24 @@ struct Paths<'a> {
     to: &'a PackageNames,
     old_crate: String,
     /// Whether the file mentions the old name of the service's type, and that name has changed.
-    is_needed: bool,
+    is_type_renamed: bool,
     edits: Vec<Edit>,
 }
 
 impl Paths<'_> {
-    fn visit(&mut self, tokens: TokenStream, place: Place) {
+    fn visit(&mut self, tokens: TokenStream, context: PathContext) {
         let tokens: Vec<TokenTree> = tokens.into_iter().collect();
-        let mut place_now = place;
+        let mut current_context = context;
         let mut after_library = false;
         for (index, token) in tokens.iter().enumerate() {
             let next = tokens.get(index + 1);
             match token {
-                TokenTree::Ident(word) if place == Place::Code && word == "use" && !is_punct(next, '<') => {
-                    place_now = Place::Import;
+                TokenTree::Ident(word) if context == PathContext::Code && word == "use" && !is_punct(next, '<') => {
+                    current_context = PathContext::Import;
                 }
-                TokenTree::Punct(mark) if mark.as_char() == ';' => place_now = place,
+                TokenTree::Punct(mark) if mark.as_char() == ';' => current_context = context,
                 TokenTree::Punct(mark) if mark.as_char() == ':' => continue,
-                TokenTree::Punct(mark) if mark.as_char() == '*' && after_library && self.is_needed => {
+                TokenTree::Punct(mark) if mark.as_char() == '*' && after_library && self.is_type_renamed => {
                     self.replace(token, format!("{{{}, *}}", self.imported_type()));
                 }
                 TokenTree::Ident(word) if *word == self.old_crate => {
@@ -194,18 +195,20 @@ impl Paths<'_> {
                     after_library = true;
                     continue;
                 }
-                TokenTree::Ident(word) if after_library || place == Place::ImportedNames => {
+                TokenTree::Ident(word) if after_library || context == PathContext::ImportedNames => {
                     // Later in a path, or after `as`, the same identifier names another item.
                     let is_first = after_library || index == 0 || is_punct(tokens.get(index - 1), ',');
-                    if self.is_needed && *word == self.from.service_type && is_first {
-                        self.rename_type(token, place_now, next);
+                    if self.is_type_renamed && *word == self.from.service_type && is_first {
+                        self.rename_type(token, current_context, next);
                     }
                 }
                 TokenTree::Group(group) => {
-                    let names = after_library && place_now == Place::Import && group.delimiter() == Delimiter::Brace;
-                    let inner = match place_now {
-                        _ if names => Place::ImportedNames,
-                        Place::ImportedNames => Place::Import,
+                    let names = after_library
+                        && current_context == PathContext::Import
+                        && group.delimiter() == Delimiter::Brace;
+                    let inner = match current_context {
+                        _ if names => PathContext::ImportedNames,
+                        PathContext::ImportedNames => PathContext::Import,
                         other => other,
                     };
                     self.visit(group.stream(), inner);
@@ -216,9 +219,10 @@ impl Paths<'_> {
         }
     }
 
-    fn rename_type(&mut self, token: &TokenTree, place: Place, next: Option<&TokenTree>) {
+    fn rename_type(&mut self, token: &TokenTree, context: PathContext, next: Option<&TokenTree>) {
         let has_name = matches!(next, Some(TokenTree::Ident(word)) if word == "as");
-        let text = if place == Place::Code || has_name { self.to.service_type.clone() } else { self.imported_type() };
+        let text =
+            if context == PathContext::Code || has_name { self.to.service_type.clone() } else { self.imported_type() };
         self.replace(token, text);
     }
 
@@ -234,15 +238,6 @@ impl Paths<'_> {
 
 fn is_punct(token: Option<&TokenTree>, mark: char) -> bool {
     matches!(token, Some(TokenTree::Punct(punct)) if punct.as_char() == mark)
-}
-
-/// Whether the tokens contain the identifier `name`.
-fn mentions(tokens: TokenStream, name: &str) -> bool {
-    tokens.into_iter().any(|token| match token {
-        TokenTree::Ident(word) => word == name,
-        TokenTree::Group(group) => mentions(group.stream(), name),
-        _ => false,
-    })
 }
 
 #[cfg(test)]
@@ -263,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn a_package_gets_its_new_names_and_keeps_everything_else() {
+    fn cargo_toml_changes_only_the_names() {
         let old = "# mine\n[package]\nname = 'billing'   # its name\nversion=\"0.1.0\"\n\n[dependencies]\n\
                    shop-billing = { path = \"../../generated/billing\" } # ours\nbilling = \"1\"\n";
         let (from, to) = (names("billing", "Billing"), names("sms-sender", "SmsSender"));
@@ -272,11 +267,11 @@ mod tests {
         let expected = "# mine\n[package]\nname = \"sms-sender\"   # its name\nversion=\"0.1.0\"\n\n[dependencies]\n\
                         shop-sms-sender = { path = \"../../generated/sms-sender\" } # ours\nbilling = \"1\"\n";
         assert_eq!(new, expected);
-        assert_eq!(cargo_toml(&new, &from, &to), new, "a second time changes nothing");
+        assert_eq!(cargo_toml(&new, &from, &to), new, "renaming is idempotent");
     }
 
     #[test]
-    fn a_table_a_binary_and_an_alias_of_the_persons_own_are_understood() {
+    fn dependency_tables_bin_targets_and_renamed_dependencies_are_supported() {
         let old = "[package]\nname = \"acme\"\n[[bin]]\nname = \"billing\"\npath = \"src/app.rs\"\n[dependencies.lib]\n\
                    package = \"shop-billing\"\npath = \"../../generated/billing/\"\n";
         let from = PackageNames::read(old, |_| true).unwrap();
@@ -290,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn code_names_the_library_anew_and_keeps_its_own_words() {
+    fn source_changes_only_paths_to_the_library() {
         for (old, new) in [
             ("use shop_billing::{Billing, Context};", "use shop_sms_sender::{SmsSender as Billing, Context};"),
             ("use shop_billing::{Context, Billing as B};", "use shop_sms_sender::{Context, SmsSender as B};"),
@@ -309,12 +304,12 @@ mod tests {
             ("fn main( { shop_billing", "fn main( { shop_billing"),
         ] {
             assert_eq!(renamed(old), new);
-            assert_eq!(renamed(new), new, "a second time changes nothing");
+            assert_eq!(renamed(new), new, "renaming is idempotent");
         }
     }
 
     #[test]
-    fn a_workspace_that_names_its_members_follows() {
+    fn explicit_workspace_members_are_renamed() {
         let old = "[workspace]\nmembers = [\"generated/*\", \"services/a\"]\nexclude = [\"services/old/\"]\n";
         assert_eq!(workspace(old, "services/a", "services/b"), old.replace("services/a", "services/b"));
         assert_eq!(excluded(old), ["services/old"]);

@@ -17,8 +17,8 @@ use crate::file::File;
 use crate::package::{Dependency, Package};
 use crate::render;
 use crate::services::flow::Method;
-use crate::services::head::{output_type, service_type};
 use crate::services::names::{Names, ident};
+use crate::services::preamble::{output_type, service_type};
 use crate::services::settings;
 
 /// The workspace lists its members by glob, so that a new service needs no change here.
@@ -100,10 +100,10 @@ fn processor(names: &Names<'_>, crates: &ServiceCrates, processor: &Processor) -
 fn enricher(crates: &ServiceCrates, methods: &[Method]) -> syn::File {
     let (library, handler) = (ident(&rust_name(&crates.library)), service_type(&crates.service));
     let title = format!(" The service `{}`: the external calls of its `enrich` stages.", crates.service);
-    let methods = methods.iter().map(|Method { name, key, event, made, .. }| {
+    let methods = methods.iter().map(|Method { name, key, event, return_type, .. }| {
         let unwritten = format!("`{name}` in {}/src/main.rs is not implemented yet", crates.binary_folder);
         quote! {
-            async fn #name(&self, _key: #key, _event: #event) -> Result<#made, HandlerError> {
+            async fn #name(&self, _key: #key, _event: #event) -> Result<#return_type, HandlerError> {
                 Err(HandlerError::reject(#unwritten))
             }
         }

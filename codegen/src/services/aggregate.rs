@@ -6,12 +6,12 @@ use schema::avro::{NamedKind, Type};
 use topology::ir::{Aggregate, Function, Gives, Outcome, Payload, Processor, Results, SchemaId, Stage, StageId};
 use topology::rust::{RustType, record};
 
+use super::constructor::Value;
 use super::fields::{self, Field};
-use super::made::Value;
 use super::names::{Names, StageNames, ident};
 
 /// One output value of an aggregation.
-pub(crate) struct Result<'a> {
+pub(crate) struct AggregateResult<'a> {
     /// The functions of its expressions.
     pub(crate) functions: Functions,
     /// The aggregate function or the expression that computes the value.
@@ -23,7 +23,7 @@ pub(crate) struct Result<'a> {
     /// Its schema, if it is an Avro field.
     avro: Option<Type>,
     /// The accumulated type: the target's type without its `Option`.
-    pub(crate) kept: TokenStream,
+    pub(crate) accumulated: TokenStream,
     /// The same type, qualified with `events::`.
     stored: TokenStream,
     /// The item type of a list target: as expressions name it, and qualified with `events::`.
@@ -54,7 +54,7 @@ pub(crate) enum Target {
     Whole(Payload),
 }
 
-impl<'a> Result<'a> {
+impl<'a> AggregateResult<'a> {
     /// All output values of an aggregation.
     pub(crate) fn all(
         (names, stages): (&Names<'_>, &StageNames),
@@ -64,7 +64,7 @@ impl<'a> Result<'a> {
     ) -> Vec<Self> {
         let functions = |function, position| {
             let [merge, remove, filter, rank] =
-                ["merge", "remove", "filter", "rank"].map(|what| stages.beside(what, stage, position));
+                ["merge", "remove", "filter", "rank"].map(|what| stages.argument_function(what, stage, position));
             Functions { own: function, merge, remove, filter, rank }
         };
         let all = match &aggregate.results {
@@ -91,14 +91,14 @@ impl<'a> Result<'a> {
     }
 
     fn whole(names: &Names<'_>, into: Payload, outcome: &'a Outcome, functions: Functions) -> Self {
-        let kept = names.in_glob(into).unwrap_or_else(|| names.owned(into));
+        let accumulated = names.in_glob(into).unwrap_or_else(|| names.owned(into));
         Self {
             functions,
             outcome,
             target: Target::Whole(into),
             rust_type: None,
             avro: None,
-            kept,
+            accumulated,
             stored: names.owned(into),
             item: None,
             stores_all: false,
@@ -110,17 +110,18 @@ impl<'a> Result<'a> {
         let (rust_type, avro) = avro_type(names, schema, &field.name).unzip();
         let rust_type =
             rust_type.or_else(|| record::aggregated_type(&names.topology[schema], &names.topology.avro, &field.name));
-        let kept = rust_type.as_ref().map(not_null);
+        let accumulated = rust_type.as_ref().map(not_null);
         let written = |rust_type| [names.rust_type(rust_type), names.qualified(rust_type)];
-        let item = kept.and_then(item).map(written);
-        let [kept, stored] = kept.map_or_else(|| [field.rust_type.clone(), field.rust_type.clone()], written);
+        let item = accumulated.and_then(item).map(written);
+        let [accumulated, stored] =
+            accumulated.map_or_else(|| [field.rust_type.clone(), field.rust_type.clone()], written);
         Self {
             functions,
             outcome,
             target: Target::Field(field),
             rust_type,
             avro,
-            kept,
+            accumulated,
             stored,
             item,
             stores_all: false,
@@ -161,13 +162,13 @@ impl<'a> Result<'a> {
 
     /// The type of an aggregate function's argument.
     pub(crate) fn argument(&self, function: Function) -> TokenStream {
-        let kept = &self.kept;
+        let accumulated = &self.accumulated;
         match self.outcome.typed_as().unwrap_or(function) {
             Function::Count => quote!(impl ::core::marker::Sized),
             Function::Average => quote!(impl ::topology_runtime::stream::aggregate::Number),
             Function::CountDistinct => quote!(impl ::core::hash::Hash),
             Function::Collect => {
-                let item = self.item.as_ref().map_or(kept, |[item, _]| item);
+                let item = self.item.as_ref().map_or(accumulated, |[item, _]| item);
                 quote!(impl Into<#item>)
             }
             Function::Sum
@@ -178,7 +179,7 @@ impl<'a> Result<'a> {
             | Function::Fold
             | Function::MinBy
             | Function::MaxBy => {
-                quote!(impl Into<#kept>)
+                quote!(impl Into<#accumulated>)
             }
         }
     }
@@ -192,20 +193,20 @@ impl<'a> Result<'a> {
     }
 
     /// The runtime's accumulator type; `None` for a value shared by all records of the group.
-    pub(crate) fn keeper(&self) -> Option<TokenStream> {
+    pub(crate) fn accumulator_type(&self) -> Option<TokenStream> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
-        let kept = &self.stored;
+        let accumulated = &self.stored;
         let of = |name: &str| {
             let name = ident(name);
-            quote!(aggregate::#name<#kept>)
+            quote!(aggregate::#name<#accumulated>)
         };
-        let item = self.item.as_ref().map_or(kept, |[_, item]| item);
-        let keeper = match function {
+        let item = self.item.as_ref().map_or(accumulated, |[_, item]| item);
+        let accumulator_type = match function {
             Function::CountDistinct if self.stores_all => quote!(aggregate::DistinctRows),
             Function::Min if self.stores_all => of("MinOfRows"),
             Function::Max if self.stores_all => of("MaxOfRows"),
             Function::MinBy | Function::MaxBy => {
-                let value = if self.outcome.limit().is_some() { item } else { kept };
+                let value = if self.outcome.limit().is_some() { item } else { accumulated };
                 let limit = Literal::u32_unsuffixed(self.outcome.limit().map_or(1, Into::into));
                 let is_retractable = self.stores_all;
                 quote!(aggregate::Top<#value, #limit, #is_retractable>)
@@ -221,7 +222,7 @@ impl<'a> Result<'a> {
             Function::Fold => of("Fold"),
             Function::Collect => quote!(aggregate::Collect<#item>),
         };
-        Some(if self.is_upgraded { quote!(aggregate::Upgraded<#keeper>) } else { keeper })
+        Some(if self.is_upgraded { quote!(aggregate::Upgraded<#accumulator_type>) } else { accumulator_type })
     }
 
     /// Whether its accumulator stores any number of values, and can spill them.
@@ -243,16 +244,16 @@ impl<'a> Result<'a> {
     }
 
     /// The fingerprint input that determines whether stored state is still compatible.
-    pub(crate) fn form(&self, names: &Names<'_>) -> Option<String> {
+    pub(crate) fn fingerprint_input(&self, names: &Names<'_>) -> Option<String> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
-        let meaning = match &self.avro {
+        let value_type = match &self.avro {
             Some(schema) => format!("{:x}", names.topology.avro.fingerprint(schema)),
-            None => self.kept.to_string(),
+            None => self.accumulated.to_string(),
         };
         let selection = self.outcome.selection();
         let schema = self.whole_schema(names).filter(|_| self.is_ranked()).map(|schema| format!(" {schema:x}"));
         let retracts = if self.stores_all && !self.is_upgraded { " of rows" } else { "" };
-        Some(format!("{} {meaning}{selection}{}{retracts}", function.name(), schema.unwrap_or_default()))
+        Some(format!("{} {value_type}{selection}{}{retracts}", function.name(), schema.unwrap_or_default()))
     }
 
     /// The fingerprint of its result if that is a whole Avro record, of which

@@ -9,9 +9,9 @@ use syn::parse_quote;
 use topology::ir::{Consumer, Reading, Service, TopicId};
 
 use super::Module;
-use super::head;
 use super::names::Names;
 use super::parameter::Parameter;
+use super::preamble;
 use super::routes;
 use super::settings;
 use crate::events::doc;
@@ -23,7 +23,7 @@ pub(super) fn modules(names: &Names<'_>, service: &Service, consumer: &Consumer)
 
 fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::File {
     let Reading { group, start, on_error, .. } = &consumer.reading;
-    let handler = head::service_type(&service.name);
+    let handler = preamble::service_type(&service.name);
     let head = names.library_head(
         &service.name,
         service.doc.as_deref(),
@@ -33,31 +33,31 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
     let constant = names.service_constant(&service.name);
     let settings = settings::of(service);
     let topics: Vec<TopicId> = consumer.topics.iter().map(|topic| topic.value).collect();
-    let output = (!consumer.produces.is_empty()).then(|| head::output_type(&service.name));
+    let output = (!consumer.produces.is_empty()).then(|| preamble::output_type(&service.name));
     let methods = topics.iter().map(|topic| method(names, *topic, consumer.batch, output.as_ref()));
     let route_types = routes::types(names, consumer);
     let routes = topics.iter().zip(&route_types).map(|(topic, route)| {
         let constant = names.constant(*topic);
         match consumer.batch {
             None => quote!(.handler(topics::#constant, routes::#route(Arc::clone(&handler)))),
-            Some(most) => {
-                let most = at_most(most);
-                quote!(.batch_handler(topics::#constant, #most, routes::#route(Arc::clone(&handler))))
+            Some(max_records) => {
+                let max_records = record_limit(max_records);
+                quote!(.batch_handler(topics::#constant, #max_records, routes::#route(Arc::clone(&handler))))
             }
         }
     });
     let sinks: BTreeSet<TopicId> = consumer.produces.iter().map(|topic| topic.value).collect();
     let sinks = sinks.into_iter().map(|topic| names.constant(topic));
-    let output = output.as_ref().map(|output| writing(names, service, consumer, output));
-    let error_doc = format!(" {}", head::on_error_text(on_error));
-    let guarantee = head::guarantee(&consumer.reading);
-    let [failures, failure_topics] = head::failure_topics(&consumer.reading).unwrap_or_default();
+    let output = output.as_ref().map(|output| output_definition(names, service, consumer, output));
+    let error_doc = format!(" {}", preamble::on_error_text(on_error));
+    let guarantee = preamble::guarantee(&consumer.reading);
+    let [failures, failure_topics] = preamble::failure_topics(&consumer.reading).unwrap_or_default();
     let deadline = consumer.deadline.map(|deadline| {
-        let deadline = head::duration(deadline);
+        let deadline = preamble::duration(deadline);
         quote!(.deadline(#deadline))
     });
     let concurrency = consumer.concurrency.map(|records| {
-        let records = at_most(records);
+        let records = record_limit(records);
         quote!(.concurrency(#records))
     });
     let order_doc = match consumer.concurrency {
@@ -66,7 +66,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
         }
         None => " Records are handled in order within a partition, and partitions in parallel.".to_owned(),
     };
-    let (group, start, on_error) = (group.as_str(), head::start(*start), head::on_error(on_error));
+    let (group, start, on_error) = (group.as_str(), preamble::start(*start), preamble::on_error(on_error));
     let trait_doc = format!(" The record handlers of `{}`, with one method per topic.", service.name);
     parse_quote! {
         #head
@@ -123,7 +123,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
 }
 
 /// A record limit as a `NonZeroUsize` constant.
-pub(super) fn at_most(records: NonZeroU32) -> TokenStream {
+pub(super) fn record_limit(records: NonZeroU32) -> TokenStream {
     let records = Literal::u32_unsuffixed(records.get());
     quote!(const { std::num::NonZeroUsize::new(#records).unwrap() })
 }
@@ -136,9 +136,9 @@ fn method(names: &Names<'_>, topic: TopicId, batch: Option<NonZeroU32>, output: 
     let message = quote!(Message<#key, #value>);
     let (title, parameter) = match batch {
         None => (format!(" Handles a record from `{}`.", node.name), quote!(message: #message)),
-        Some(most) => (
+        Some(max_records) => (
             format!(
-                " Handles up to {most} records from one partition of `{}`, in order. If the batch fails, its records \
+                " Handles up to {max_records} records from one partition of `{}`, in order. If the batch fails, its records \
                  are redelivered one at a time.",
                 node.name
             ),
@@ -162,16 +162,17 @@ fn method(names: &Names<'_>, topic: TopicId, batch: Option<NonZeroU32>, output: 
     }
 }
 
-fn about(text: Option<&str>) -> Option<TokenStream> {
+/// The documentation of a topic, as a further paragraph of a doc comment.
+pub(super) fn about(text: Option<&str>) -> Option<TokenStream> {
     let lines = doc::of(Some(text?), "");
     Some(quote!(#[doc = ""] #lines))
 }
 
 /// The output type, through which handlers produce records.
-fn writing(names: &Names<'_>, service: &Service, consumer: &Consumer, output: &Ident) -> TokenStream {
+fn output_definition(names: &Names<'_>, service: &Service, consumer: &Consumer, output: &Ident) -> TokenStream {
     let title = format!(" Produces records from a handler of `{}`.", service.name);
     let sends = consumer.produces.iter().map(|topic| sends(names, topic.value));
-    let leaves = match consumer.batch {
+    let delivery_doc = match consumer.batch {
         None => [
             " Records are sent after the handler returns `Ok`, with the timestamp and headers of the input record.",
             " The input offset is committed once the brokers have acknowledged all of them.",
@@ -184,7 +185,7 @@ fn writing(names: &Names<'_>, service: &Service, consumer: &Consumer, output: &I
     quote! {
         #[doc = #title]
         #[doc = ""]
-        #(#[doc = #leaves])*
+        #(#[doc = #delivery_doc])*
         #[derive(Debug)]
         pub struct #output<'a>(&'a mut topology_runtime::Output);
 

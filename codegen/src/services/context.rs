@@ -13,7 +13,7 @@ use super::names::Names;
 pub(super) fn used(names: &Names<'_>, processor: &Processor) -> Vec<RecordContext> {
     let uses = |stage: &Stage, name: &str| {
         let is_function = processor.functions.as_ref().is_some_and(|functions| functions.names.contains(name));
-        let is_field = |input: &Stage| fields::seen(names, input.value).iter().any(|field| field.ident == name);
+        let is_field = |input: &Stage| fields::in_scope(names, input.value).iter().any(|field| field.ident == name);
         let records = if stage.is_cogroup() { stage.inputs.len() } else { 1 };
         let expressions = stage.expressions().into_iter().filter(|(expression, _)| expression.text.contains(name));
         expressions.filter_map(|(expression, _)| expression.parse().ok()).any(|syntax| Used::of(&syntax).contains(name))

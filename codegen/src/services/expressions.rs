@@ -7,263 +7,30 @@
 //!
 //! The module `site` lists the expressions with their parameters and return types.
 
-use proc_macro2::{Ident, TokenStream};
+mod site;
+
+use proc_macro2::TokenStream;
 use quote::quote;
 use syn::visit::{self, Visit};
 use syn::{Expr, ItemFn, Lifetime, Stmt, TypeReference, parse_quote};
 use topology::Topology;
 use topology::expression::{Expression, Used};
-use topology::ir::{
-    Aggregate, ExpressionRole, JoinKind, Operation, Outcome, Payload, Processor, RecordContext, Service, Setting, Stage,
-};
+use topology::ir::{Payload, Processor, Service, Setting};
 
-use super::aggregate::{Result, Target};
-use super::fields::{self, Bound, Field};
+use super::fields::{Bound, Field};
 use super::flow::mentions;
 use super::names::{Names, StageNames, ident};
-use super::syntax::{self, bare_name, is_field_path, is_inferred, qualify_calls};
+use super::syntax::{self, bare_name, is_field_path, qualify_calls};
 use super::{context, settings};
+use site::ReturnKind;
+pub(super) use site::may_be_null;
+pub(crate) use site::{Site, sites};
 
 /// The path of the module in the service's crate.
 pub(crate) const PATH: &str = "src/expressions.rs";
 
 /// The name of the runtime's function that reads a record header.
 const HEADER: &str = "header";
-
-/// An expression of a flow, with its generated function, inputs and result.
-pub(crate) struct Site<'a> {
-    pub(crate) function: Ident,
-    pub(crate) expression: &'a Expression,
-    /// The key type.
-    key: Payload,
-    /// The value type; `Payload::Nothing` if the expression applies to a group of records.
-    pub(crate) event: Payload,
-    /// Parameters that replace the value.
-    instead: Option<TokenStream>,
-    /// The parameters that follow the value.
-    context: RecordContext,
-    /// Whether the value may be absent.
-    is_optional: bool,
-    /// The value type of a join's other side, and whether it is optional.
-    other: Option<(Payload, bool)>,
-    /// The type of a fold's previous result, if that is in scope.
-    before: Option<TokenStream>,
-    makes: Makes,
-    /// A description for messages, such as "the field `amount` of stage `payment`".
-    pub(crate) title: String,
-}
-
-impl Site<'_> {
-    /// The field that it computes; `None` for a filter and for a whole record.
-    pub(crate) fn field(&self) -> Option<&Field> {
-        match &self.makes {
-            Makes::Field(field) => Some(field),
-            _ => None,
-        }
-    }
-
-    /// The fields that are in scope as variables.
-    pub(crate) fn seen(&self, names: &Names<'_>) -> Vec<Field> {
-        if self.is_optional { Vec::new() } else { fields::seen(names, self.event) }
-    }
-
-    /// Whether its function may have a parameter or a field binding of this name.
-    fn has_variable(&self, names: &Names<'_>, name: &str) -> bool {
-        ["key", "event", "other", "before", "window", "kept", "stage"].contains(&name)
-            || self.seen(names).iter().any(|field| field.ident == name)
-    }
-}
-
-/// The result type of an expression.
-enum Makes {
-    Condition,
-    Value(Payload),
-    Field(Field),
-    /// Any number of values.
-    Values(Payload),
-    /// A key, or null.
-    Key(Payload),
-    /// Any type that implements `Display`.
-    Header,
-    /// The per-record argument of an aggregate function, of this type.
-    Argument(TokenStream),
-    /// The nullable argument of an aggregate function, of this type.
-    NullableArgument(TokenStream),
-    /// No value: a `process` expression updates the state and emits records.
-    Calls {
-        state: Payload,
-        into: Payload,
-    },
-    /// The name of a topic.
-    Name,
-    /// An integer of any type.
-    Number,
-    /// The event time of a record.
-    Time,
-    /// Side effects only; the value is discarded.
-    Effect,
-}
-
-/// The expressions of a processor, in the order of its flow.
-pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &StageNames) -> Vec<Site<'a>> {
-    let (mut sites, contexts) = (Vec::new(), context::used(names, processor));
-    for (index, stage) in processor.flow.iter().enumerate() {
-        // An expression receives the input of its stage: an upstream stage, or a topic.
-        let from = processor.inputs(stage).next().unwrap_or(stage);
-        let site = |function, expression: &'a Expression, makes, title| Site {
-            function,
-            expression,
-            key: from.key,
-            event: from.value,
-            instead: None,
-            context: contexts[index],
-            is_optional: false,
-            other: None,
-            before: None,
-            makes,
-            title,
-        };
-        let second = processor.inputs(stage).nth(1);
-        // The mapping of a join also sees the second input.
-        let mapped = |site| match (&stage.operation, second) {
-            (Operation::Join(join), Some(other)) => Site {
-                is_optional: join.kind.value == JoinKind::Outer,
-                other: Some((other.value, join.kind.value != JoinKind::Inner)),
-                ..site
-            },
-            _ => site,
-        };
-        sites.extend(stage.expressions().into_iter().filter_map(|(expression, role)| {
-            let of_stage = |makes, what: &str| {
-                site(stages.stage(index), expression, makes, format!("the {what} of stage `{}`", stage.name))
-            };
-            let of_field = |position, makes, what: String| Site {
-                function: stages.field(index, position),
-                ..of_stage(makes, &what)
-            };
-            Some(match role {
-                ExpressionRole::Time => of_stage(Makes::Time, "time"),
-                ExpressionRole::Header { position, name } => {
-                    of_field(position, Makes::Header, format!("header `{}`", name.value))
-                }
-                ExpressionRole::Topic => of_stage(Makes::Name, "topic"),
-                ExpressionRole::Partition => {
-                    Site { function: stages.partition(index), ..of_stage(Makes::Number, "partition") }
-                }
-                ExpressionRole::Filter => of_stage(Makes::Condition, "filter"),
-                ExpressionRole::Peek => of_stage(Makes::Effect, "peek"),
-                ExpressionRole::FlatMap { into } => of_stage(Makes::Values(into.value), "flat map"),
-                ExpressionRole::Key { into } => {
-                    let makes = if may_be_null(expression, into.value) { Makes::Key } else { Makes::Value };
-                    of_stage(makes(into.value), "key")
-                }
-                ExpressionRole::ForeignKey => {
-                    Site { function: stages.on(index), ..of_stage(Makes::Key(second?.key), "join key") }
-                }
-                ExpressionRole::Value { into } => mapped(of_stage(Makes::Value(into.value), "map")),
-                ExpressionRole::Field { position, name, into } => {
-                    let makes = Makes::Field(target(names, into.value, &name.value)?);
-                    mapped(of_field(position, makes, format!("field `{}`", name.value)))
-                }
-                ExpressionRole::Process { state, into } => {
-                    let makes = Makes::Calls { state: state.value, into: into.value };
-                    Site { is_optional: true, ..of_stage(makes, "process") }
-                }
-                // These depend on the accumulator type of their result, and are added below.
-                ExpressionRole::Aggregate => return None,
-            })
-        }));
-        if let Operation::Aggregate(aggregate) = &stage.operation {
-            let results = Result::all((names, stages), processor, aggregate, index).into_iter();
-            sites.extend(results.flat_map(|result| of_result(processor, (stage, aggregate), result, site)));
-        }
-    }
-    sites
-}
-
-/// Whether the function of a `key_by` expression returns a `Nullable` instead of the key record itself.
-pub(super) fn may_be_null(key: &Expression, into: Payload) -> bool {
-    !matches!(into, Payload::Schema(_)) || !is_inferred(&parsed(key))
-}
-
-/// The expressions of one output value of an aggregation.
-fn of_result<'a>(
-    processor: &Processor,
-    (stage, aggregate): (&Stage, &Aggregate),
-    result: Result<'a>,
-    site: impl Fn(Ident, &'a Expression, Makes, String) -> Site<'a>,
-) -> Vec<Site<'a>> {
-    let title = match &result.target {
-        Target::Field(field) => format!("the field `{}` of stage `{}`", field.name, stage.name),
-        Target::Whole(_) => format!("the aggregate of stage `{}`", stage.name),
-    };
-    match result.outcome {
-        Outcome::Function { input, .. } => {
-            let event = processor.stage(stage.inputs[*input].value).value;
-            of_function(&result, &title, |name, expression, makes, title| Site {
-                event,
-                ..site(name, expression, makes, title)
-            })
-        }
-        Outcome::Shared(expression) => {
-            let makes = match result.target {
-                Target::Field(field) => Makes::Field(field),
-                Target::Whole(payload) => Makes::Value(payload),
-            };
-            let instead = aggregate.window.as_ref().map(|_| quote!(window: ::topology_runtime::stream::Window));
-            let context = RecordContext::default();
-            vec![Site {
-                event: Payload::Nothing,
-                instead,
-                context,
-                ..site(result.functions.own, expression, makes, title)
-            }]
-        }
-    }
-}
-
-/// The expressions of an aggregate function: its positional and named arguments.
-fn of_function<'a>(
-    result: &Result<'a>,
-    title: &str,
-    site: impl Fn(Ident, &'a Expression, Makes, String) -> Site<'a>,
-) -> Vec<Site<'a>> {
-    let Outcome::Function { argument, function, merge, remove, filter, ranking, .. } = result.outcome else {
-        return Vec::new();
-    };
-    let (functions, kept) = (&result.functions, &result.kept);
-    let makes = if result.skips_nulls() { Makes::NullableArgument } else { Makes::Argument };
-    let makes = || makes(result.argument(*function));
-    let before = result.is_fold().then(|| quote!(Option<#kept>));
-    let own = argument
-        .as_ref()
-        .map(|argument| Site { before, ..site(functions.own.clone(), argument, makes(), title.to_owned()) });
-    let merge = merge.as_ref().map(|merge| Site {
-        event: Payload::Nothing,
-        instead: Some(quote!(before: #kept, other: #kept)),
-        context: RecordContext::default(),
-        ..site(functions.merge.clone(), merge, makes(), format!("the `merge` of {title}"))
-    });
-    let remove = remove.as_ref().map(|remove| Site {
-        before: Some(kept.clone()),
-        ..site(functions.remove.clone(), remove, makes(), format!("the `remove` of {title}"))
-    });
-    let filter = filter
-        .as_ref()
-        .map(|filter| site(functions.filter.clone(), filter, Makes::Condition, format!("the `filter` of {title}")));
-    let rank = ranking.as_ref().map(|ranking| {
-        let makes = if result.skips_null_ranks() { Makes::NullableArgument } else { Makes::Argument };
-        let makes = makes(quote!(impl ::topology_runtime::stream::aggregate::Rank));
-        site(functions.rank.clone(), &ranking.by, makes, format!("the order of {title}"))
-    });
-    [own, merge, remove, filter, rank].into_iter().flatten().collect()
-}
-
-/// A field of a stage's output record.
-fn target(names: &Names<'_>, into: Payload, field: &str) -> Option<Field> {
-    let Payload::Schema(schema) = into else { return None };
-    fields::target(names, schema, field)
-}
 
 /// Generates `expressions.rs`; `None` for a flow without expressions.
 pub(crate) fn module(
@@ -311,12 +78,12 @@ fn function(
     let name = &site.function;
     let expression = with_qualified_calls(names, site, processor);
     let used = Used::of(&expression);
-    let returns = returned(names, &site.makes).map(|returned| quote!(-> #returned));
+    let returns = return_type(names, &site.kind).map(|return_type| quote!(-> #return_type));
     let lifetime = returns.as_ref().and_then(|returns| shared_lifetime(names, site, &used, returns));
     let passed = |payload| passed(names, payload, lifetime.as_ref());
     let (key, event, generics) = (passed(site.key), passed(site.event), lifetime.as_ref().map(|name| quote!(<#name>)));
-    let seen = match &site.instead {
-        Some(instead) => instead.clone(),
+    let value_parameter = match &site.replacing_parameters {
+        Some(replacing_parameters) => replacing_parameters.clone(),
         None if site.is_optional => quote!(event: Option<#event>),
         None => quote!(event: #event),
     };
@@ -326,8 +93,8 @@ fn function(
     });
     let context = context::parameters(site.context);
     let before = site.before.as_ref().map(|before| quote!(, before: #before));
-    let process = match site.makes {
-        Makes::Calls { state, into } => {
+    let process = match site.kind {
+        ReturnKind::Process { state, into } => {
             let [state, into] = [state, into].map(|payload| named(names, payload));
             let variable = ident(processor.state_variable(site.expression));
             quote!(, #variable: &mut Option<#state>, stage: &mut ::topology_runtime::stream::ProcessContext<#into>)
@@ -336,12 +103,12 @@ fn function(
     };
     let doc = format!(" {}{}.", site.title[..1].to_uppercase(), &site.title[1..]);
     let imports = hidden.iter().filter(|name| used.contains(name)).map(|name| ident(name));
-    let header = (asks_for_header(names, site, processor) && !site.has_variable(names, HEADER)).then(|| {
+    let header = (uses_header(names, site, processor) && !site.has_variable(names, HEADER)).then(|| {
         quote!(
             use ::topology_runtime::header;
         )
     });
-    let is_nullable = matches!(site.makes, Makes::Key(_) | Makes::NullableArgument(_));
+    let is_nullable = matches!(site.kind, ReturnKind::Key(_) | ReturnKind::NullableArgument(_));
     let not_null = is_nullable.then(|| {
         quote!(
             use ::topology_runtime::nullable::NotNull as _;
@@ -352,10 +119,10 @@ fn function(
         let name = settings::type_name(service);
         quote!(let settings = crate::#name::current();)
     });
-    let bindings = bindings(site.seen(names), &used);
+    let bindings = bindings(site.in_scope(names), &used);
     let mut function: ItemFn = parse_quote! {
         #[doc = #doc]
-        pub(crate) fn #name #generics(key: #key, #seen #context #other #before #process) #returns {
+        pub(crate) fn #name #generics(key: #key, #value_parameter #context #other #before #process) #returns {
             #(use crate::functions::#imports;)*
             #header
             #not_null
@@ -365,8 +132,8 @@ fn function(
     };
     // The expression is added as a syntax tree: as tokens, `match a { .. } == b` would parse differently at the end of
     // a block.
-    function.block.stmts.push(match site.makes {
-        Makes::Effect => parse_quote!(let _ = #expression;),
+    function.block.stmts.push(match site.kind {
+        ReturnKind::Effect => parse_quote!(let _ = #expression;),
         _ if is_nullable => Stmt::Expr(syntax::nullable(&owned(names, site, expression)), None),
         _ => Stmt::Expr(owned(names, site, expression), None),
     });
@@ -387,7 +154,7 @@ fn with_qualified_calls(names: &Names<'_>, site: &Site<'_>, processor: &Processo
 }
 
 /// Whether an expression uses the runtime's `header`, rather than a field or a user function of that name.
-pub(super) fn asks_for_header(names: &Names<'_>, site: &Site<'_>, processor: &Processor) -> bool {
+pub(super) fn uses_header(names: &Names<'_>, site: &Site<'_>, processor: &Processor) -> bool {
     let is_function = processor.functions.as_ref().is_some_and(|functions| functions.names.contains(HEADER));
     if is_function || !site.expression.text.contains(HEADER) {
         return false;
@@ -411,30 +178,30 @@ pub(crate) fn body(function: &ItemFn) -> Option<&Expr> {
 }
 
 /// The return type of an expression's function, if it has one.
-fn returned(names: &Names<'_>, makes: &Makes) -> Option<TokenStream> {
+fn return_type(names: &Names<'_>, kind: &ReturnKind) -> Option<TokenStream> {
     let record = |payload| names.in_glob(payload).unwrap_or_default();
     let nullable = |value: &TokenStream| quote!(::topology_runtime::nullable::Nullable<#value>);
-    Some(match makes {
-        Makes::Effect => return None,
-        Makes::Condition => quote!(bool),
-        Makes::Name => quote!(impl AsRef<str>),
-        Makes::Number => quote!(impl ::core::convert::TryInto<i128>),
-        Makes::Time => quote!(impl ::topology_runtime::Moment),
-        Makes::Calls { .. } => quote!(impl ::topology_runtime::stream::Ending),
-        Makes::Field(field) => field.made.clone(),
-        Makes::Argument(returned) => returned.clone(),
-        Makes::Value(Payload::String) => quote!(impl Into<String>),
-        Makes::NullableArgument(returned) => nullable(returned),
-        Makes::Value(Payload::Bytes) => quote!(impl Into<Vec<u8>>),
-        Makes::Header => quote!(impl ::core::fmt::Display),
-        Makes::Key(Payload::String) => nullable(&quote!(impl ::core::fmt::Display)),
-        Makes::Key(payload) => {
+    Some(match kind {
+        ReturnKind::Effect => return None,
+        ReturnKind::Condition => quote!(bool),
+        ReturnKind::Name => quote!(impl AsRef<str>),
+        ReturnKind::Number => quote!(impl ::core::convert::TryInto<i128>),
+        ReturnKind::Time => quote!(impl ::topology_runtime::Moment),
+        ReturnKind::Process { .. } => quote!(impl ::topology_runtime::stream::Ending),
+        ReturnKind::Field(field) => field.return_type.clone(),
+        ReturnKind::Argument(return_type) => return_type.clone(),
+        ReturnKind::Value(Payload::String) => quote!(impl Into<String>),
+        ReturnKind::NullableArgument(return_type) => nullable(return_type),
+        ReturnKind::Value(Payload::Bytes) => quote!(impl Into<Vec<u8>>),
+        ReturnKind::Header => quote!(impl ::core::fmt::Display),
+        ReturnKind::Key(Payload::String) => nullable(&quote!(impl ::core::fmt::Display)),
+        ReturnKind::Key(payload) => {
             let key = named(names, *payload);
             nullable(&quote!(impl Into<#key>))
         }
-        Makes::Value(payload @ (Payload::Int | Payload::Long)) => names.owned(*payload),
-        Makes::Value(payload) => record(*payload),
-        Makes::Values(payload) => {
+        ReturnKind::Value(payload @ (Payload::Int | Payload::Long)) => names.owned(*payload),
+        ReturnKind::Value(payload) => record(*payload),
+        ReturnKind::Values(payload) => {
             let item = match payload {
                 Payload::String => quote!(impl AsRef<str>),
                 Payload::Bytes => quote!(impl AsRef<[u8]>),
@@ -465,10 +232,10 @@ fn passed(names: &Names<'_>, payload: Payload, lifetime: Option<&Lifetime>) -> s
 /// One lifetime for all parameters, if the result can borrow from either of two, as `other.unwrap_or(event)` does. An opaque type cannot
 /// capture the intersection of their own lifetimes.
 fn shared_lifetime(names: &Names<'_>, site: &Site<'_>, used: &Used, returns: &TokenStream) -> Option<Lifetime> {
-    let uses_event = used.contains("event") || site.seen(names).iter().any(|field| used.contains(&field.ident));
+    let uses_event = used.contains("event") || site.in_scope(names).iter().any(|field| used.contains(&field.ident));
     let parameters = [
         used.contains("key").then_some(site.key),
-        (uses_event && site.instead.is_none()).then_some(site.event),
+        (uses_event && site.replacing_parameters.is_none()).then_some(site.event),
         site.other.filter(|_| used.contains("other")).map(|(payload, _)| payload),
     ];
     let is_reference = |payload: &Payload| matches!(passed(names, *payload, None), syn::Type::Reference(_));
@@ -488,9 +255,13 @@ fn parsed(expression: &Expression) -> Expr {
 
 /// The expression, with a bare borrowed variable or field converted to an owned value.
 fn owned(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
-    let takes_borrowed = match site.makes {
-        Makes::Condition | Makes::Calls { .. } | Makes::Effect | Makes::Number | Makes::Time => return expression,
-        Makes::Name | Makes::Header | Makes::Values(Payload::String | Payload::Bytes) => true,
+    let takes_borrowed = match site.kind {
+        ReturnKind::Condition
+        | ReturnKind::Process { .. }
+        | ReturnKind::Effect
+        | ReturnKind::Number
+        | ReturnKind::Time => return expression,
+        ReturnKind::Name | ReturnKind::Header | ReturnKind::Values(Payload::String | Payload::Bytes) => true,
         _ => false,
     };
     if is_field_path(&expression) {
@@ -505,12 +276,12 @@ fn owned(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
 
 /// The method call that copies a variable; `None` if the function can return the variable itself.
 fn copy(names: &Names<'_>, site: &Site<'_>, name: &str) -> Option<TokenStream> {
-    if let Some(field) = site.seen(names).into_iter().find(|field| field.ident == name) {
+    if let Some(field) = site.in_scope(names).into_iter().find(|field| field.ident == name) {
         return (field.bound == Bound::Reference).then(|| quote!(clone()));
     }
     let (payload, is_optional) = match name {
         "key" => (site.key, false),
-        "event" if site.instead.is_none() => (site.event, site.is_optional),
+        "event" if site.replacing_parameters.is_none() => (site.event, site.is_optional),
         "other" => site.other?,
         _ => return None,
     };

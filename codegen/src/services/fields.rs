@@ -9,7 +9,7 @@ use topology::rust::{RustField, RustType};
 
 use super::names::{Names, ident};
 use crate::events::json::ObjectMember;
-use crate::events::protobuf::{MessageField, Takes};
+use crate::events::protobuf::{Accepts, MessageField};
 
 /// A field of a record.
 #[derive(Clone, Debug)]
@@ -23,7 +23,7 @@ pub(crate) struct Field {
     /// Its type.
     pub(crate) rust_type: TokenStream,
     /// The return type of an expression that computes it.
-    pub(crate) made: TokenStream,
+    pub(crate) return_type: TokenStream,
     /// Whether that value is converted with `into`.
     pub(crate) is_converted: bool,
     /// If it is in a `oneof`: its variant, and whether the value is boxed. Expressions see the `oneof` instead of its
@@ -45,7 +45,7 @@ pub(crate) enum Bound {
 }
 
 /// The fields of a payload that expressions can name.
-pub(crate) fn seen(names: &Names<'_>, payload: Payload) -> Vec<Field> {
+pub(crate) fn in_scope(names: &Names<'_>, payload: Payload) -> Vec<Field> {
     let Payload::Schema(schema) = payload else { return Vec::new() };
     let mut fields = all(names, schema);
     fields.retain(|field| field.variant.is_none());
@@ -78,7 +78,7 @@ impl Field {
             name: name.to_owned(),
             ident: ident.to_owned(),
             bound,
-            made: rust_type.clone(),
+            return_type: rust_type.clone(),
             rust_type,
             is_converted: false,
             variant: None,
@@ -86,8 +86,8 @@ impl Field {
         }
     }
 
-    fn converted(self, made: TokenStream) -> Self {
-        Self { made, is_converted: true, ..self }
+    fn converted(self, return_type: TokenStream) -> Self {
+        Self { return_type, is_converted: true, ..self }
     }
 
     /// Whether its expression may return any string type.
@@ -96,7 +96,7 @@ impl Field {
     }
 
     /// The field initializer for `value` in a struct literal.
-    pub(crate) fn holding(&self, value: &TokenStream) -> TokenStream {
+    pub(crate) fn initializer(&self, value: &TokenStream) -> TokenStream {
         let name = ident(&self.ident);
         match &self.variant {
             None => quote!(#name: #value),
@@ -113,24 +113,24 @@ fn of_avro(names: &Names<'_>, name: &str, field: &RustField) -> Field {
         rust_type if names.types.is_copy(rust_type) => Bound::Copy,
         _ => Bound::Reference,
     };
-    let made = Field::new(name, &field.ident, bound, rust_type);
+    let base = Field::new(name, &field.ident, bound, rust_type);
     // The function returns any `Into<String>`, so that `&str` fields need no `.to_owned()`.
-    if bound == Bound::Text { made.converted(quote!(impl Into<String>)) } else { made }
+    if bound == Bound::Text { base.converted(quote!(impl Into<String>)) } else { base }
 }
 
 fn of_message(field: MessageField) -> Field {
-    let bound = match field.takes {
-        Takes::Text => Bound::Text,
-        Takes::Copy | Takes::Enum => Bound::Copy,
-        Takes::Itself => Bound::Reference,
+    let bound = match field.accepts {
+        Accepts::Text => Bound::Text,
+        Accepts::Copy | Accepts::Enum => Bound::Copy,
+        Accepts::Itself => Bound::Reference,
     };
-    let made = Field::new(&field.name, &field.ident, bound, field.rust_type);
-    let made = match field.takes {
-        Takes::Text => made.converted(quote!(impl Into<String>)),
-        Takes::Enum => made.converted(quote!(impl Into<i32>)),
-        Takes::Copy | Takes::Itself => made,
+    let base = Field::new(&field.name, &field.ident, bound, field.rust_type);
+    let base = match field.accepts {
+        Accepts::Text => base.converted(quote!(impl Into<String>)),
+        Accepts::Enum => base.converted(quote!(impl Into<i32>)),
+        Accepts::Copy | Accepts::Itself => base,
     };
-    Field { variant: field.variant, is_deprecated: field.is_deprecated, ..made }
+    Field { variant: field.variant, is_deprecated: field.is_deprecated, ..base }
 }
 
 fn of_object(member: ObjectMember) -> Field {
@@ -140,10 +140,10 @@ fn of_object(member: ObjectMember) -> Field {
         _ => Bound::Reference,
     };
     let rust_type = member.rust_type;
-    let made = Field::new(&member.key, &member.ident, bound, rust_type.clone());
+    let base = Field::new(&member.key, &member.ident, bound, rust_type.clone());
     match &member.shape {
-        Shape::Text => made.converted(quote!(impl Into<String>)),
-        Shape::Any(_) => made.converted(quote!(impl Into<#rust_type>)),
-        _ => made,
+        Shape::Text => base.converted(quote!(impl Into<String>)),
+        Shape::Any(_) => base.converted(quote!(impl Into<#rust_type>)),
+        _ => base,
     }
 }

@@ -34,22 +34,22 @@ mod diamond;
 mod drops;
 mod enrich;
 mod evolution;
-mod form;
+mod fingerprint;
 mod groups;
-mod held;
+mod suppress;
 mod identity;
 mod join;
 mod keys;
 mod operation;
 mod process;
 mod range;
-mod references;
-mod rows;
+mod foreign_key_join;
+mod retractions;
 mod sink;
 pub(super) mod state;
 mod stream_join;
-mod subtotals;
-mod totals;
+mod partial_aggregate;
+mod aggregation;
 mod watermarks;
 mod wiring;
 
@@ -73,7 +73,7 @@ pub(super) struct Flow<'a> {
     service: &'a Service,
     processor: &'a Processor,
     stages: &'a StageNames,
-    facts: Vec<Facts>,
+    properties: Vec<StageProperties>,
     gives: Vec<Gives>,
     /// The context variables that the expressions of each stage use.
     contexts: Vec<RecordContext>,
@@ -86,14 +86,14 @@ pub(super) struct Flow<'a> {
 
 /// The properties of a stage that depend on its upstream and downstream stages.
 #[derive(Clone, Default)]
-struct Facts {
+struct StageProperties {
     /// Whether values may be null.
     tombstones: bool,
     /// The downstream stages that have an effect: those called directly, and those that read a repartition topic.
     readers: Vec<Reader>,
-    apart: Vec<Reader>,
+    repartitioned: Vec<Reader>,
     /// The `else` and `late` stages that receive the records this stage drops, and have an effect.
-    left_out: Vec<Reader>,
+    side_outputs: Vec<Reader>,
     /// The state type of its sub-topology, if that is stateful.
     state: Option<Ident>,
 }
@@ -108,10 +108,10 @@ struct Reader {
     subscription: Option<usize>,
 }
 
-impl Facts {
+impl StageProperties {
     /// Whether the stage has any downstream stage.
-    fn leads_somewhere(&self) -> bool {
-        !self.readers.is_empty() || !self.apart.is_empty() || !self.left_out.is_empty()
+    fn has_downstream(&self) -> bool {
+        !self.readers.is_empty() || !self.repartitioned.is_empty() || !self.side_outputs.is_empty()
     }
 }
 
@@ -126,14 +126,14 @@ impl<'a> Flow<'a> {
         let state = StateNames::new(names, processor, stages, &parts);
         let (retractions, schedule) = (names.topology.retractions(processor), processor.schedule());
         let gives = retractions.modes.iter().copied().map(Gives::from).collect();
-        let facts = vec![Facts::default(); processor.flow.len()];
+        let properties = vec![StageProperties::default(); processor.flow.len()];
         let (event_time, contexts) = (processor.event_time(), context::used(names, processor));
         let mut flow = Self {
             names,
             service,
             processor,
             stages,
-            facts,
+            properties,
             gives,
             contexts,
             retractions,
@@ -143,12 +143,12 @@ impl<'a> Flow<'a> {
             event_time,
         };
         for index in 0..processor.flow.len() {
-            flow.facts[index].tombstones = flow.has_tombstones(index);
+            flow.properties[index].tombstones = flow.has_tombstones(index);
         }
         flow.connect();
         for (part, state) in flow.parts.iter().zip(&flow.state.parts) {
             for stage in &part.stages {
-                flow.facts[stage.0].state.clone_from(state);
+                flow.properties[stage.0].state.clone_from(state);
             }
         }
         flow
@@ -157,7 +157,7 @@ impl<'a> Flow<'a> {
     /// Whether the values of a stage may be null. The facts of its upstream stages must already be computed.
     fn has_tombstones(&self, index: usize) -> bool {
         let stage = &self.processor.flow[index];
-        let of_inputs = || stage.inputs.iter().any(|input| self.facts[input.value.0].tombstones);
+        let of_inputs = || stage.inputs.iter().any(|input| self.properties[input.value.0].tombstones);
         match &stage.operation {
             Operation::Source { topic } | Operation::Table { topic: Some(topic), .. } | Operation::Global { topic } => {
                 self.names.topology[topic.value].tombstones
@@ -168,7 +168,7 @@ impl<'a> Flow<'a> {
             }
             Operation::Join(_) if self.retractions.stores_deletions(StageId(index)) => {
                 self.retractions.modes[index].updates().is_some_and(|updates| updates.deletion == Deletion::Tombstone)
-                    && self.facts[stage.inputs[0].value.0].tombstones
+                    && self.properties[stage.inputs[0].value.0].tombstones
             }
             Operation::KeyBy { .. } => of_inputs() && self.key_of_tombstone(index).is_some(),
             Operation::FlatMap { .. }
@@ -185,32 +185,37 @@ impl<'a> Flow<'a> {
     fn connect(&mut self) {
         let repartitions = self.processor.repartitions();
         for (index, stage) in self.processor.flow.iter().enumerate().rev() {
-            if !stage.operation.is_an_end() && !self.leads_somewhere(index) {
+            if !stage.operation.is_an_end() && !self.has_downstream(index) {
                 continue;
             }
             if self.subscribes(index) {
                 for store in self.schedule.subscriptions(StageId(index)) {
-                    self.facts[store.0].readers.push(Reader { stage: index, position: 0, subscription: Some(store.0) });
+                    self.properties[store.0].readers.push(Reader {
+                        stage: index,
+                        position: 0,
+                        subscription: Some(store.0),
+                    });
                 }
                 continue;
             }
             // A stream-table join looks the table up, and is not called when the table changes.
-            let looks_up =
-                matches!(stage.operation, Operation::Join(Join { within: None, .. })) && !self.follows_rows(index);
+            let looks_up = matches!(stage.operation, Operation::Join(Join { within: None, .. }))
+                && !self.consumes_retractions(index);
             for (position, input) in stage.inputs.iter().enumerate().take(if looks_up { 1 } else { usize::MAX }).rev() {
                 let position = if stage.operation.is_merge() { 0 } else { position };
-                let is_apart = repartitions.get(&input.value).is_some_and(|readers| readers.contains(&StageId(index)));
-                let Facts { readers, apart, left_out, .. } = &mut self.facts[input.value.0];
-                let readers = match is_apart {
-                    _ if stage.operation.is_left_out() => left_out,
-                    true => apart,
+                let is_repartitioned =
+                    repartitions.get(&input.value).is_some_and(|readers| readers.contains(&StageId(index)));
+                let StageProperties { readers, repartitioned, side_outputs, .. } = &mut self.properties[input.value.0];
+                let readers = match is_repartitioned {
+                    _ if stage.operation.is_left_out() => side_outputs,
+                    true => repartitioned,
                     false => readers,
                 };
                 readers.push(Reader { stage: index, position, subscription: None });
             }
         }
-        for Facts { readers, apart, left_out, .. } in &mut self.facts {
-            for readers in [readers, apart, left_out] {
+        for StageProperties { readers, repartitioned, side_outputs, .. } in &mut self.properties {
+            for readers in [readers, repartitioned, side_outputs] {
                 self.schedule.sort(readers, |reader| StageId(reader.stage));
             }
         }
@@ -221,13 +226,14 @@ impl<'a> Flow<'a> {
 pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     let title = format!(" The flow of `{}`: one function per stage, which calls its downstream stages.", service.name);
     let stages = (0..flow.processor.flow.len()).filter_map(|stage| flow.function(stage)).chain(flow.row_functions());
-    let again = flow.parts.iter().flat_map(|part| &part.inputs).filter_map(|input| match input {
-        Input::Own(FlowRole::Repartition(stage)) => flow.again(stage.0),
+    let repartition_sources = flow.parts.iter().flat_map(|part| &part.inputs).filter_map(|input| match input {
+        Input::Own(FlowRole::Repartition(stage)) => flow.repartition_source(stage.0),
         _ => None,
     });
-    let subtotals = (0..flow.processor.flow.len()).filter(|stage| !flow.emits_changes(*stage));
-    let subtotals = subtotals.filter_map(|stage| flow.subtotal_function(stage));
-    let functions: Vec<TokenStream> = stages.chain(subtotals).chain(again).chain(flow.ticks()).collect();
+    let partial_aggregates = (0..flow.processor.flow.len()).filter(|stage| !flow.emits_changes(*stage));
+    let partial_aggregates = partial_aggregates.filter_map(|stage| flow.partial_aggregate_function(stage));
+    let functions: Vec<TokenStream> =
+        stages.chain(partial_aggregates).chain(repartition_sources).chain(flow.ticks()).collect();
     let uses = |word: &str| functions.iter().any(|function| mentions(function, word));
     let own = ["events", "expressions", "state", "topics"].into_iter().filter(|word| {
         // Searching for the identifier would also find the variable `state`.
@@ -235,7 +241,7 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     });
     let own: Vec<Ident> = own.map(ident).collect();
     let own = (!own.is_empty()).then(|| quote!(use crate::{#(#own),*};));
-    let deprecated = flow.makes_deprecated().then(
+    let deprecated = flow.sets_deprecated_fields().then(
         || quote!(#![allow(deprecated, reason = "the manifest sets fields that their schema marks as deprecated")]),
     );
     let topic = uses("Topic").then(|| quote!(Topic,));
@@ -262,7 +268,7 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
 }
 
 /// Whether the tokens contain the identifier `word`.
-pub(super) fn mentions(tokens: &TokenStream, word: &str) -> bool {
+pub(crate) fn mentions(tokens: &TokenStream, word: &str) -> bool {
     tokens.clone().into_iter().any(|token| match token {
         proc_macro2::TokenTree::Ident(ident) => ident == word,
         proc_macro2::TokenTree::Group(group) => mentions(&group.stream(), word),
@@ -288,7 +294,7 @@ impl Flow<'_> {
             | Operation::Process { .. }
             | Operation::Decide { .. }
             | Operation::Peek { .. } => true,
-            _ => self.leads_somewhere(stage),
+            _ => self.has_downstream(stage),
         }
     }
 
@@ -298,51 +304,51 @@ impl Flow<'_> {
     }
 
     /// The body of a stage's function, which counts the record first.
-    fn counting(&self, stage: usize, body: &TokenStream) -> TokenStream {
+    fn with_count(&self, stage: usize, body: &TokenStream) -> TokenStream {
         let place = Literal::usize_unsuffixed((0..stage).filter(|stage| self.is_reached(*stage)).count());
         quote!(output.count(#place); #body)
     }
 
     /// A function that consumes the records of `stage` from a topic. It runs in the sub-topology that contains the
     /// stage `part`.
-    fn source(&self, name: &Ident, doc: &str, [stage, part]: [usize; 2], onward: &TokenStream) -> TokenStream {
+    fn source(&self, name: &Ident, doc: &str, [stage, part]: [usize; 2], forward: &TokenStream) -> TokenStream {
         let Stage { key, value, .. } = &self.processor.flow[stage];
         let key = self.names.borrowed(*key);
-        let tombstones = self.facts[stage].tombstones;
+        let tombstones = self.properties[stage].tombstones;
         let event = if tombstones {
             let value = self.names.owned(*value);
             quote!(&Option<#value>)
         } else {
             self.names.borrowed(*value)
         };
-        let lent = self.lent_value(stage);
-        let onward = if stage == part { self.timed(stage, onward) } else { onward.clone() };
-        let body = quote!(#lent #onward);
+        let borrow = self.borrow_nullable_event(stage);
+        let forward = if stage == part { self.timed(stage, forward) } else { forward.clone() };
+        let body = quote!(#borrow #forward);
         self.signature(&quote!(pub(crate) fn #name), doc, &key, ("event", &event), part, &body)
     }
 
     /// Runs `forward` with the event time extracted from the value, if the stage has `time`. A tombstone uses its
     /// record timestamp.
-    fn timed(&self, stage: usize, onward: &TokenStream) -> TokenStream {
+    fn timed(&self, stage: usize, forward: &TokenStream) -> TokenStream {
         if self.processor.flow[stage].time.is_none() {
-            return onward.clone();
+            return forward.clone();
         }
         let time = self.call_expression(stage, StageId(stage));
-        let time = if self.facts[stage].tombstones { quote!(event.map(|event| #time)) } else { time };
-        quote!(output.timed(#time, |output| { #onward }))
+        let time = if self.properties[stage].tombstones { quote!(event.map(|event| #time)) } else { time };
+        quote!(output.timed(#time, |output| { #forward }))
     }
 
     /// Rebinds a nullable `event` as an `Option` of a reference.
-    fn lent_value(&self, stage: usize) -> Option<TokenStream> {
-        self.facts[stage].tombstones.then(|| match self.processor.flow[stage].value {
+    fn borrow_nullable_event(&self, stage: usize) -> Option<TokenStream> {
+        self.properties[stage].tombstones.then(|| match self.processor.flow[stage].value {
             Payload::String | Payload::Bytes => quote!(let event = event.as_deref();),
             _ => quote!(let event = event.as_ref();),
         })
     }
 
     /// The function that consumes a stage's repartition topic.
-    fn again(&self, stage: usize) -> Option<TokenStream> {
-        let readers = &self.facts[stage].apart;
+    fn repartition_source(&self, stage: usize) -> Option<TokenStream> {
+        let readers = &self.properties[stage].repartitioned;
         // The topic is consumed even if its readers have no effect, and so have no functions.
         let first = self.processor.repartitions().get(&StageId(stage))?.first()?.0;
         let first = readers.first().map_or(first, |reader| reader.stage);
@@ -352,22 +358,22 @@ impl Flow<'_> {
         // The function belongs to the downstream sub-topology.
         if self.emits_changes(stage) {
             let (key, change) = (self.names.borrowed(self.processor.flow[stage].key), self.change_type(stage));
-            let onward = self.change_calls(stage, readers, &quote!(key), &quote!(change));
+            let forward = self.change_calls(stage, readers, &quote!(key), &quote!(change));
             let head = quote!(pub(crate) fn #function);
             // The topic may still hold partial aggregates from before the aggregate applied retractions.
             let (name, (event, body)) =
-                match self.or_subtotals(stage, (change.clone(), quote!(let change = event; #onward))) {
-                    Some(subtotals) => ("event", subtotals),
-                    None => ("change", (change, onward)),
+                match self.with_partial_aggregates(stage, (change.clone(), quote!(let change = event; #forward))) {
+                    Some(partial_aggregates) => ("event", partial_aggregates),
+                    None => ("change", (change, forward)),
                 };
             return Some(self.signature(&head, &doc, &key, (name, &quote!(&#event)), first, &body));
         }
-        let onward = self.calls(stage, readers, &quote!(key), &quote!(event));
-        if let Some((event, body)) = self.subtotals(stage, &onward) {
+        let forward = self.calls(stage, readers, &quote!(key), &quote!(event));
+        if let Some((event, body)) = self.partial_aggregates(stage, &forward) {
             let (head, key) = (quote!(pub(crate) fn #function), self.names.borrowed(self.processor.flow[stage].key));
             return Some(self.signature(&head, &doc, &key, ("event", &quote!(&#event)), first, &body));
         }
-        Some(self.source(&function, &doc, [stage, first], &onward))
+        Some(self.source(&function, &doc, [stage, first], &forward))
     }
 
     /// A stage function, with a `state` parameter if its sub-topology is stateful.
@@ -384,7 +390,7 @@ impl Flow<'_> {
         let is_named = |name: &str| self.processor.has_state() || mentions(body, name);
         let parameter = |name: &str| if is_named(name) { ident(name) } else { ident(&format!("_{name}")) };
         let [key_name, event_name, state_name, output] = ["key", event_name, "state", "output"].map(parameter);
-        let state = self.facts[stage].state.as_ref().map(|state| quote!(#state_name: &mut state::#state,));
+        let state = self.properties[stage].state.as_ref().map(|state| quote!(#state_name: &mut state::#state,));
         quote! {
             #[doc = #doc]
             #head(#key_name: #key, #event_name: #event, #state #output: &mut Output) -> Result<(), HandlerError> {
@@ -398,37 +404,37 @@ impl Flow<'_> {
         let stage = &self.processor.flow[index];
         let Some(from) = stage.inputs.first() else { return TokenStream::new() };
         let from = if stage.operation.is_merge() { StageId(index) } else { from.value };
-        self.reading(&self.stages.stage(index), index, from, doc, body)
+        self.input_function(&self.stages.stage(index), index, from, doc, body)
     }
 
     /// The function of stage `index` that receives the output of `from`.
-    fn reading(&self, name: &Ident, index: usize, from: StageId, doc: &str, body: &TokenStream) -> TokenStream {
+    fn input_function(&self, name: &Ident, index: usize, from: StageId, doc: &str, body: &TokenStream) -> TokenStream {
         let key = self.names.borrowed(self.processor.stage(from).key);
-        let (event_name, event) = if self.follows_rows(index) {
+        let (event_name, event) = if self.consumes_retractions(index) {
             let change = self.change_type(from.0);
             ("change", quote!(&#change))
         } else {
-            ("event", self.given(from))
+            ("event", self.event_type(from))
         };
-        self.signature(&quote!(fn #name), doc, &key, (event_name, &event), index, &self.counting(index, body))
+        self.signature(&quote!(fn #name), doc, &key, (event_name, &event), index, &self.with_count(index, body))
     }
 
     /// The type of the events that a stage emits.
-    fn given(&self, stage: StageId) -> TokenStream {
+    fn event_type(&self, stage: StageId) -> TokenStream {
         let borrowed = self.names.borrowed(self.processor.stage(stage).value);
-        if self.facts[stage.0].tombstones { quote!(Option<#borrowed>) } else { borrowed }
+        if self.properties[stage.0].tombstones { quote!(Option<#borrowed>) } else { borrowed }
     }
 
     /// Code that forwards a record downstream, directly or through the repartition topic.
-    fn onward(&self, index: usize, key: &TokenStream, event: &TokenStream) -> TokenStream {
-        let Facts { readers, apart, tombstones, .. } = &self.facts[index];
+    fn forward(&self, index: usize, key: &TokenStream, event: &TokenStream) -> TokenStream {
+        let StageProperties { readers, repartitioned, tombstones, .. } = &self.properties[index];
         let calls = self.calls(index, readers, key, event);
-        if apart.is_empty() {
+        if repartitioned.is_empty() {
             return calls;
         }
-        if let Some(aggregate) = self.subtotal(index) {
-            let function = self.stages.subtotal(aggregate);
-            let state = self.facts[index].state.as_ref().map(|_| quote!(state,));
+        if let Some(aggregate) = self.partial_aggregate(index) {
+            let function = self.stages.partial_aggregate(aggregate);
+            let state = self.properties[index].state.as_ref().map(|_| quote!(state,));
             let send = quote!(#function(#key, #event, #state output));
             return if readers.is_empty() { send } else { quote!(#send?; #calls) };
         }
@@ -447,8 +453,8 @@ impl Flow<'_> {
     fn calls(&self, index: usize, readers: &[Reader], key: &TokenStream, event: &TokenStream) -> TokenStream {
         let call = |reader: &Reader| {
             let is_wrapped = self.processor.flow[reader.stage].operation.is_merge()
-                && self.facts[reader.stage].tombstones
-                && !self.facts[index].tombstones;
+                && self.properties[reader.stage].tombstones
+                && !self.properties[index].tombstones;
             let event = if is_wrapped { quote!(Some(#event)) } else { event.clone() };
             self.call(*reader, key, &event)
         };
@@ -472,14 +478,15 @@ impl Flow<'_> {
             }
             None => self.stages.input(stage, position).into_token_stream(),
         };
-        let state = self.facts[stage].state.as_ref().map(|_| quote!(state,));
+        let state = self.properties[stage].state.as_ref().map(|_| quote!(state,));
         quote!(#name(#key, #event, #state output))
     }
 
-    fn makes_deprecated(&self) -> bool {
-        self.processor.flow.iter().filter_map(|stage| stage.operation.fields()).any(|(made, into)| {
+    fn sets_deprecated_fields(&self) -> bool {
+        self.processor.flow.iter().filter_map(|stage| stage.operation.fields()).any(|(computed, into)| {
             let Payload::Schema(schema) = into else { return false };
-            made.into_iter()
+            computed
+                .into_iter()
                 .filter_map(|field| fields::target(self.names, schema, field))
                 .any(|field| field.is_deprecated)
         })

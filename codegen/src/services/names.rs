@@ -10,13 +10,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 
-use proc_macro2::{Ident, Span};
+use proc_macro2::Ident;
 use topology::Topology;
 use topology::ir::{FlowRole, Payload, Processor, TopicId};
 use topology::rust::{RustTypes, ident as rust_ident};
 
 use crate::events::catalog::Catalog;
 use crate::events::companions::Companions;
+pub(crate) use crate::events::source::ident;
 
 /// The Rust identifiers of a topology.
 pub(crate) struct Names<'a> {
@@ -85,7 +86,7 @@ pub(crate) struct StageNames {
     /// For each `cogroup` stage, the functions that receive the records of each input.
     members: Vec<Vec<String>>,
     /// The functions for named arguments: by suffix in [`ARGUMENT_SUFFIXES`], then by stage, then by output value.
-    beside: BTreeMap<&'static str, Vec<Vec<String>>>,
+    argument_functions: BTreeMap<&'static str, Vec<Vec<String>>>,
 }
 
 /// The prefix of every function, state store and constant that is named after a stage.
@@ -133,7 +134,7 @@ const DERIVED: [&str; 13] = [
 ];
 
 /// The suffixes of the functions for the additional arguments of an aggregate function.
-const BESIDE: [&str; 4] = ["merge", "remove", "filter", "rank"];
+const ARGUMENT_SUFFIXES: [&str; 4] = ["merge", "remove", "filter", "rank"];
 
 impl StageNames {
     /// Names the functions of a processor.
@@ -153,11 +154,11 @@ impl StageNames {
         let mut fields = Vec::new();
         for (stage, name) in processor.flow.iter().zip(&stages) {
             let headers = || stage.headers.iter().map(|header| header.field.value.as_str()).collect();
-            let made = stage.operation.fields().map_or_else(headers, |(fields, _)| fields);
-            let wanted: Vec<String> = made.iter().map(|field| format!("{name}_{field}")).collect();
+            let computed = stage.operation.fields().map_or_else(headers, |(fields, _)| fields);
+            let wanted: Vec<String> = computed.iter().map(|field| format!("{name}_{field}")).collect();
             fields.push(claim(&wanted, &mut taken));
         }
-        let beside = BESIDE.map(|what| {
+        let argument_functions = ARGUMENT_SUFFIXES.map(|what| {
             let names = stages.iter().zip(&fields).map(|(stage, fields)| {
                 let functions = if fields.is_empty() { slice::from_ref(stage) } else { fields };
                 let wanted: Vec<String> = functions.iter().map(|name| format!("{name}_{what}")).collect();
@@ -171,7 +172,7 @@ impl StageNames {
             claim(&wanted, &mut taken)
         });
         let members = members.collect();
-        Self { stages, methods, derived, fields, members, beside: beside.into() }
+        Self { stages, methods, derived, fields, members, argument_functions: argument_functions.into() }
     }
 
     /// The function of a stage, and of its expression.
@@ -209,7 +210,7 @@ impl StageNames {
     }
 
     /// The function that reads a stage's records back from a topic.
-    pub(crate) fn again(&self, stage: usize) -> Ident {
+    pub(crate) fn read_back(&self, stage: usize) -> Ident {
         ident(&self.derived["again"][stage])
     }
 
@@ -229,12 +230,12 @@ impl StageNames {
     }
 
     /// The function that converts an accumulator to the output value.
-    pub(crate) fn made(&self, stage: usize) -> Ident {
+    pub(crate) fn result(&self, stage: usize) -> Ident {
         ident(&self.derived["made"][stage])
     }
 
     /// The function that writes a partial aggregate.
-    pub(crate) fn subtotal(&self, stage: usize) -> Ident {
+    pub(crate) fn partial_aggregate(&self, stage: usize) -> Ident {
         ident(&self.derived["subtotal"][stage])
     }
 
@@ -274,8 +275,8 @@ impl StageNames {
     }
 
     /// The function for an additional argument, such as `merge`, of the aggregate function at position `field`.
-    pub(crate) fn beside(&self, what: &str, stage: usize, field: usize) -> Ident {
-        ident(&self.beside[what][stage][field])
+    pub(crate) fn argument_function(&self, what: &str, stage: usize, field: usize) -> Ident {
+        ident(&self.argument_functions[what][stage][field])
     }
 
     /// A type name: the stage's name plus the suffix `what`, numbered if it is in `taken`.
@@ -292,14 +293,6 @@ fn claim(wanted: &[String], taken: &mut BTreeSet<String>) -> Vec<String> {
     let allocated = rust_ident::allocate(&wanted, rust_ident::snake_case, taken);
     taken.extend(allocated.iter().cloned());
     allocated
-}
-
-/// An identifier from a name that is raw where it must be.
-pub(crate) fn ident(name: &str) -> Ident {
-    match name.strip_prefix("r#") {
-        Some(raw) => Ident::new_raw(raw, Span::call_site()),
-        None => Ident::new(name, Span::call_site()),
-    }
 }
 
 fn unraw(name: &str) -> &str {

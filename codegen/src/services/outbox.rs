@@ -5,11 +5,11 @@ use quote::quote;
 use syn::parse_quote;
 use topology::ir::{Database, Producer, Service, TopicId};
 
-use super::head::service_type;
+use super::consumer::about;
 use super::names::Names;
 use super::parameter::Parameter;
+use super::preamble::service_type;
 use super::settings;
-use crate::events::doc;
 
 /// The feature of the runtime that a database needs.
 pub(super) fn feature(database: Database) -> &'static str {
@@ -146,10 +146,7 @@ fn methods(names: &Names<'_>, topic: TopicId, kind: &TokenStream, connection: &T
     let constant = names.constant(topic);
     let key = Parameter::new("key", names, node.key.value);
     let value = Parameter::new("value", names, node.value.value);
-    let about = node.doc.as_deref().map(|text| {
-        let lines = doc::of(Some(text), "");
-        quote!(#[doc = ""] #lines)
-    });
+    let about = about(node.doc.as_deref());
     let method = |verb: &str, what: &str, to: &TokenStream, value: &Parameter| {
         let name = names.method(verb, topic);
         let title = format!(" Inserts {what} for `{text}` as part of `transaction`. `.await` executes the insert.");

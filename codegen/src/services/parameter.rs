@@ -11,8 +11,8 @@ use super::names::{Names, ident};
 pub(super) struct Parameter {
     /// The parameter of an `async` method, and of a method whose return value borrows the parameter.
     pub(super) declared: TokenStream,
-    pub(super) lent: TokenStream,
-    pub(super) is_lent: bool,
+    pub(super) borrowed: TokenStream,
+    pub(super) is_borrowed: bool,
     /// The argument of `send`, which borrows it, and of `queue`, which may take ownership.
     pub(super) sent: TokenStream,
     pub(super) queued: TokenStream,
@@ -29,20 +29,20 @@ impl Parameter {
             Payload::Nothing => Self::nothing(),
             Payload::Int | Payload::Long => Self {
                 declared: quote!(#name: #passed,),
-                lent: quote!(#name: #passed,),
-                is_lent: false,
+                borrowed: quote!(#name: #passed,),
+                is_borrowed: false,
                 sent: quote!(&#name),
                 queued: quote!(topology_runtime::producer::Payload::Given(#name)),
                 format,
                 owned: names.owned(payload),
             },
             Payload::Bytes | Payload::String | Payload::Schema(_) => {
-                let lent: syn::TypeReference = parse_quote!(#passed);
-                let lent = lent.elem;
+                let borrowed: syn::TypeReference = parse_quote!(#passed);
+                let borrowed = borrowed.elem;
                 Self {
                     declared: quote!(#name: #passed,),
-                    lent: quote!(#name: &'a #lent,),
-                    is_lent: true,
+                    borrowed: quote!(#name: &'a #borrowed,),
+                    is_borrowed: true,
                     sent: quote!(#name),
                     queued: quote!(topology_runtime::producer::Payload::Lent(#name)),
                     format,
@@ -53,8 +53,8 @@ impl Parameter {
                 let owned = names.owned(payload);
                 Self {
                     declared: quote!(#name: impl Into<#owned>,),
-                    lent: quote!(#name: impl Into<#owned>,),
-                    is_lent: false,
+                    borrowed: quote!(#name: impl Into<#owned>,),
+                    is_borrowed: false,
                     sent: quote!(&#name.into()),
                     queued: quote!(topology_runtime::producer::Payload::Given(#name.into())),
                     format,
@@ -67,8 +67,8 @@ impl Parameter {
     pub(super) fn nothing() -> Self {
         Self {
             declared: TokenStream::new(),
-            lent: TokenStream::new(),
-            is_lent: false,
+            borrowed: TokenStream::new(),
+            is_borrowed: false,
             sent: quote!(&()),
             queued: quote!(topology_runtime::producer::Payload::Lent(&())),
             format: quote!(format::Nothing),

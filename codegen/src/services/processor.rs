@@ -11,7 +11,7 @@ use super::Module;
 use super::flow::Flow;
 use super::names::{Names, StageNames, ident};
 use super::settings;
-use super::{expressions, flow, head, rules};
+use super::{decider, expressions, flow, preamble};
 
 /// The modules of the crate.
 pub(super) fn modules(names: &Names<'_>, service: &Service, processor: &Processor) -> Vec<Module> {
@@ -19,10 +19,10 @@ pub(super) fn modules(names: &Names<'_>, service: &Service, processor: &Processo
     let flow = Flow::new(names, service, processor, &stages);
     let expressions = expressions::module(names, service, processor, &stages).map(|file| (expressions::PATH, file));
     let state = flow::state::module(&flow, service).map(|file| ("src/state.rs", file));
-    let aggregate = rules::module(names, service).map(|file| (rules::PATH, file));
+    let aggregate = decider::module(names, service).map(|file| (decider::PATH, file));
     let others: Vec<Module> = expressions.into_iter().chain(state).chain(aggregate).collect();
     let sites = expressions::sites(names, processor, &stages);
-    let has_headers = sites.iter().any(|site| expressions::asks_for_header(names, site, processor));
+    let has_headers = sites.iter().any(|site| expressions::uses_header(names, site, processor));
     let headers = has_headers.then(|| quote!(.with_headers()));
     let library = library(names, service, (&flow, headers.as_ref()), &others);
     let modules = [("src/flow.rs", flow::module(&flow, service)), ("src/lib.rs", library)];
@@ -38,7 +38,7 @@ fn library(
     let Some(reading) = service.reading() else { return parse_quote!() };
     let aggregate = service.processor().and_then(Processor::aggregate);
     let rules = aggregate.map(|_| {
-        let (name, event) = (rules::aggregate(service), rules::event(service));
+        let (name, event) = (decider::aggregate(service), decider::event(service));
         let event = event.map(|event| quote!(, #event));
         quote!(
             pub use aggregate::{#name, Aggregate #event};
@@ -64,12 +64,12 @@ fn library(
     let settings = settings::of(service);
     let reads_settings = settings::registration(service);
     let group = reading.group.as_str();
-    let start = head::start(reading.start);
-    let on_error = head::on_error(&reading.on_error);
-    let guarantee = head::guarantee(reading);
-    let [failures, failure_topics] = head::failure_topics(reading).unwrap_or_default();
-    let crash_doc = format!(" {}", crash_text(service, reading.guarantee));
-    let error_doc = format!(" {}", head::on_error_text(&reading.on_error));
+    let start = preamble::start(reading.start);
+    let on_error = preamble::on_error(&reading.on_error);
+    let guarantee = preamble::guarantee(reading);
+    let [failures, failure_topics] = preamble::failure_topics(reading).unwrap_or_default();
+    let guarantee_doc = format!(" {}", guarantee_text(service, reading.guarantee));
+    let error_doc = format!(" {}", preamble::on_error_text(&reading.on_error));
     let globals = service.processor().map(Processor::globals).unwrap_or_default();
     let globals = globals.into_iter().map(|topic| names.constant(topic));
     let sinks: BTreeMap<TopicId, _> =
@@ -118,7 +118,7 @@ fn library(
 
         /// Runs the service until the process receives a shutdown signal or a failed record stops it.
         ///
-        #[doc = #crash_doc]
+        #[doc = #guarantee_doc]
         ///
         #[doc = #error_doc]
         pub fn run(#parameter) -> ExitCode {
@@ -175,9 +175,9 @@ fn with_handler((name, item): (Ident, TokenStream)) -> [TokenStream; 4] {
 }
 
 /// Describes the processing guarantee. A stateful flow is exactly-once regardless of the manifest.
-fn crash_text(service: &Service, guarantee: Guarantee) -> &'static str {
-    let remembers = matches!(&service.kind, ServiceKind::Processor(processor) if processor.has_state());
-    if remembers || guarantee == Guarantee::ExactlyOnce {
+fn guarantee_text(service: &Service, guarantee: Guarantee) -> &'static str {
+    let is_stateful = matches!(&service.kind, ServiceKind::Processor(processor) if processor.has_state());
+    if is_stateful || guarantee == Guarantee::ExactlyOnce {
         "Exactly-once: a record's offset is committed in the same transaction as its output and state changes."
     } else {
         "At-least-once: a record is committed after its output is acknowledged, and may be reprocessed after a crash."

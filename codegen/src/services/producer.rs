@@ -7,11 +7,11 @@ use topology::ir::{Producer, Service, TopicId};
 use topology::name::GroupId;
 
 use super::Module;
-use super::head::service_type;
+use super::consumer::about;
 use super::names::{Names, ident};
 use super::parameter::Parameter;
+use super::preamble::service_type;
 use super::{outbox, settings};
-use crate::events::doc;
 
 /// The modules of the crate.
 pub(super) fn modules(names: &Names<'_>, service: &Service, producer: &Producer) -> Vec<Module> {
@@ -36,13 +36,13 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
     let topic = topics.iter().any(|topic| names.topology[*topic].tombstones).then(|| quote!(Topic,));
     let methods = topics.iter().map(|topic| methods(names, *topic));
     let registered = topics.iter().map(|topic| names.constant(*topic));
-    let asked = asked(names, producer);
-    let asks = asked.iter().map(|(topic, aggregate)| ask(names, *topic, aggregate));
-    let owners = asked.iter().map(|(topic, aggregate)| {
+    let command_topics = command_topics(names, producer);
+    let command_methods = command_topics.iter().map(|(topic, aggregate)| ask(names, *topic, aggregate));
+    let owners = command_topics.iter().map(|(topic, aggregate)| {
         let (constant, group) = (names.constant(*topic), aggregate.group().map(GroupId::as_str));
         quote!(.asks(topics::#constant, #group))
     });
-    let answers = (!asked.is_empty()).then(|| {
+    let command_exports = (!command_topics.is_empty()).then(|| {
         let request = (!is_name_used(names, &handle, "CommandRequest")).then(|| quote!(CommandRequest,));
         quote! {
             pub use topology_runtime::{CommandError, #request};
@@ -64,7 +64,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
 
         #events
         pub use topology_runtime::{Context, Delivery, HandlerError, SendError, embed, testing};
-        #answers
+        #command_exports
 
         #constant
 
@@ -87,7 +87,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
             }
 
             #(#methods)*
-            #(#asks)*
+            #(#command_methods)*
 
             /// Waits until the brokers have acknowledged every queued record.
             ///
@@ -135,7 +135,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
 }
 
 /// The topics of a producer that are the command topics of aggregates, each with its aggregate.
-pub(super) fn asked<'t>(names: &Names<'t>, producer: &'t Producer) -> Vec<(TopicId, &'t Service)> {
+pub(super) fn command_topics<'t>(names: &Names<'t>, producer: &'t Producer) -> Vec<(TopicId, &'t Service)> {
     names.topology.asked(producer).map(|(topic, aggregate)| (topic.value, aggregate)).collect()
 }
 
@@ -170,10 +170,7 @@ fn methods(names: &Names<'_>, topic: TopicId) -> TokenStream {
     let node = &names.topology[topic];
     let key = Parameter::new("key", names, node.key.value);
     let value = Parameter::new("value", names, node.value.value);
-    let about = node.doc.as_deref().map(|text| {
-        let lines = doc::of(Some(text), "");
-        quote!(#[doc = ""] #lines)
-    });
+    let about = about(node.doc.as_deref());
     let constant = names.constant(topic);
     if !node.tombstones {
         let to = quote!(topics::#constant);
@@ -223,20 +220,20 @@ fn pair(
     let (key_format, value_format) = (&key.format, &value.format);
     let (queued_key, queued_value) = (&key.queued, &value.queued);
     let (sent_key, sent_value) = (&key.sent, &value.sent);
-    let (generic, own, lifetime) = if key.is_lent || value.is_lent {
+    let (generic, own, lifetime) = if key.is_borrowed || value.is_borrowed {
         (quote!(<'a>), quote!(&'a self), quote!('a))
     } else {
         (TokenStream::new(), quote!(&self), quote!('_))
     };
     let all = (verb.queue == Verb::SEND.queue).then(|| all(names, topic, to, [key, value]));
-    let [key_lent, value_lent] = [&key.lent, &value.lent];
+    let [borrowed_key, borrowed_value] = [&key.borrowed, &value.borrowed];
     quote! {
         #[doc = #queue_title]
         #about
         #[doc = ""]
         #[doc = " Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or"]
         #[doc = " by the exit code."]
-        pub fn #queue #generic(#own, #key_lent #value_lent) -> topology_runtime::Queueing<#lifetime, #key_format, #value_format> {
+        pub fn #queue #generic(#own, #borrowed_key #borrowed_value) -> topology_runtime::Queueing<#lifetime, #key_format, #value_format> {
             self.producer.queue(&#to, #queued_key, #queued_value)
         }
 

@@ -8,14 +8,14 @@ use syn::parse_quote;
 use topology::ir::{Consumer, Service, TopicId};
 use topology::rust::ident::{self as rust_ident, upper_camel_case};
 
-use super::head;
 use super::names::{Names, ident};
+use super::preamble;
 
 /// Generates `routes.rs`: one type for each topic, which wraps the user's handler.
 pub(super) fn module(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::File {
     let title = format!(
         " Routes the records of each topic to the matching method of [`{}`](crate::{0}).",
-        head::service_type(&service.name)
+        preamble::service_type(&service.name)
     );
     let has_records = consumer.topics.iter().any(|topic| names.has_records(topic.value));
     let events = has_records.then(|| {
@@ -47,7 +47,7 @@ pub(super) fn types(names: &Names<'_>, consumer: &Consumer) -> Vec<Ident> {
 
 fn route(names: &Names<'_>, service: &Service, consumer: &Consumer, (topic, route): (TopicId, &Ident)) -> TokenStream {
     let node = &names.topology[topic];
-    let (method, handler) = (names.handler(topic), head::service_type(&service.name));
+    let (method, handler) = (names.handler(topic), preamble::service_type(&service.name));
     let (key, value) = (names.format(node.key.value), names.format(node.value.value));
     let value = if node.tombstones { quote!(format::Nullable<#value>) } else { value };
     let (owned_key, owned_value) = (names.owned(node.key.value), names.topic_value(topic));
@@ -60,7 +60,7 @@ fn route(names: &Names<'_>, service: &Service, consumer: &Consumer, (topic, rout
     let (parameter, argument) = if consumer.produces.is_empty() {
         (quote!(_), TokenStream::new())
     } else {
-        let output = head::output_type(&service.name);
+        let output = preamble::output_type(&service.name);
         (quote!(output), quote!(, crate::#output::new(output)))
     };
     quote! {

@@ -4,8 +4,8 @@ use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use topology::ir::{Service, SettingKind};
 
-use super::head::service_type;
 use super::names::ident;
+use super::preamble::service_type;
 use crate::events::doc;
 
 /// The struct `Settings`, with one field per setting; `None` if the service has no settings.

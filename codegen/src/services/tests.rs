@@ -9,7 +9,7 @@ fn load(manifest: &str) -> Topology {
     let read = |_: &str| Err(std::io::Error::from(std::io::ErrorKind::NotFound));
     let loaded = topology::load("topology.yaml", manifest, &read);
     assert!(loaded.is_whole(), "{:#?}", loaded.diagnostics);
-    loaded.topology.expect("it is whole")
+    loaded.topology.expect("the manifest has no errors")
 }
 
 fn with(topology: &str, environment: &str, config: &str, producers: &[&str]) -> Topology {
@@ -45,7 +45,7 @@ fn a_local_build_needs_neither_openssl_nor_zstd() {
 }
 
 #[test]
-fn what_an_environment_needs_is_switched_on() {
+fn runtime_features_follow_the_environments() {
     const BOTH: &str = r#"topology-runtime = { path = "../runtime", features = ["tls", "zstd"] }"#;
     const ZSTD: &str = r#"topology-runtime = { path = "../runtime", features = ["zstd"] }"#;
     let scram = "{ protocol: sasl_plaintext, mechanism: scram-sha-512, username: \"${U}\", password: \"${P}\" }";
@@ -63,7 +63,7 @@ fn what_an_environment_needs_is_switched_on() {
 }
 
 #[test]
-fn a_database_is_compiled_for_the_producer_that_has_an_outbox_there() {
+fn an_outbox_enables_the_feature_of_its_database() {
     for (outbox, features) in [("", ""), (", outbox: postgres", r#", features = ["outbox-postgres"]"#)] {
         let topology = load(&format!(
             "topology: shop\nversion: 1\ntopics: {{ texts: {{ value: string }} }}\n\
@@ -92,7 +92,7 @@ fn packages_never_share_a_name() {
 }
 
 #[test]
-fn a_topic_names_the_largest_batch_that_it_takes() {
+fn topic_constants_include_max_message_bytes() {
     let topology = with("shop", LOCAL, "max.message.bytes: 5MiB", &["writer"]);
     let files = super::files(&topology);
     let topics = files.iter().find(|file| file.path == "generated/writer/src/topics.rs").expect("a service has topics");
@@ -110,7 +110,7 @@ fn flow(stages: &str) -> String {
 }
 
 #[test]
-fn only_values_that_say_the_same_take_the_place_of_each_other() {
+fn updates_supersede_each_other_only_if_one_stage_writes_the_topic() {
     const COUNT: &str = "      texts: { table: texts }\n      count: { from: texts, aggregate: count(), into: long }\n      \
                          out: { from: count, sink: numbers }\n";
     const SUM: &str = "      sum: { from: texts, aggregate: sum(event.len() as i64), into: long }\n      \
@@ -120,19 +120,19 @@ fn only_values_that_say_the_same_take_the_place_of_each_other() {
 }
 
 #[test]
-fn a_table_that_gets_a_history_keeps_something_else() {
-    let form = |history: &str, store: &str| {
+fn adding_history_to_a_table_changes_its_fingerprint() {
+    let fingerprint = |history: &str, store: &str| {
         let code =
             flow(&format!("      texts: {{ table: texts{history} }}\n      out: {{ from: texts, sink: texts }}\n"));
         let code: String = code.split_whitespace().collect();
-        let (_, behind) = code.split_once(&format!("stream::{store}::new(")).expect("it keeps the table");
-        behind.split([',', ')']).next().unwrap_or_default().to_owned()
+        let (_, arguments) = code.split_once(&format!("stream::{store}::new(")).expect("the flow stores the table");
+        arguments.split([',', ')']).next().unwrap_or_default().to_owned()
     };
-    assert_ne!(form("", "Table"), form(", history: 1h", "VersionedTable"));
+    assert_ne!(fingerprint("", "Table"), fingerprint(", history: 1h", "VersionedTable"));
 }
 
 #[test]
-fn a_processor_that_keeps_messages_can_show_them() {
+fn protobuf_state_embeds_descriptors_for_queries() {
     let manifest = "topology: shop\nversion: 1\nschemas: { sale: sale.proto }\n\
                     topics: { sales: { key: string, value: sale, cleanup: compact }, copies: { key: string, value: sale } }\n\
                     processors: { writer: { flow: { sales: { OPERATION: sales }, copies: { from: sales, sink: copies } } } }";
@@ -149,7 +149,7 @@ fn a_processor_that_keeps_messages_can_show_them() {
 }
 
 #[test]
-fn an_aggregate_knows_the_messages_that_it_is_sent() {
+fn protobuf_commands_embed_their_descriptors() {
     let manifest = "topology: shop\nversion: 1\nschemas: { sale: sale.proto }\ntopics:\n  \
                     sales: { key: string, value: sale }\n  sold: { key: string, value: string, retention: forever }\n\
                     aggregates: { writer: { commands: sales, events: sold, state: long, functions: writer.rs } }";
@@ -184,15 +184,15 @@ consumers: { reader: { topics: [totals] } }
 ";
 
 #[test]
-fn records_are_added_up_on_their_way_where_nobody_can_tell() {
-    let adds_up = |old: &str, new: &str| {
+fn partial_aggregation_is_used_only_where_it_is_unobservable() {
+    let pre_aggregates = |old: &str, new: &str| {
         assert!(ADDER.contains(old), "{old}");
         let files = super::files(&load(&ADDER.replace(old, new)));
         let flow = files.iter().find(|file| file.path == "generated/adder/src/flow.rs").expect("it has a flow");
         flow.text.contains("output.subtotal(")
     };
     for function in ["sum(event)", "count()", "min(event)", "max(event)"] {
-        assert!(adds_up("sum(event)", function), "{function}");
+        assert!(pre_aggregates("sum(event)", function), "{function}");
     }
     for (old, new) in [
         ("then: stop", "then: skip"),
@@ -204,7 +204,7 @@ fn records_are_added_up_on_their_way_where_nobody_can_tell() {
         ("from: thousand, sink: totals", "from: thousand, sink: totals }\n      more: { from: by-unit, sink: totals"),
         ("consumers:", "      copy: { from: readings, sink: raw }\nconsumers:"),
     ] {
-        assert!(!adds_up(old, new), "{new}");
+        assert!(!pre_aggregates(old, new), "{new}");
     }
 }
 

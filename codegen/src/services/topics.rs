@@ -30,7 +30,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
         let value = names.format(topic.value.value);
         let value = if topic.tombstones { quote!(format::Nullable<#value>) } else { value };
         let subjects = [Side::Key, Side::Value].map(|side| subjects(names, topic, side));
-        let limit = largest_batch(topic);
+        let limit = max_message_bytes(topic);
         quote!(#doc pub const #constant: Topic<#key, #value> = Topic::new(#text) #(#subjects)* #limit;)
     });
     parse_quote! {
@@ -44,7 +44,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
 }
 
 /// Passes the topic's `max.message.bytes`, if the manifest sets it, so that producers limit their batches.
-fn largest_batch(topic: &Topic) -> Option<TokenStream> {
+fn max_message_bytes(topic: &Topic) -> Option<TokenStream> {
     let bytes: u32 = topic.config.get("max.message.bytes")?.value.parse().ok()?;
     let bytes = Literal::u32_unsuffixed(bytes);
     Some(quote!(.with_max_message_bytes(#bytes)))

@@ -104,7 +104,7 @@ impl Names<'_> {
 
     /// The codec's type for a logical type, if the events crate re-exports it. A schema type of the same name prevents
     /// that.
-    pub(crate) fn passed_on(&self, logical: Logical) -> Option<Ident> {
+    pub(crate) fn reexported_type(&self, logical: Logical) -> Option<Ident> {
         let name = codec_name(logical);
         let takes = |path: &TypePath| path.at_root && path.ident == name;
         let is_taken = self.topology.avro.iter().any(|(id, _)| takes(self.types.path(id)))
@@ -113,7 +113,7 @@ impl Names<'_> {
     }
 
     fn logical(&self, logical: Logical, paths: Paths) -> TokenStream {
-        let path = self.passed_on(logical).filter(|_| paths == Paths::Glob).map_or_else(
+        let path = self.reexported_type(logical).filter(|_| paths == Paths::Glob).map_or_else(
             || {
                 let name = ident(codec_name(logical));
                 quote!(::topology_runtime::codec::#name)

@@ -36,10 +36,10 @@ fn awkward_names_and_a_new_project_compile_without_a_warning() {
 
 /// One snapshot contains every file of the services.
 #[test]
-fn awkward_services_stay_as_they_are() {
+fn awkward_services_match_their_snapshot() {
     let mut golden = String::new();
     for file in awkward().iter().filter(|file| !file.path.contains("/events/") && file.path != lock::PATH) {
-        writeln!(golden, "=== {}\n{}", file.path, file.text).expect("a String takes everything");
+        writeln!(golden, "=== {}\n{}", file.path, file.text).expect("writing to a String cannot fail");
     }
     let root = repository().display().to_string();
     insta::assert_snapshot!("awkward", golden.replace(&root, "[repository]"));
@@ -47,7 +47,7 @@ fn awkward_services_stay_as_they_are() {
 
 /// The examples serve as golden files for typical projects.
 #[test]
-fn the_examples_are_what_the_generator_makes() {
+fn the_examples_match_the_generator_output() {
     for example in ["shop", "parcels"] {
         let folder = repository().join("examples").join(example);
         let text = std::fs::read(folder.join("topology.yaml")).expect("the example exists");
@@ -64,7 +64,7 @@ fn the_examples_are_what_the_generator_makes() {
 }
 
 #[test]
-fn a_table_gets_a_record_before_the_join_that_looks_for_it() {
+fn a_table_is_updated_before_the_join_that_reads_it() {
     let files = awkward();
     let flow = files.iter().find(|file| file.path.ends_with("shapes/src/flow.rs")).expect("it is generated");
     let call =

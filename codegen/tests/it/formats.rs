@@ -53,14 +53,14 @@ fn program(name: &str, features: &str, dependencies: &str) -> [File; 2] {
 
 /// Snapshots the types, and the service files that name them.
 #[test]
-fn the_types_of_every_format_stay_as_they_are() {
+fn the_types_of_every_format_match_their_snapshot() {
     let mut golden = String::new();
     let is_shown = |path: &str| {
         path.starts_with("generated/") && (path.contains("/events/") || path.ends_with("topics.rs"))
             || path.ends_with("crm/src/lib.rs")
     };
     for file in project().iter().filter(|file| is_shown(&file.path)) {
-        writeln!(golden, "=== {}\n{}", file.path, file.text).expect("a String takes everything");
+        writeln!(golden, "=== {}\n{}", file.path, file.text).expect("writing to a String cannot fail");
     }
     let root = repository().display().to_string();
     insta::assert_snapshot!("formats", golden.replace(&root, "[repository]"));

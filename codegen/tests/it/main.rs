@@ -3,7 +3,7 @@
 #![expect(
     clippy::disallowed_methods,
     clippy::disallowed_types,
-    reason = "the crate itself touches memory only; its tests give what it makes to cargo"
+    reason = "the crate itself is pure, but its tests write its output to disk and run cargo"
 )]
 
 mod workspace;
@@ -21,5 +21,5 @@ use std::path::{Path, PathBuf};
 /// dependencies that they share with this repository are compiled only once.
 fn shared_target() -> PathBuf {
     let own = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    own.parent().expect("cargo's folder for tests lies in the target folder").to_owned()
+    own.parent().expect("CARGO_TARGET_TMPDIR is inside the target directory").to_owned()
 }

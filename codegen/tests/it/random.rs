@@ -16,7 +16,7 @@ use topology::ir::Topology;
 
 use crate::workspace::{Workspace, files, load, repository};
 use manifest::Flow;
-use stages::{Draw, OPERATORS};
+use stages::{OPERATORS, StageGenerator};
 
 const SEEDS: Range<u64> = 0..3;
 
@@ -47,12 +47,12 @@ fn flows_that_pass_lint_compile() {
 
 /// Generates a processor that uses each operator about twice.
 fn grow(seed: u64, names: &[String]) -> Flow {
-    let mut draw = Draw::new(seed, names);
+    let mut generator = StageGenerator::new(seed, names);
     let mut flow = Flow::new(seed);
     let mut loaded = manifest::load(std::slice::from_ref(&flow));
-    for operator in draw.operators() {
+    for operator in generator.operators() {
         for _ in 0..ATTEMPTS {
-            let Some(grown) = draw.stage(operator, &flow, loaded.topology.as_ref()) else { continue };
+            let Some(grown) = generator.stage(operator, &flow, loaded.topology.as_ref()) else { continue };
             let checked = manifest::load(std::slice::from_ref(&grown));
             if manifest::passes_lint(&checked) {
                 (flow, loaded) = (grown, checked);
@@ -66,8 +66,8 @@ fn grow(seed: u64, names: &[String]) -> Flow {
 /// Guards against a generator whose stages `lint` always rejects.
 fn assert_all_operators(topology: &Topology) {
     let stages = topology.processors().flat_map(|(_, processor)| &processor.flow);
-    let drawn: BTreeSet<&str> = stages.map(|stage| stage.operation.word()).collect();
-    let missing: Vec<_> = OPERATORS.iter().filter(|operator| !drawn.contains(*operator)).collect();
+    let used: BTreeSet<&str> = stages.map(|stage| stage.operation.word()).collect();
+    let missing: Vec<_> = OPERATORS.iter().filter(|operator| !used.contains(*operator)).collect();
     assert!(missing.is_empty(), "no flow has {missing:?}");
 }
 

@@ -32,14 +32,14 @@ pub(crate) fn load(manifest: &Path) -> Loaded {
 /// Generates all files of a project.
 pub(crate) fn files(loaded: &Loaded) -> Vec<File> {
     assert!(loaded.is_whole(), "{:#?}", loaded.diagnostics);
-    generate(loaded.topology.as_ref().expect("it is whole"), &Options::default())
+    generate(loaded.topology.as_ref().expect("the manifest has no errors"), &Options::default())
 }
 
 impl Workspace {
     /// An empty workspace that shares the third-party crates of this repository, but selects its own runtime features.
     pub(crate) fn new() -> Self {
         // Inside the repository, so that its cargo configuration applies.
-        let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("there is room for a folder");
+        let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a temporary directory can be created");
         let workspace = Self { folder };
         share_dependencies(workspace.folder.path(), RuntimeFeatures::Own);
         workspace
@@ -61,7 +61,7 @@ impl Workspace {
     pub(crate) fn write(&self, folder: &str, files: &[File]) {
         for file in files {
             let path = self.path(folder).join(&file.path);
-            std::fs::create_dir_all(path.parent().expect("a file is in a folder")).expect("folders can be made");
+            std::fs::create_dir_all(path.parent().expect("a file is in a folder")).expect("directories can be created");
             std::fs::write(path, &file.text).expect("files can be written");
         }
     }

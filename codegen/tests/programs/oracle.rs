@@ -23,7 +23,7 @@ const ROUNDS: u64 = 300;
 
 fn main() {
     roots::check_all();
-    checks_by_hand();
+    manual_checks();
     former_names_still_work();
 }
 
@@ -58,14 +58,14 @@ where
     let reader = apache_avro::reader::datum::GenericDatumReader::builder(&schema).build().expect("a reader");
     for seed in 0..ROUNDS {
         let mut random = Random { state: seed + 1, names: &names, size: 40 };
-        let made = random.value(&schema);
-        let bytes = writer.write_value_to_vec(made.clone()).unwrap_or_else(|error| panic!("{}: {error}", T::NAME));
+        let original = random.value(&schema);
+        let bytes = writer.write_value_to_vec(original.clone()).unwrap_or_else(|error| panic!("{}: {error}", T::NAME));
         let ours: T = from_bytes(&bytes).unwrap_or_else(|error| panic!("{}: {error} in {bytes:?}", T::NAME));
         let back = to_bytes(&ours);
         assert_eq!(through_view::<T>(&bytes).as_ref(), Some(&back), "the view of {} with seed {seed}", T::NAME);
         let read = reader.read_value(&mut &back[..]).unwrap_or_else(|error| panic!("{}: {error}", T::NAME));
-        assert_eq!(read, made, "{} with seed {seed}", T::NAME);
-        survives_damage::<T>(&bytes, &mut random);
+        assert_eq!(read, original, "{} with seed {seed}", T::NAME);
+        survives_corruption::<T>(&bytes, &mut random);
         let json = serde_json::to_string(&ours).unwrap_or_else(|error| panic!("{}: {error}", T::NAME));
         let back: T = serde_json::from_str(&json).unwrap_or_else(|error| panic!("{}: {error} in {json}", T::NAME));
         assert_eq!(back, ours, "{json}");
@@ -75,7 +75,7 @@ where
 }
 
 /// Corrupt bytes must give an error or another value, never a panic, and the view must agree with the owned value.
-fn survives_damage<T: Record + Viewable>(bytes: &[u8], random: &mut Random<'_>) {
+fn survives_corruption<T: Record + Viewable>(bytes: &[u8], random: &mut Random<'_>) {
     let survives = |bytes: &[u8]| {
         let ours = from_bytes::<T>(bytes).ok().map(|value| to_bytes(&value));
         assert_eq!(through_view::<T>(bytes), ours, "{} in {bytes:?}", T::NAME);
@@ -249,7 +249,7 @@ impl Random<'_> {
 }
 
 /// Checks the behaviour that the oracle cannot verify.
-fn checks_by_hand() {
+fn manual_checks() {
     use awkward_events::defaults::{Defaults, Inner, State};
     let defaults = Defaults::default();
     assert_eq!(serde_json::from_str::<Defaults>("{}").expect("every field has a default"), defaults);

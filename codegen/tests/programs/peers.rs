@@ -17,19 +17,19 @@ const ROUNDS: usize = 300;
 
 fn main() {
     let folder = std::env::var("SCHEMAS").expect("SCHEMAS is a folder");
-    let mut dice = Dice(0x9E37_79B9_7F4A_7C15);
-    protobuf::<events::Awkward>(&folder, "awkward.proto", &mut dice);
-    protobuf::<events::Legacy>(&folder, "legacy.proto", &mut dice);
-    protobuf::<events::Customer>(&folder, "customer.proto", &mut dice);
-    protobuf::<events::Wide>(&folder, "wide.proto", &mut dice);
-    json_schema::<events::Hard>(&folder, "hard.json", &mut dice);
-    json_schema::<events::Place>(&folder, "place.json", &mut dice);
-    json_schema::<events::Choices>(&folder, "choices.json", &mut dice);
-    branches(&folder, "choices.json", &mut dice);
-    doubles(&mut dice);
+    let mut rng = Rng(0x9E37_79B9_7F4A_7C15);
+    protobuf::<events::Awkward>(&folder, "awkward.proto", &mut rng);
+    protobuf::<events::Legacy>(&folder, "legacy.proto", &mut rng);
+    protobuf::<events::Customer>(&folder, "customer.proto", &mut rng);
+    protobuf::<events::Wide>(&folder, "wide.proto", &mut rng);
+    json_schema::<events::Hard>(&folder, "hard.json", &mut rng);
+    json_schema::<events::Place>(&folder, "place.json", &mut rng);
+    json_schema::<events::Choices>(&folder, "choices.json", &mut rng);
+    branches(&folder, "choices.json", &mut rng);
+    doubles(&mut rng);
 }
 
-fn protobuf<T>(folder: &str, file: &str, dice: &mut Dice)
+fn protobuf<T>(folder: &str, file: &str, rng: &mut Rng)
 where
     T: Event + serde::Serialize + serde::de::DeserializeOwned,
 {
@@ -39,8 +39,8 @@ where
     let descriptor = pool.get_message_by_name(contract.name).expect("the contract names a message of the file");
     let mut with_json = 0;
     for _ in 0..ROUNDS {
-        let bytes = dice.message(&descriptor, 0).encode_to_vec();
-        let value = DynamicMessage::decode(descriptor.clone(), &bytes[..]).expect("it was written so");
+        let bytes = rng.message(&descriptor, 0).encode_to_vec();
+        let value = DynamicMessage::decode(descriptor.clone(), &bytes[..]).expect("the value was just encoded");
         let ours = T::read(0, &bytes).unwrap_or_else(|error| panic!("{file}: {error:?}\n{bytes:02x?}"));
         let mut written = Vec::new();
         ours.write(&mut written);
@@ -59,13 +59,13 @@ where
     assert!(with_json > ROUNDS / 4, "{file}: only {with_json} values have JSON");
 }
 
-fn json_schema<T: Event>(folder: &str, file: &str, dice: &mut Dice) {
+fn json_schema<T: Event>(folder: &str, file: &str, rng: &mut Rng) {
     let text = std::fs::read_to_string(format!("{folder}/{file}")).expect("the file is there");
     let schema: Json = serde_json::from_str(&text).expect("it is JSON");
     let validator = jsonschema::validator_for(&schema).expect("it is a schema");
     let mut valid = 0;
     for _ in 0..ROUNDS {
-        let Some(value) = dice.instance(&schema, &schema, 0).filter(|value| validator.is_valid(value)) else {
+        let Some(value) = rng.instance(&schema, &schema, 0).filter(|value| validator.is_valid(value)) else {
             continue;
         };
         valid += 1;
@@ -75,13 +75,13 @@ fn json_schema<T: Event>(folder: &str, file: &str, dice: &mut Dice) {
         ours.write(&mut written);
         let back: Json = serde_json::from_slice(&written).expect("it is JSON");
         assert!(validator.is_valid(&back), "{file}: {:?}\n{value:#}\n{back:#}", validator.iter_errors(&back).next());
-        assert_eq!(normal(&back), normal(&value), "{file}");
+        assert_eq!(normalized(&back), normalized(&value), "{file}");
     }
     assert!(valid > ROUNDS / 2, "{file}: only {valid} values are valid");
 }
 
 /// A value that matches exactly one branch is read as that branch, and written back as the same JSON.
-fn branches(folder: &str, file: &str, dice: &mut Dice) {
+fn branches(folder: &str, file: &str, rng: &mut Rng) {
     let text = std::fs::read_to_string(format!("{folder}/{file}")).expect("the file is there");
     let root: Json = serde_json::from_str(&text).expect("it is JSON");
     for (name, property) in root["properties"].as_object().expect("it has properties") {
@@ -100,7 +100,7 @@ fn branches(folder: &str, file: &str, dice: &mut Dice) {
         let mut seen = vec![0; branches.len()];
         for round in 0..ROUNDS {
             let number = round % branches.len();
-            let Some(value) = dice.instance(&root, &branches[number], 0) else { continue };
+            let Some(value) = rng.instance(&root, &branches[number], 0) else { continue };
             let fitting = validators.iter().filter(|validator| validator.is_valid(&value)).count();
             if fitting != 1 || !validators[number].is_valid(&value) {
                 continue;
@@ -115,7 +115,7 @@ fn branches(folder: &str, file: &str, dice: &mut Dice) {
             let mut written = Vec::new();
             ours.write(&mut written);
             let back: Json = serde_json::from_slice(&written).expect("it is JSON");
-            assert_eq!(normal(&back), normal(&record));
+            assert_eq!(normalized(&back), normalized(&record));
         }
         assert!(seen.iter().all(|count| *count > 5), "{name}: {seen:?} values of the branches");
     }
@@ -128,9 +128,9 @@ fn resolved<'a>(root: &'a Json, schema: &'a Json) -> &'a Json {
 }
 
 /// Every double round-trips bit for bit.
-fn doubles(dice: &mut Dice) {
+fn doubles(rng: &mut Rng) {
     for round in 0..100_000 {
-        let bits = if round % 2 == 0 { dice.next() } else { (dice.next() >> 12) | 0x3FE0_0000_0000_0000 };
+        let bits = if round % 2 == 0 { rng.next() } else { (rng.next() >> 12) | 0x3FE0_0000_0000_0000 };
         let number = f64::from_bits(bits);
         if !number.is_finite() {
             continue;
@@ -141,18 +141,18 @@ fn doubles(dice: &mut Dice) {
         assert_eq!(weight.to_bits(), bits, "{text}");
         let mut written = Vec::new();
         click.write(&mut written);
-        assert_eq!(events::Click::read(0, &written).expect("it was written so"), click, "{text}");
+        assert_eq!(events::Click::read(0, &written).expect("the value was just encoded"), click, "{text}");
     }
 }
 
 /// Normalizes a value: removes null fields, and converts whole numbers to integers.
-fn normal(value: &Json) -> Json {
+fn normalized(value: &Json) -> Json {
     match value {
         Json::Object(members) => {
-            let there = members.iter().filter(|(_, value)| !value.is_null());
-            Json::Object(there.map(|(key, value)| (key.clone(), normal(value))).collect())
+            let present = members.iter().filter(|(_, value)| !value.is_null());
+            Json::Object(present.map(|(key, value)| (key.clone(), normalized(value))).collect())
         }
-        Json::Array(items) => items.iter().map(normal).collect(),
+        Json::Array(items) => items.iter().map(normalized).collect(),
         Json::Number(number) if number.is_f64() => match number.as_f64() {
             Some(whole) if whole.fract() == 0.0 && whole.abs() < 1e15 => json!(whole as i64),
             _ => value.clone(),
@@ -162,9 +162,9 @@ fn normal(value: &Json) -> Json {
 }
 
 /// A xorshift generator, which gives the same numbers on every machine.
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn next(&mut self) -> u64 {
         self.0 ^= self.0 << 13;
         self.0 ^= self.0 >> 7;

@@ -6,7 +6,7 @@ use topology_codec::{Event, SchemaFormat, Viewable, to_bytes, view};
 fn main() {
     protobuf();
     json();
-    several();
+    multi_schema();
     references_of_avro();
     keys();
 }
@@ -14,7 +14,7 @@ fn main() {
 fn roundtrip<T: Viewable + PartialEq + std::fmt::Debug>(value: &T) -> Vec<u8> {
     let mut bytes = Vec::new();
     value.write(&mut bytes);
-    assert_eq!(&T::read(value.contract(), &bytes).expect("it was written so"), value);
+    assert_eq!(&T::read(value.contract(), &bytes).expect("the value was just encoded"), value);
     let view = T::view(value.contract(), &bytes).expect("what can be read can be viewed");
     assert_eq!(&view::owned::<T>(view), value);
     bytes
@@ -107,12 +107,12 @@ fn json() {
     let read = events::Click::read(0, other.to_string().as_bytes()).expect("the third branch is text");
     assert_eq!(read.cause, Some(ClickCause::Text("a text".to_owned())));
     let refused = [
-        ("target", serde_json::json!(["root", []]), "an array is no object"),
-        ("button", serde_json::json!({ "left": null }), "an object is no text"),
-        ("id", serde_json::json!(1), "a number is no text"),
-        ("at", serde_json::json!("1"), "a text is no number"),
-        ("weights", serde_json::json!([["x", 1.0]]), "an array is no map"),
-        ("position", serde_json::json!({ "0": 1.0 }), "an object is no array"),
+        ("target", serde_json::json!(["root", []]), "an array is not an object"),
+        ("button", serde_json::json!({ "left": null }), "an object is not a string"),
+        ("id", serde_json::json!(1), "a number is not a string"),
+        ("at", serde_json::json!("1"), "a string is not a number"),
+        ("weights", serde_json::json!([["x", 1.0]]), "an array is not a map"),
+        ("position", serde_json::json!({ "0": 1.0 }), "an object is not an array"),
     ];
     for (name, value, reason) in refused {
         let mut wrong = other.clone();
@@ -131,7 +131,7 @@ fn json() {
     assert!(contract.indexes.is_empty());
 }
 
-fn several() {
+fn multi_schema() {
     let order = events::shop::Order { id: "o-1".to_owned() };
     let event = events::ShopEvents::from(order.clone());
     assert_eq!(event.contract(), 2);

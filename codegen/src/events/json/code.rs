@@ -9,7 +9,7 @@ use topology::rust::ident::allocate;
 use topology::rust::json::{Definition, DefinitionId, Field, Kind, Shape, camel_case};
 
 use super::Json;
-use crate::events::equality::{self, Holds};
+use crate::events::equality::{self, Contents};
 use crate::events::source::ident;
 use crate::events::{doc, symbols};
 
@@ -41,15 +41,16 @@ impl Json {
         let definition = &self.types.definitions()[id];
         let (doc, name) = (documentation(definition, &Shape::Null), ident(&definition.name));
         let read = self.read_object(&definition.name, fields, rest);
-        let held = fields.iter().map(|field| {
-            let holds = if field.is_required { holds(&field.shape) } else { inside(&field.shape) };
-            (ident(&field.ident), holds)
+        let compared = fields.iter().map(|field| {
+            let contents = if field.is_required { contents(&field.shape) } else { container_contents(&field.shape) };
+            (ident(&field.ident), contents)
         });
-        let held: Vec<_> = held.chain(rest.map(|(name, shape)| (ident(name), inside(shape)))).collect();
-        let equality = equality::of_struct(&name, &held);
+        let compared: Vec<_> =
+            compared.chain(rest.map(|(name, shape)| (ident(name), container_contents(shape)))).collect();
+        let equality = equality::of_struct(&name, &compared);
         let rest = rest.map(|(name, shape)| {
             let name = ident(name);
-            let values = self.rust_type(id, shape, Place::Indirect);
+            let values = self.rust_type(id, shape, Storage::Indirect);
             quote! {
                 /// Additional properties that the schema does not declare.
                 #[serde(flatten)]
@@ -81,7 +82,7 @@ impl Json {
             let key = &field.key;
             quote!(#[serde(rename = #key)])
         });
-        let rust_type = self.rust_type(owner, &field.shape, Place::Direct);
+        let rust_type = self.rust_type(owner, &field.shape, Storage::Direct);
         let name = ident(name);
         if field.is_required {
             return quote!(#doc #reason #rename pub #name: #rust_type,);
@@ -110,7 +111,7 @@ impl Json {
         });
         let read = self.read_text(&definition.name, &pairs);
         let idents: Vec<_> = pairs.iter().map(|(_, variant)| ident(variant)).collect();
-        let texts = symbols::texts_of(&name, &definition.name, &idents, &wanted);
+        let texts = symbols::string_conversions(&name, &definition.name, &idents, &wanted);
         quote! {
             #doc
             #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, ::serde::Serialize)]
@@ -131,11 +132,11 @@ impl Json {
         let variants: Vec<_> = allocate(&wanted, camel_case, &BTreeSet::new()).iter().map(|name| ident(name)).collect();
         let docs = (1..=branches.len()).map(|number| format!(" Branch {number} of the schema."));
         let shapes: Vec<&Shape> = branches.iter().map(|(_, shape)| shape).collect();
-        let types: Vec<_> = shapes.iter().map(|shape| self.rust_type(id, shape, Place::Direct)).collect();
+        let types: Vec<_> = shapes.iter().map(|shape| self.rust_type(id, shape, Storage::Direct)).collect();
         let first = variants.first();
         let read = self.read_branch(&definition.name, &variants, &shapes);
-        let held: Vec<_> = variants.iter().cloned().zip(shapes.iter().map(|shape| holds(shape))).collect();
-        let equality = equality::of_enum(&name, &held);
+        let compared: Vec<_> = variants.iter().cloned().zip(shapes.iter().map(|shape| contents(shape))).collect();
+        let equality = equality::of_enum(&name, &compared);
         let traits = equality.is_none().then(|| quote!(PartialEq, Eq, Hash,));
         quote! {
             #doc
@@ -161,9 +162,9 @@ impl Json {
     fn wrapper(&self, id: DefinitionId, shape: &Shape) -> TokenStream {
         let definition = &self.types.definitions()[id];
         let (doc, name) = (documentation(definition, shape), ident(&definition.name));
-        let rust_type = self.rust_type(id, shape, Place::Direct);
+        let rust_type = self.rust_type(id, shape, Storage::Direct);
         let read = self.read_wrapper(&definition.name, shape);
-        let equality = equality::of_struct(&name, &[(Literal::usize_unsuffixed(0), holds(shape))]);
+        let equality = equality::of_struct(&name, &[(Literal::usize_unsuffixed(0), contents(shape))]);
         let derives = derives(equality.as_ref());
         quote! {
             #doc
@@ -181,13 +182,19 @@ impl Json {
     }
 
     /// The Rust type of a shape, as the definition of `owner` names it.
-    fn rust_type(&self, owner: DefinitionId, shape: &Shape, place: Place) -> TokenStream {
-        self.written(owner, shape, place, None)
+    fn rust_type(&self, owner: DefinitionId, shape: &Shape, storage: Storage) -> TokenStream {
+        self.type_from(owner, shape, storage, None)
     }
 
     /// The Rust type of a shape in `owner`. Paths start at `root` if it is given, and otherwise at the module of
     /// `owner`.
-    fn written(&self, owner: DefinitionId, shape: &Shape, place: Place, root: Option<&TokenStream>) -> TokenStream {
+    fn type_from(
+        &self,
+        owner: DefinitionId,
+        shape: &Shape,
+        storage: Storage,
+        root: Option<&TokenStream>,
+    ) -> TokenStream {
         match shape {
             Shape::Any(_) => quote!(#root::serde_json::Value),
             Shape::Null => quote!(()),
@@ -197,20 +204,20 @@ impl Json {
             Shape::Number => quote!(f64),
             Shape::Text => quote!(::std::string::String),
             Shape::List(inner) => {
-                let inner = self.written(owner, inner, Place::Indirect, root);
+                let inner = self.type_from(owner, inner, Storage::Indirect, root);
                 quote!(::std::vec::Vec<#inner>)
             }
             Shape::Map(inner) => {
-                let inner = self.written(owner, inner, Place::Indirect, root);
+                let inner = self.type_from(owner, inner, Storage::Indirect, root);
                 quote!(::std::collections::BTreeMap<::std::string::String, #inner>)
             }
             Shape::Option(inner) => {
-                let inner = self.written(owner, inner, place, root);
+                let inner = self.type_from(owner, inner, storage, root);
                 quote!(::std::option::Option<#inner>)
             }
             Shape::Named(id) => {
                 let path = root.map_or_else(|| self.path(owner, *id), |root| self.path_below(root, *id));
-                if place == Place::Direct && self.contains(*id, owner) {
+                if storage == Storage::Direct && self.contains(*id, owner) {
                     quote!(::std::boxed::Box<#path>)
                 } else {
                     path
@@ -221,8 +228,8 @@ impl Json {
 
     /// The type of a field of `owner`, as another crate names it. `root` is that crate's path to the JSON Schema
     /// modules.
-    pub(super) fn outside(&self, owner: DefinitionId, shape: &Shape, root: &TokenStream) -> TokenStream {
-        self.written(owner, shape, Place::Direct, Some(root))
+    pub(super) fn external_type(&self, owner: DefinitionId, shape: &Shape, root: &TokenStream) -> TokenStream {
+        self.type_from(owner, shape, Storage::Direct, Some(root))
     }
 
     pub(super) fn path(&self, owner: DefinitionId, id: DefinitionId) -> TokenStream {
@@ -263,7 +270,7 @@ impl Json {
 
 /// Whether a value is stored inline in its owner, or behind a pointer.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum Storage {
     Direct,
     Indirect,
 }
@@ -281,18 +288,18 @@ fn derives(equality: Option<&TokenStream>) -> TokenStream {
     quote!(#[derive(Clone, Debug, Default, #traits ::serde::Serialize)])
 }
 
-fn holds(shape: &Shape) -> Holds {
+fn contents(shape: &Shape) -> Contents {
     match shape {
-        Shape::Null => Holds::Nothing,
-        Shape::Number => Holds::Floats,
-        Shape::List(inner) | Shape::Map(inner) | Shape::Option(inner) => inside(inner),
-        _ => Holds::Exact,
+        Shape::Null => Contents::Nothing,
+        Shape::Number => Contents::Floats,
+        Shape::List(inner) | Shape::Map(inner) | Shape::Option(inner) => container_contents(inner),
+        _ => Contents::Exact,
     }
 }
 
 /// How a container of values of this shape is compared.
-fn inside(shape: &Shape) -> Holds {
-    if holds(shape) == Holds::Floats { Holds::Floats } else { Holds::Exact }
+fn container_contents(shape: &Shape) -> Contents {
+    if contents(shape) == Contents::Floats { Contents::Floats } else { Contents::Exact }
 }
 
 fn documentation(definition: &Definition, shape: &Shape) -> TokenStream {

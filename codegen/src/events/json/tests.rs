@@ -25,7 +25,7 @@ impl<'de> Deserialize<'de> for Count {
 }
 
 #[test]
-fn a_number_without_a_fraction_is_an_integer_however_it_is_written() {
+fn whole_numbers_are_integers_in_any_notation() {
     for (text, expected) in [
         ("3", 3),
         ("3.0", 3),
@@ -54,7 +54,7 @@ fn a_number_without_a_fraction_is_an_integer_however_it_is_written() {
 }
 
 #[test]
-fn what_is_no_integer_of_64_bits_is_refused() {
+fn non_integers_and_out_of_range_numbers_are_rejected() {
     for text in [
         "0.5",
         "1e-1",
@@ -75,7 +75,7 @@ fn what_is_no_integer_of_64_bits_is_refused() {
 }
 
 #[test]
-fn texts_with_numbers_in_them_stay_as_they_are() {
+fn numbers_inside_strings_are_not_expanded() {
     let text = r#"[9007199254740993.0, "1e18 \" 1e18", 0.1, {"1e18\\": 1e18}, -1.5e300]"#;
     let written = super::reading::number::with_digits(text.as_bytes()).expect("two are large");
     let expected = r#"[9007199254740993, "1e18 \" 1e18", 0.1, {"1e18\\": 1000000000000000000}, -1.5e300]"#;

@@ -20,7 +20,7 @@ pub(crate) struct MessageField {
     /// Its type, or the type of its variant if it is in a `oneof`.
     pub(crate) rust_type: TokenStream,
     /// The kind of value that it accepts.
-    pub(crate) takes: Takes,
+    pub(crate) accepts: Accepts,
     /// If it is in a `oneof`: the path of its variant, and whether the value is boxed.
     pub(crate) variant: Option<(TokenStream, bool)>,
     /// Whether the schema marks it as deprecated.
@@ -29,7 +29,7 @@ pub(crate) struct MessageField {
 
 /// The kind of value that a field accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Takes {
+pub(crate) enum Accepts {
     /// A value of its type.
     Itself,
     /// Any `Into<String>`.
@@ -56,8 +56,8 @@ impl Protobuf {
             let whole = MessageField {
                 name: named.name.clone(),
                 ident: named.ident.clone(),
-                rust_type: outside(&field.ty, modules, root),
-                takes: takes(field),
+                rust_type: external_type(&field.ty, modules, root),
+                accepts: accepts(field),
                 variant: None,
                 is_deprecated: field.attrs.iter().any(|attribute| attribute.path().is_ident("deprecated")),
             };
@@ -97,8 +97,8 @@ impl Protobuf {
         let choice = joined(&path, root);
         let field = syn::Field { attrs: variant.attrs.clone(), ty: inner.clone(), ..fields.unnamed.first()?.clone() };
         Some(MessageField {
-            rust_type: outside(inner, enum_modules, root),
-            takes: takes(&field),
+            rust_type: external_type(inner, enum_modules, root),
+            accepts: accepts(&field),
             variant: Some((quote!(#choice::#variant_name), is_boxed)),
             is_deprecated: variant.attrs.iter().any(|attribute| attribute.path().is_ident("deprecated")),
             ..whole.clone()
@@ -128,17 +128,17 @@ fn find<'a>(items: &'a [Item], modules: &[String], name: &str) -> Option<&'a Ite
     })
 }
 
-fn takes(field: &syn::Field) -> Takes {
+fn accepts(field: &syn::Field) -> Accepts {
     let text = quote::ToTokens::to_token_stream(&field.ty).to_string();
     let is_enum = field.attrs.iter().any(|attribute| match &attribute.meta {
         syn::Meta::List(list) => list.tokens.to_string().starts_with("enumeration"),
         _ => false,
     });
     match text.as_str() {
-        "i32" if is_enum => Takes::Enum,
-        ":: prost :: alloc :: string :: String" => Takes::Text,
-        text if PRIMITIVES.contains(&optional(text)) => Takes::Copy,
-        _ => Takes::Itself,
+        "i32" if is_enum => Accepts::Enum,
+        ":: prost :: alloc :: string :: String" => Accepts::Text,
+        text if PRIMITIVES.contains(&optional(text)) => Accepts::Copy,
+        _ => Accepts::Itself,
     }
 }
 
@@ -186,14 +186,14 @@ fn joined(segments: &[String], root: &TokenStream) -> TokenStream {
 }
 
 /// A type as a service crate names it. Only the events crate depends on `prost`.
-fn outside(rust_type: &Type, modules: &[String], root: &TokenStream) -> TokenStream {
+fn external_type(rust_type: &Type, modules: &[String], root: &TokenStream) -> TokenStream {
     let Type::Path(path) = rust_type else { return quote!(#rust_type) };
     let path = &path.path;
     let arguments = path.segments.last().map(|last| &last.arguments);
     let arguments = match arguments {
         Some(PathArguments::AngleBracketed(arguments)) => {
             let inner = arguments.args.iter().filter_map(|argument| match argument {
-                GenericArgument::Type(inner) => Some(outside(inner, modules, root)),
+                GenericArgument::Type(inner) => Some(external_type(inner, modules, root)),
                 _ => None,
             });
             quote!(<#(#inner),*>)

@@ -14,7 +14,7 @@ use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, Fi
 use super::case::{camel, snake, variant};
 
 /// Module names that would shadow primitive types or the root's re-exports.
-const HIDING: [&str; 16] = [
+const RESERVED_MODULES: [&str; 16] = [
     "bool",
     "char",
     "f32",
@@ -34,7 +34,7 @@ const HIDING: [&str; 16] = [
 ];
 
 /// The package of the well-known types.
-const KNOWN: &str = "google.protobuf";
+const WELL_KNOWN_PACKAGE: &str = "google.protobuf";
 
 /// Where the well-known types come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,8 +46,8 @@ pub(super) enum Origin {
 }
 
 /// Whether a package or a type is well-known.
-pub(super) fn is_known(name: &str) -> bool {
-    name.strip_prefix(KNOWN).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+pub(super) fn is_well_known(name: &str) -> bool {
+    name.strip_prefix(WELL_KNOWN_PACKAGE).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
 /// The mapping between original and new names.
@@ -56,7 +56,7 @@ pub(super) struct Names {
     /// The original full name of each message, keyed by its new full name.
     pub(super) messages: BTreeMap<String, String>,
     /// The renamed values of each enum, keyed by its module and type.
-    pub(super) texts: BTreeMap<(Vec<String>, String), Texts>,
+    pub(super) renamed_values: BTreeMap<(Vec<String>, String), RenamedValues>,
     /// The original and the new package of each message, keyed by its original full name.
     pub(super) packages: BTreeMap<String, (String, String)>,
     /// The fields of each message, keyed by its original full name.
@@ -68,7 +68,7 @@ pub(super) struct Names {
 }
 
 /// Pairs of new and original names.
-type Texts = Vec<(String, String)>;
+type RenamedValues = Vec<(String, String)>;
 
 /// Whether singular fields track presence by default.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -111,12 +111,12 @@ struct Entry {
     /// Whether it has a module for nested declarations.
     has_module: bool,
     /// The old and new full names of its parent, each with a leading dot, or empty.
-    around: (String, String),
+    parent: (String, String),
 }
 
 /// Renames colliding declarations.
 pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names {
-    let is_generated = |file: &FileDescriptorProto| known == Origin::Generated || !is_known(file.package());
+    let is_generated = |file: &FileDescriptorProto| known == Origin::Generated || !is_well_known(file.package());
     let mut names = Names::default();
     let packages: BTreeMap<String, String> =
         files.iter().map(|file| (file.package().to_owned(), package(file.package()))).collect();
@@ -133,9 +133,9 @@ pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names 
         let module: Vec<String> = parts(new).map(snake).collect();
         modules.extend((1..=module.len()).map(|end| module[..end].to_vec()));
         let dotted = |package: &str| if package.is_empty() { String::new() } else { format!(".{package}") };
-        let around = (dotted(&old), dotted(new));
+        let parent = (dotted(&old), dotted(new));
         let scope = scopes.entry((module.len(), module)).or_default();
-        scope.extend(&[number], &file.message_type, &file.enum_type, &around);
+        scope.extend(&[number], &file.message_type, &file.enum_type, &parent);
     }
     // Parents are named first, because their names determine the modules of nested declarations.
     while let Some(((depth, module), mut scope)) = scopes.pop_first() {
@@ -149,13 +149,13 @@ pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names 
         });
         for entry in std::mem::take(&mut scope.entries) {
             let name = scope.name(&entry, &below);
-            let (old, new) = (format!("{}.{}", entry.around.0, entry.name), format!("{}.{name}", entry.around.1));
+            let (old, new) = (format!("{}.{}", entry.parent.0, entry.name), format!("{}.{name}", entry.parent.1));
             names.types.insert(old.clone(), new.clone());
             if entry.is_enum {
                 let renamed = enumeration(files, &entry.path);
                 renamed.name = Some(name.clone());
-                let texts = values(renamed, &new, &mut names.values);
-                names.texts.insert((module.clone(), camel(&name)), texts);
+                let renamed_values = values(renamed, &new, &mut names.values);
+                names.renamed_values.insert((module.clone(), camel(&name)), renamed_values);
                 continue;
             }
             let message = message(files, &entry.path);
@@ -173,10 +173,10 @@ pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names 
         }
     }
     for file in files.iter_mut().filter(|file| is_generated(file)) {
-        let around = if file.package().is_empty() { String::new() } else { format!(".{}", file.package()) };
+        let parent = if file.package().is_empty() { String::new() } else { format!(".{}", file.package()) };
         let presence = if file.syntax() == "proto3" { Presence::Implicit } else { Presence::Explicit };
         for message in &mut file.message_type {
-            members(message, &format!("{around}.{}", message.name()), presence, &mut names);
+            members(message, &format!("{parent}.{}", message.name()), presence, &mut names);
         }
     }
     names
@@ -188,7 +188,7 @@ impl Scope {
         path: &[usize],
         messages: &[DescriptorProto],
         enums: &[EnumDescriptorProto],
-        around: &(String, String),
+        parent: &(String, String),
     ) {
         let at = |position: usize| path.iter().copied().chain([position]).collect();
         let messages = messages.iter().enumerate().filter(|(_, message)| !is_map_entry(message));
@@ -197,14 +197,14 @@ impl Scope {
             is_enum: false,
             name: message.name().to_owned(),
             has_module: has_module(message),
-            around: around.clone(),
+            parent: parent.clone(),
         }));
         self.entries.extend(enums.iter().enumerate().map(|(position, declared)| Entry {
             path: at(position),
             is_enum: true,
             name: declared.name().to_owned(),
             has_module: false,
-            around: around.clone(),
+            parent: parent.clone(),
         }));
     }
 
@@ -214,11 +214,12 @@ impl Scope {
             .find(|name| {
                 let (type_name, module) = (camel(name), snake(name));
                 let is_free = !self.taken.contains(&type_name) && !packages.contains(&type_name);
-                let is_module_free =
-                    !self.taken.contains(&module) && module != type_name && !HIDING.contains(&module.as_str());
+                let is_module_free = !self.taken.contains(&module)
+                    && module != type_name
+                    && !RESERVED_MODULES.contains(&module.as_str());
                 is_free && (!entry.has_module || is_module_free)
             })
-            .expect("numbers do not end");
+            .expect("the candidates are infinite");
         self.taken.insert(camel(&name));
         if entry.has_module {
             self.taken.insert(snake(&name));
@@ -248,7 +249,7 @@ fn package(name: &str) -> String {
         let module = snake(part);
         if module.is_empty() {
             "underscore".to_owned()
-        } else if HIDING.contains(&module.as_str()) || module == "r#mod" {
+        } else if RESERVED_MODULES.contains(&module.as_str()) || module == "r#mod" {
             format!("{part}_package")
         } else {
             part.to_owned()
@@ -280,15 +281,19 @@ fn message<'f>(files: &'f mut [FileDescriptorProto], path: &[usize]) -> &'f mut 
 fn enumeration<'f>(files: &'f mut [FileDescriptorProto], path: &[usize]) -> &'f mut EnumDescriptorProto {
     match path {
         [file, position] => &mut files[*file].enum_type[*position],
-        [around @ .., position] => &mut message(files, around).enum_type[*position],
+        [parent @ .., position] => &mut message(files, parent).enum_type[*position],
         [] => unreachable!("a path begins with a file"),
     }
 }
 
 /// Assigns names to the values of an enum. Among aliases of one number, only the first becomes a variant. Returns pairs
 /// of new and original names.
-fn values(declared: &mut EnumDescriptorProto, full_name: &str, renamed: &mut BTreeMap<String, String>) -> Texts {
-    let mut texts = Vec::new();
+fn values(
+    declared: &mut EnumDescriptorProto,
+    full_name: &str,
+    renamed: &mut BTreeMap<String, String>,
+) -> RenamedValues {
+    let mut renamed_values = Vec::new();
     let enum_type = camel(declared.name());
     let mut taken = BTreeSet::new();
     let mut numbers = BTreeMap::new();
@@ -299,17 +304,18 @@ fn values(declared: &mut EnumDescriptorProto, full_name: &str, renamed: &mut BTr
             renamed.insert(format!("{full_name}.{old}"), String::clone(first));
             continue;
         }
-        let name =
-            candidates(&old).find(|name| !taken.contains(&variant(&enum_type, name))).expect("numbers do not end");
+        let name = candidates(&old)
+            .find(|name| !taken.contains(&variant(&enum_type, name)))
+            .expect("the candidates are infinite");
         taken.insert(variant(&enum_type, &name));
         renamed.insert(format!("{full_name}.{old}"), name.clone());
         numbers.insert(number, name.clone());
         if name != old {
-            texts.push((name.clone(), old));
+            renamed_values.push((name.clone(), old));
         }
         value.name = Some(name);
     }
-    texts
+    renamed_values
 }
 
 /// Assigns names to the fields of a message and its nested messages, and updates their type references to the new
@@ -387,7 +393,7 @@ fn members(message: &mut DescriptorProto, full_name: &str, presence: Presence, n
             if nested.contains(&ident) { format!("{ident}OneOf") } else { ident }
         };
         let is_free = |name: &String| struct_names.is_free(name, &[]) && !types.contains(&enum_name(name));
-        let name = candidates(declared.name()).find(is_free).expect("numbers do not end");
+        let name = candidates(declared.name()).find(is_free).expect("the candidates are infinite");
         types.insert(enum_name(&name));
         let ident = snake(&struct_names.field(&name, &[]));
         let one_of = declared.name().to_owned();
@@ -396,7 +402,8 @@ fn members(message: &mut DescriptorProto, full_name: &str, presence: Presence, n
         for at in fields {
             let field = &mut message.field[at];
             let (old, json) = (field.name().to_owned(), json_name(field));
-            let name = candidates(&old).find(|name| !taken.contains(&camel(name))).expect("numbers do not end");
+            let name =
+                candidates(&old).find(|name| !taken.contains(&camel(name))).expect("the candidates are infinite");
             taken.insert(camel(&name));
             let (one_of, variant) = (Some(one_of.clone()), Some(camel(&name)));
             renamed.insert(at, NamedField { name: old, json, ident: ident.clone(), one_of, variant });
@@ -447,7 +454,7 @@ impl StructNames {
     }
 
     fn field(&mut self, name: &str, prefixes: &[&str]) -> String {
-        let name = candidates(name).find(|name| self.is_free(name, prefixes)).expect("numbers do not end");
+        let name = candidates(name).find(|name| self.is_free(name, prefixes)).expect("the candidates are infinite");
         let ident = snake(&name);
         self.methods.extend(method_names(&ident, prefixes));
         self.fields.insert(ident);

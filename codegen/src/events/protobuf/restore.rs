@@ -24,8 +24,10 @@ impl Names {
     fn restore_impl(&self, implementation: &mut ItemImpl, modules: &[String]) {
         let rust_type = implementation.self_ty.to_token_stream().to_string();
         if implementation.trait_.is_none() {
-            if let Some(texts) = self.texts.get(&(modules.to_vec(), rust_type)).filter(|texts| !texts.is_empty()) {
-                let tokens = replaced(implementation.to_token_stream(), texts);
+            if let Some(replacements) =
+                self.renamed_values.get(&(modules.to_vec(), rust_type)).filter(|replacements| !replacements.is_empty())
+            {
+                let tokens = replaced(implementation.to_token_stream(), replacements);
                 *implementation = parse_quote!(#tokens);
             }
             return;
@@ -36,24 +38,26 @@ impl Names {
         let name = |full: &str| full.rsplit('.').next().unwrap_or(full).to_owned();
         let package = |full: &str| self.packages.get(full).cloned().unwrap_or_default();
         let (old_package, new_package) = package(old);
-        let texts = [
+        let replacements = [
             (new.clone(), old.clone()),
             (format!("/{new}"), format!("/{old}")),
             (name(&new), name(old)),
             (new_package, old_package),
         ];
-        let tokens = replaced(implementation.to_token_stream(), &texts);
+        let tokens = replaced(implementation.to_token_stream(), &replacements);
         *implementation = parse_quote!(#tokens);
     }
 }
 
 /// Replaces string literals in the tokens.
-fn replaced(tokens: TokenStream, texts: &[(String, String)]) -> TokenStream {
+fn replaced(tokens: TokenStream, replacements: &[(String, String)]) -> TokenStream {
     let token = |token: TokenTree| match token {
-        TokenTree::Group(group) => TokenTree::Group(Group::new(group.delimiter(), replaced(group.stream(), texts))),
+        TokenTree::Group(group) => {
+            TokenTree::Group(Group::new(group.delimiter(), replaced(group.stream(), replacements)))
+        }
         TokenTree::Literal(literal) => {
             let text = literal.to_string();
-            let known = texts
+            let known = replacements
                 .iter()
                 .find(|(new, _)| text.strip_prefix('"').and_then(|text| text.strip_suffix('"')) == Some(new));
             known.map_or(TokenTree::Literal(literal), |(_, old)| TokenTree::Literal(Literal::string(old)))

@@ -7,7 +7,7 @@ use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, quote};
 use syn::{Attribute, Item, ItemEnum, ItemMod, ItemStruct, Path, Type, parse_quote};
 
-use crate::events::equality::{self, Holds};
+use crate::events::equality::{self, Contents};
 
 /// The `prost-types` messages that already implement `Eq` and `Hash`.
 const EXACT: [&str; 4] = ["Any", "Duration", "FieldMask", "Timestamp"];
@@ -17,9 +17,9 @@ pub(super) fn complete(items: &mut Vec<Item>) {
     for item in std::mem::take(items) {
         let (item, implementations) = match item {
             Item::Struct(message) => of_message(message),
-            Item::Enum(declared) if super::text::derives(&declared.attrs, "Enumeration") => {
-                let texts = texts(&declared.ident);
-                (Item::Enum(declared), Some(texts))
+            Item::Enum(declared) if super::json_mapping::derives(&declared.attrs, "Enumeration") => {
+                let string_conversions = string_conversions(&declared.ident);
+                (Item::Enum(declared), Some(string_conversions))
             }
             Item::Enum(choice) => of_one_of(choice),
             Item::Mod(mut module) => {
@@ -40,7 +40,7 @@ pub(super) fn complete(items: &mut Vec<Item>) {
 
 fn of_message(mut message: ItemStruct) -> (Item, Option<TokenStream>) {
     let Some(traits) = traits_of(&mut message.attrs) else { return (Item::Struct(message), None) };
-    let fields = message.fields.iter().filter_map(|field| Some((field.ident.clone()?, holds(&field.ty))));
+    let fields = message.fields.iter().filter_map(|field| Some((field.ident.clone()?, contents(&field.ty))));
     let equality = equality::of_struct(&message.ident, &fields.collect::<Vec<_>>());
     *traits = derive(traits, equality.is_none());
     (Item::Struct(message), equality)
@@ -50,7 +50,7 @@ fn of_one_of(mut choice: ItemEnum) -> (Item, Option<TokenStream>) {
     let Some(traits) = traits_of(&mut choice.attrs) else { return (Item::Enum(choice), None) };
     let variants = choice.variants.iter().filter_map(|variant| {
         let field = variant.fields.iter().next()?;
-        Some((variant.ident.clone(), holds(&field.ty)))
+        Some((variant.ident.clone(), contents(&field.ty)))
     });
     let equality = equality::of_enum(&choice.ident, &variants.collect::<Vec<_>>());
     *traits = derive(traits, equality.is_none());
@@ -58,7 +58,7 @@ fn of_one_of(mut choice: ItemEnum) -> (Item, Option<TokenStream>) {
 }
 
 /// String conversions of an enum, using the schema's names.
-fn texts(name: &Ident) -> TokenStream {
+fn string_conversions(name: &Ident) -> TokenStream {
     let text = name.to_string();
     quote! {
         impl ::std::fmt::Display for #name {
@@ -103,24 +103,24 @@ fn derive(attribute: &Attribute, is_exact: bool) -> Attribute {
     parse_quote!(#[derive(#(#paths)*)])
 }
 
-fn holds(rust_type: &Type) -> Holds {
+fn contents(rust_type: &Type) -> Contents {
     let text = rust_type.to_token_stream().to_string();
     let mut words = text.split(' ');
     if words.clone().any(|word| matches!(word, "f32" | "f64")) {
-        return Holds::Floats;
+        return Contents::Floats;
     }
     if text == "()" {
-        return Holds::Nothing;
+        return Contents::Nothing;
     }
     let foreign = words.by_ref().find(|word| *word == "prost_types").and_then(|_| words.nth(1));
     match foreign {
         Some(name) if !EXACT.contains(&name) => {
             if text.contains("BTreeMap") {
-                Holds::ForeignValues
+                Contents::ForeignValues
             } else {
-                Holds::Foreign
+                Contents::Foreign
             }
         }
-        _ => Holds::Exact,
+        _ => Contents::Exact,
     }
 }

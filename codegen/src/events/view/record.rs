@@ -27,7 +27,7 @@ pub(in super::super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Fiel
         members.push(quote!(#doc pub #name: #view_type));
         copies.push(quote!(#name: #copy));
     }
-    let read = fields::reading(scope, id, fields, Target::View);
+    let read = fields::decode_body(scope, id, fields, Target::View);
     let is_recursive = scope.types().traits().is_recursive(id);
     let read = if is_recursive { quote!(cursor.nested_view::<#owned, Self>(|cursor| #read)) } else { read };
     let from_bytes = scope.source.roots.contains(&id).then(|| {

@@ -6,7 +6,7 @@ use topology::rust::{RustType, UnionId};
 
 use super::super::doc;
 use super::super::source::{Scope, ident};
-use super::super::union::{former_name, reading};
+use super::super::union::{decode_body, former_name};
 
 /// The view enum, its decoding, and its conversion to the owned enum; `None` if the union borrows nothing.
 pub(in super::super) fn definition(scope: &Scope<'_>, id: UnionId) -> Option<TokenStream> {
@@ -30,7 +30,7 @@ pub(in super::super) fn definition(scope: &Scope<'_>, id: UnionId) -> Option<Tok
         let copy = scope.owned(&variant.rust_type, &quote!(view), &union.place);
         quote!(#view::#name(view) => Self::#name(#copy))
     });
-    let read = reading(union, |rust_type| scope.view_read(rust_type, &union.place));
+    let read = decode_body(union, |rust_type| scope.view_read(rust_type, &union.place));
     let (name, result, doc_of_null) = match union.null {
         Some(_) => ("decode_option", quote!(::std::option::Option<Self>), ", or `None` for the null branch,"),
         None => ("decode", quote!(Self), ""),

@@ -5,13 +5,13 @@ use quote::quote;
 use topology::ir::{Aggregate, Emit};
 
 use super::Flow;
-use crate::services::aggregate::Result;
+use crate::services::aggregate::AggregateResult;
 
 impl Flow<'_> {
     /// The fields of an accumulator that can spill. Their positions are part of the changelog keys of their elements.
     fn collections(&self, index: usize, aggregate: &Aggregate) -> Vec<Ident> {
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
-        results.iter().filter(|result| result.is_collection()).map(Result::name).collect()
+        let results = self.results(index, aggregate);
+        results.iter().filter(|result| result.is_collection()).map(AggregateResult::name).collect()
     }
 
     /// Implements `aggregate::Accumulator` for the accumulator `name`, if it has collections.

@@ -5,19 +5,19 @@ use quote::quote;
 use topology::ir::{Payload, StageId};
 
 use super::Flow;
-use crate::services::rules;
+use crate::services::decider;
 
 impl Flow<'_> {
     pub(super) fn decide(&self, index: usize, from: StageId) -> TokenStream {
-        let (store, aggregate) = (self.stages.stage(index), rules::aggregate(self.service));
-        let onward = self.onward(index, &quote!(key), &quote!(&event));
-        let stored = rules::event(self.service).map(|_| {
+        let (store, aggregate) = (self.stages.stage(index), decider::aggregate(self.service));
+        let forward = self.forward(index, &quote!(key), &quote!(&event));
+        let stored = decider::event(self.service).map(|_| {
             let stored = self.names.owned(self.processor.flow[index].value);
             quote!(let event = #stored::from(event);)
         });
         let body = quote! {
             state.#store.decide::<crate::#aggregate>(key, event, output).into_iter().try_for_each(
-                |(version, event)| output.of_version(version, |output| { #stored #onward }),
+                |(version, event)| output.of_version(version, |output| { #stored #forward }),
             )
         };
         let doc = format!(
@@ -28,19 +28,19 @@ impl Flow<'_> {
     }
 
     /// The function that applies a stored event during replay.
-    pub(super) fn happen(&self, index: usize) -> TokenStream {
+    pub(super) fn apply_event(&self, index: usize) -> TokenStream {
         let stage = &self.processor.flow[index];
-        let (store, aggregate) = (self.stages.stage(index), rules::aggregate(self.service));
+        let (store, aggregate) = (self.stages.stage(index), decider::aggregate(self.service));
         let (key, event) = (self.names.borrowed(stage.key), self.names.borrowed(stage.value));
         let owned = matches!(stage.value, Payload::String | Payload::Bytes).then(|| quote!(.to_owned()));
-        let event_value = match (rules::event(self.service), owned) {
-            (Some(today), _) => quote!(&crate::#today::from(event.clone())),
+        let event_value = match (decider::event(self.service), owned) {
+            (Some(current_event), _) => quote!(&crate::#current_event::from(event.clone())),
             (None, Some(owned)) => quote!(&event #owned),
             (None, None) => quote!(event),
         };
         let body = quote!(state.#store.happen::<crate::#aggregate>(key, #event_value, output));
         let doc = format!(" Applies a stored event to `{aggregate}` when its history is replayed.");
-        let name = self.stages.again(index);
+        let name = self.stages.read_back(index);
         self.signature(&quote!(pub(crate) fn #name), &doc, &key, ("event", &event), index, &body)
     }
 }

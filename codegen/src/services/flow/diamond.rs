@@ -25,12 +25,12 @@ struct Diamond {
 impl Flow<'_> {
     /// Whether a stage reads the changes of its subscriptions instead of those of its inputs.
     pub(super) fn subscribes(&self, index: usize) -> bool {
-        self.follows_rows(index) && !self.schedule.subscriptions(StageId(index)).is_empty()
+        self.consumes_retractions(index) && !self.schedule.subscriptions(StageId(index)).is_empty()
     }
 
     /// A module with one function for each subscription of a stage.
     pub(super) fn subscriber(&self, index: usize) -> Option<TokenStream> {
-        self.leads_somewhere(index).then_some(())?;
+        self.has_downstream(index).then_some(())?;
         let stores = self.schedule.subscriptions(StageId(index));
         let functions = stores.iter().map(|store| self.subscription(index, *store));
         let doc = format!(" Stage `{}`: one function for each stage whose changes affect it.", self.name(index));
@@ -70,8 +70,8 @@ impl Flow<'_> {
             quote!(let (old, new) = stream::change::or_remaining(old, new, || #first #(.or_else(|| #fallbacks))*);)
         });
         let (changed, rows) = (variable(store), self.rows_of(StageId(index), store));
-        let (row, onward) =
-            (self.kept_type(self.processor.stage(store).value), self.onward_change(index, &quote!(key)));
+        let (row, forward) =
+            (self.store_value_type(self.processor.stage(store).value), self.forward_change(index, &quote!(key)));
         let body = quote! {
             let mut changes = {
                 let time = output.time();
@@ -81,13 +81,13 @@ impl Flow<'_> {
                 #fallback
                 stream::Change::between(old, new, time)
             };
-            changes.try_for_each(|change| output.at(change.time, |output| { #onward }))
+            changes.try_for_each(|change| output.at(change.time, |output| { #forward }))
         };
         let (name, change) = (self.stages.stage(store.0), self.change_type(store.0));
         let doc =
             format!(" Stage `{}`: recomputes its rows after a change in `{}`.", self.name(index), self.name(store.0));
         let key = self.names.borrowed(self.processor.stage(store).key);
-        let body = self.counting(index, &body);
+        let body = self.with_count(index, &body);
         self.signature(&quote!(pub(super) fn #name), &doc, &key, ("change", &quote!(&#change)), index, &body)
     }
 
@@ -107,7 +107,7 @@ impl Flow<'_> {
             (_, [from, ..]) => {
                 let rows = variable(*from);
                 let derived = |row| quote!(stream::change::derive(&#rows, |event| #row));
-                self.then(stage.0, *from).map_or_else(|| quote!(#rows.clone()), derived)
+                self.apply_to_row(stage.0, *from).map_or_else(|| quote!(#rows.clone()), derived)
             }
         }
     }

@@ -16,7 +16,7 @@ impl Flow<'_> {
 
     /// Drops the tombstones of `from` before a body that needs a value.
     pub(super) fn with_value(&self, index: usize, from: StageId, body: &TokenStream) -> TokenStream {
-        if !self.facts[from.0].tombstones {
+        if !self.properties[from.0].tombstones {
             return body.clone();
         }
         let dropped = self.dropped(index, "Tombstone");
@@ -41,7 +41,7 @@ impl Flow<'_> {
     pub(super) fn report_expired_tombstone(&self, index: usize) -> Option<TokenStream> {
         let (store, dropped) = (self.stages.stage(index), self.dropped(index, "ExpiredTombstone"));
         let report = quote!(if event.is_some() && state.#store.may_undo_deletion(key, output.time()) { #dropped });
-        self.facts[index].tombstones.then_some(report)
+        self.properties[index].tombstones.then_some(report)
     }
 
     /// The `else` branch for a record that at least one window accepts. It reports the record if its other windows have

@@ -6,9 +6,9 @@ use quote::quote;
 use topology::ir::{Enrich, Operation, Payload, Processor, StageId};
 
 use super::Flow;
-use crate::services::consumer::at_most;
-use crate::services::head;
+use crate::services::consumer::record_limit;
 use crate::services::names::{Names, StageNames};
+use crate::services::preamble;
 
 /// The method of an `enrich`.
 pub(crate) struct Method {
@@ -16,7 +16,7 @@ pub(crate) struct Method {
     /// The types of its parameters and result.
     pub(crate) key: TokenStream,
     pub(crate) event: TokenStream,
-    pub(crate) made: TokenStream,
+    pub(crate) return_type: TokenStream,
     doc: String,
 }
 
@@ -31,9 +31,9 @@ impl Method {
                 " Stage `{}`: enriches a record from `{}`. Up to {} calls are in flight at a time.",
                 stage.name, from.name, enrich.concurrency
             );
-            let (key, event, made) =
+            let (key, event, return_type) =
                 (names.borrowed(from.key), names.borrowed(from.value), names.owned(enrich.into.value));
-            Some(Self { name: stages.method(id.0), key, event, made, doc })
+            Some(Self { name: stages.method(id.0), key, event, return_type, doc })
         };
         processor.enrichers().filter_map(method).collect()
     }
@@ -43,11 +43,11 @@ impl Flow<'_> {
     /// The name and definition of the service's trait; `None` without an `enrich` stage.
     pub(in crate::services) fn enricher(&self) -> Option<(Ident, TokenStream)> {
         self.processor.enrichers().next()?;
-        let name = head::service_type(&self.service.name);
-        let methods = Method::all(self.names, self.processor).into_iter().map(|Method { name, key, event, made, doc }| {
+        let name = preamble::service_type(&self.service.name);
+        let methods = Method::all(self.names, self.processor).into_iter().map(|Method { name, key, event, return_type, doc }| {
             quote! {
                 #[doc = #doc]
-                fn #name(&self, key: #key, event: #event) -> impl Future<Output = Result<#made, HandlerError>> + Send;
+                fn #name(&self, key: #key, event: #event) -> impl Future<Output = Result<#return_type, HandlerError>> + Send;
             }
         });
         let doc = format!(" The external calls of `{}`, with one method per `enrich` stage.", self.service.name);
@@ -70,16 +70,16 @@ impl Flow<'_> {
     fn enrichment(&self, id: StageId, enrich: &Enrich) -> Option<TokenStream> {
         let topic = self.processor.chosen_from(self.processor.stage(id))?.operation.source()?.value;
         let (constant, method) = (self.names.constant(topic), self.stages.method(id.0));
-        let concurrency = at_most(enrich.concurrency);
-        let deadline = enrich.deadline.map(head::duration).map_or(quote!(None), |deadline| quote!(Some(#deadline)));
+        let concurrency = record_limit(enrich.concurrency);
+        let deadline = enrich.deadline.map(preamble::duration).map_or(quote!(None), |deadline| quote!(Some(#deadline)));
         let value = self.names.topology[topic].tombstones.then(|| quote!(let event = event?;));
         // The call is fully qualified because `Arc` has methods of its own, such as `clone`.
-        let service = head::service_type(&self.service.name);
-        let (call, answer) =
+        let service = preamble::service_type(&self.service.name);
+        let (call, response) =
             (self.stages.call(id.0), quote!(async move { #service::#method(&*handler, &key, &event).await }));
-        let answer = match self.conditions(id.0) {
-            Some(_) if self.is_reached(id.0) => quote!(flow::#call(&key, &event).then_some(#answer)),
-            _ => quote!(Some(#answer)),
+        let response = match self.conditions(id.0) {
+            Some(_) if self.is_reached(id.0) => quote!(flow::#call(&key, &event).then_some(#response)),
+            _ => quote!(Some(#response)),
         };
         Some(quote! {
             .enrich(topics::#constant, topology_runtime::Bounds { concurrency: #concurrency, deadline: #deadline }, {
@@ -87,7 +87,7 @@ impl Flow<'_> {
                 move |key, event| {
                     #value
                     let handler = std::sync::Arc::clone(&handler);
-                    #answer
+                    #response
                 }
             })
         })
@@ -110,18 +110,18 @@ impl Flow<'_> {
     pub(super) fn enrich(&self, index: usize, from: StageId) -> TokenStream {
         let stage = &self.processor.flow[index];
         let number = self.processor.enrichers().take_while(|(id, _)| id.0 < index).count();
-        let (number, made) = (Literal::usize_unsuffixed(number), self.names.owned(stage.value));
-        let answer = quote!(output.enriched::<#made>(#number));
-        let (answer, passed) = match (self.facts[index].tombstones, stage.value) {
-            (false, _) => (answer, quote!(&answer)),
+        let (number, return_type) = (Literal::usize_unsuffixed(number), self.names.owned(stage.value));
+        let response = quote!(output.enriched::<#return_type>(#number));
+        let (response, passed) = match (self.properties[index].tombstones, stage.value) {
+            (false, _) => (response, quote!(&answer)),
             (true, Payload::String | Payload::Bytes) => {
-                (quote!(event.map(|_| #answer).transpose()), quote!(answer.as_deref()))
+                (quote!(event.map(|_| #response).transpose()), quote!(answer.as_deref()))
             }
-            (true, _) => (quote!(event.map(|_| #answer).transpose()), quote!(answer.as_ref())),
+            (true, _) => (quote!(event.map(|_| #response).transpose()), quote!(answer.as_ref())),
         };
-        let onward = self.onward(index, &quote!(key), &passed);
+        let forward = self.forward(index, &quote!(key), &passed);
         let doc = format!(" Stage `{}`: emits the result of the external call for each record.", stage.name);
-        let function = self.stage_function(index, &doc, &quote!(let answer = #answer?; #onward));
+        let function = self.stage_function(index, &doc, &quote!(let answer = #response?; #forward));
         let chosen = self.conditions(index).map(|conditions| {
             let (name, from) = (self.stages.call(index), self.processor.stage(from));
             let (key, event) = (self.names.borrowed(from.key), self.names.borrowed(from.value));

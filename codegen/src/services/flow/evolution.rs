@@ -8,7 +8,6 @@ use sha2::{Digest as _, Sha256};
 use topology::ir::{FlowRole, FlowTopic, Function, Operation, Outcome, Part, Payload, StageId, StoredAccumulator};
 
 use super::Flow;
-use crate::services::aggregate::Result;
 use crate::services::names::ident;
 
 impl Flow<'_> {
@@ -41,7 +40,7 @@ impl Flow<'_> {
     /// The builder calls that declare the functions of an aggregation.
     fn stored_functions(&self, stage: StageId, stored: &StoredAccumulator) -> Option<TokenStream> {
         let Operation::Aggregate(aggregate) = &self.processor.stage(stage).operation else { return None };
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, stage.0);
+        let results = self.results(stage.0, aggregate);
         let record = results.iter().find_map(|result| result.whole_record(self.names)).map(Literal::u64_unsuffixed);
         let results = results.iter().filter_map(|result| match result.outcome {
             Outcome::Function { function, .. } => Some((result, *function)),
@@ -49,7 +48,7 @@ impl Flow<'_> {
         });
         let (declared, mut collections) = (stored.accumulator.functions.iter().zip(&stored.values), 0..);
         let functions = results.zip(declared).map(|((result, function), (declared, values))| {
-            let (name, accumulator) = (&declared.name, result.keeper());
+            let (name, accumulator) = (&declared.name, result.accumulator_type());
             let new = match (&declared.fixed_type, function) {
                 (Some(fixed), _) => quote!(fixed::<#accumulator>(#name, #fixed)),
                 (None, Function::First | Function::Last) => quote!(timed(#name)),
@@ -65,8 +64,10 @@ impl Flow<'_> {
             let movable = (stored.values.len() > 1).then(|| quote!(.with_accumulator::<#accumulator>(#is_collection)));
             quote!(stream::StoredFunction::#new #(#values)* #(#inputs)* #(.with_chunks(#chunks))* #movable)
         });
-        let (definition, unversioned) =
-            (&stored.accumulator.definition, self.unversioned_form(stage).map(Literal::u32_unsuffixed).into_iter());
+        let (definition, unversioned) = (
+            &stored.accumulator.definition,
+            self.unversioned_fingerprint(stage).map(Literal::u32_unsuffixed).into_iter(),
+        );
         Some(quote!(.aggregation(#definition, [#(#functions),*]) #(.with_unversioned(#unversioned, #record))*))
     }
 

@@ -9,21 +9,21 @@ use quote::quote;
 use topology::ir::{Aggregate, Emit, Operation, StageId};
 
 use super::Flow;
-use crate::services::aggregate::Result;
+use crate::services::aggregate::AggregateResult;
 use crate::services::names::ident;
 
 impl Flow<'_> {
     /// The results of an aggregation whose groups can become empty.
-    fn results_of_groups(&self, index: usize) -> Option<Vec<Result<'_>>> {
+    fn results_of_groups(&self, index: usize) -> Option<Vec<AggregateResult<'_>>> {
         let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return None };
         let can_become_empty = self.processor.groups_can_become_empty(StageId(index), &self.retractions.modes);
-        can_become_empty.then(|| Result::all((self.names, self.stages), self.processor, aggregate, index))
+        can_become_empty.then(|| self.results(index, aggregate))
     }
 
     /// The field of the accumulator that counts the rows of a group, if it needs one. It must be encoded last.
     pub(super) fn row_count(&self, index: usize) -> Option<Ident> {
         let results = self.results_of_groups(index)?;
-        if results.iter().any(Result::counts_every_row) || self.has_rows(index).is_some() {
+        if results.iter().any(AggregateResult::counts_every_row) || self.has_rows(index).is_some() {
             return None;
         }
         let mut names = (0..=results.len()).map(|count| ident(&format!("rows{}", "_".repeat(count))));
@@ -40,7 +40,8 @@ impl Flow<'_> {
 
     /// An expression that tests whether the group in the variable `kept` has no rows; `None` if it cannot become empty.
     pub(super) fn is_empty_group(&self, index: usize) -> Option<TokenStream> {
-        let counting = self.results_of_groups(index)?.iter().find(|result| result.counts_every_row()).map(Result::name);
+        let counting =
+            self.results_of_groups(index)?.iter().find(|result| result.counts_every_row()).map(AggregateResult::name);
         let field = counting.or_else(|| self.row_count(index))?;
         Some(quote!(kept.#field.is_empty()))
     }
@@ -64,11 +65,11 @@ impl Flow<'_> {
             let flatten = self.has_rows(index).map(|_| quote!(.flatten()));
             quote!(previous.take(window) #flatten)
         } else {
-            let (made, had_result) = (self.stages.made(index), self.has_result(index).into_iter());
-            let row = self.stored(aggregate.into.value, &quote!(#made(key, kept)));
+            let (build_result, had_result) = (self.stages.result(index), self.has_result(index).into_iter());
+            let row = self.stored(aggregate.into.value, &quote!(#build_result(key, kept)));
             quote!(state.#store.previous() #(.filter(|kept| #had_result))* .map(|kept| #row))
         };
-        let emit = self.emit(index, &self.onward_change(index, &quote!(key)));
+        let emit = self.emit(index, &self.forward_change(index, &quote!(key)));
         Some(quote! {
             if #is_empty {
                 let change = stream::Change { old: #old, new: None, time };

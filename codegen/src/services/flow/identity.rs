@@ -29,7 +29,7 @@ impl Flow<'_> {
     }
 
     fn store_identity(&self, changelog: &str, identity: &StateIdentity) -> TokenStream {
-        let json = serde_json::to_string(identity).expect("it has only strings, numbers and lists");
+        let json = serde_json::to_string(identity).expect("an identity has only strings, numbers and lists");
         let json: TokenStream = if json.contains("\"#") {
             quote!(#json)
         } else {

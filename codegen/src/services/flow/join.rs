@@ -21,7 +21,7 @@ pub(in crate::services) fn is_whole(names: &Names<'_>, payload: Payload) -> bool
 
 impl Flow<'_> {
     /// The state store's value type for a payload.
-    pub(super) fn kept_type(&self, payload: Payload) -> TokenStream {
+    pub(super) fn store_value_type(&self, payload: Payload) -> TokenStream {
         let owned = self.names.owned(payload);
         if self.is_whole(payload) { quote!(stream::Whole<#owned>) } else { owned }
     }
@@ -31,7 +31,7 @@ impl Flow<'_> {
     }
 
     /// Converts a borrowed value to the store's value type.
-    pub(super) fn keep(&self, payload: Payload, value: &TokenStream) -> TokenStream {
+    pub(super) fn to_stored(&self, payload: Payload, value: &TokenStream) -> TokenStream {
         match payload {
             Payload::String | Payload::Bytes => quote!(#value.to_owned()),
             Payload::Int | Payload::Long => quote!(*#value),
@@ -41,74 +41,74 @@ impl Flow<'_> {
     }
 
     /// Converts the variable `event` to an `Option` of the store's value type, where `None` deletes.
-    pub(super) fn held(&self, payload: Payload, has_tombstones: bool) -> TokenStream {
-        let kept = self.keep(payload, &quote!(event));
+    pub(super) fn to_stored_option(&self, payload: Payload, has_tombstones: bool) -> TokenStream {
+        let stored = self.to_stored(payload, &quote!(event));
         match payload {
-            _ if !has_tombstones => quote!(Some(#kept)),
+            _ if !has_tombstones => quote!(Some(#stored)),
             Payload::Int | Payload::Long => quote!(event.copied()),
-            Payload::String | Payload::Bytes => quote!(event.map(|event| #kept)),
-            payload if self.is_whole(payload) => quote!(event.map(|event| #kept)),
+            Payload::String | Payload::Bytes => quote!(event.map(|event| #stored)),
+            payload if self.is_whole(payload) => quote!(event.map(|event| #stored)),
             _ => quote!(event.cloned()),
         }
     }
 
     /// Converts an `Option` of a reference to a stored value into an expression argument.
-    pub(super) fn lend(&self, payload: Payload, kept: &TokenStream) -> TokenStream {
+    pub(super) fn stored_as_argument(&self, payload: Payload, stored: &TokenStream) -> TokenStream {
         match payload {
-            Payload::Int | Payload::Long => quote!(#kept.copied()),
-            Payload::String => quote!(#kept.map(String::as_str)),
-            Payload::Bytes => quote!(#kept.map(Vec::as_slice)),
-            _ if self.is_whole(payload) => quote!(#kept.map(|whole| &whole.0)),
-            _ => kept.clone(),
+            Payload::Int | Payload::Long => quote!(#stored.copied()),
+            Payload::String => quote!(#stored.map(String::as_str)),
+            Payload::Bytes => quote!(#stored.map(Vec::as_slice)),
+            _ if self.is_whole(payload) => quote!(#stored.map(|whole| &whole.0)),
+            _ => stored.clone(),
         }
     }
 
     /// Borrows an `Option` of a stored value as a stage argument.
-    pub(super) fn lend_on(&self, payload: Payload, kept: &TokenStream) -> TokenStream {
+    pub(super) fn borrow_stored(&self, payload: Payload, stored: &TokenStream) -> TokenStream {
         match payload {
-            Payload::String | Payload::Bytes => quote!(#kept.as_deref()),
-            _ if self.is_whole(payload) => quote!(#kept.as_ref().map(|whole| &whole.0)),
-            _ => quote!(#kept.as_ref()),
+            Payload::String | Payload::Bytes => quote!(#stored.as_deref()),
+            _ if self.is_whole(payload) => quote!(#stored.as_ref().map(|whole| &whole.0)),
+            _ => quote!(#stored.as_ref()),
         }
     }
 
     pub(super) fn table(&self, index: usize, has_history: bool) -> TokenStream {
         let stage = &self.processor.flow[index];
         let store = self.stages.stage(index);
-        let kept = self.held(stage.value, self.facts[index].tombstones);
-        let is_followed = self.facts[index].readers.iter().any(|reader| self.follows_rows(reader.stage));
+        let stored = self.to_stored_option(stage.value, self.properties[index].tombstones);
+        let is_followed = self.properties[index].readers.iter().any(|reader| self.consumes_retractions(reader.stage));
         let body = if has_history {
             // An out-of-order row updates only the history, and is not forwarded.
-            let (onward, dropped) = (self.onward_change(index, &quote!(key)), self.dropped(index, "ExpiredRow"));
+            let (forward, dropped) = (self.forward_change(index, &quote!(key)), self.dropped(index, "ExpiredRow"));
             let report = self.report_expired_tombstone(index);
             quote! {
                 #report
-                let Some(change) = state.#store.change(key, output.time(), #kept) else {
+                let Some(change) = state.#store.change(key, output.time(), #stored) else {
                     if state.#store.has_expired(key, output.time()) {
                         #dropped
                     }
                     return Ok(());
                 };
-                #onward
+                #forward
             }
         } else if is_followed {
-            let onward = self.onward_change(index, &quote!(key));
+            let forward = self.forward_change(index, &quote!(key));
             quote! {
-                let change = state.#store.change(key, output.time(), #kept);
-                #onward
+                let change = state.#store.change(key, output.time(), #stored);
+                #forward
             }
         } else {
-            let onward = self.onward(index, &quote!(key), &quote!(event));
+            let forward = self.forward(index, &quote!(key), &quote!(event));
             quote! {
-                state.#store.replace(key, output.time(), #kept);
-                #onward
+                state.#store.replace(key, output.time(), #stored);
+                #forward
             }
         };
         let doc = |read: &str| format!(" Stage `{}`: stores the latest value of `{read}` per key.", stage.name);
         match (stage.operation.source(), stage.inputs.first()) {
             (Some(topic), _) => {
                 let doc = doc(self.names.topology[topic.value].name.as_str());
-                self.source(&store, &doc, [index; 2], &self.counting(index, &body))
+                self.source(&store, &doc, [index; 2], &self.with_count(index, &body))
             }
             (None, from) => self.stage_function(index, &doc(from.map_or("", |from| self.name(from.value.0))), &body),
         }
@@ -121,10 +121,10 @@ impl Flow<'_> {
         if let Operation::Global { topic } = &self.processor.stage(with).operation {
             self.look_up_global(index, from, (with, topic.value), join)
         } else if join.within.is_some() {
-            self.pairs(index, [from, with], join)
+            self.stream_join(index, [from, with], join)
         } else if join.on.is_some() {
-            self.refer(index, [from, with], join)
-        } else if self.follows_rows(index) {
+            self.foreign_key_join(index, [from, with], join)
+        } else if self.consumes_retractions(index) {
             self.join_rows(index, [from, with], join)
         } else {
             self.look_up(index, from, with, join)
@@ -135,7 +135,7 @@ impl Flow<'_> {
     fn look_up(&self, index: usize, from: StageId, with: StageId, join: &Join) -> TokenStream {
         let table = self.processor.stage(with);
         let store = self.stages.stage(with.0);
-        let (row, kept) = match table.operation {
+        let (row, stored) = match table.operation {
             Operation::Table { history: None, .. } => (None, quote!(state.#store.get(key))),
             Operation::Table { .. } => (None, quote!(state.#store.get(key, output.time()))),
             _ => {
@@ -143,7 +143,7 @@ impl Flow<'_> {
                 (Some(quote!(let row = #row;)), quote!(row.as_ref().map(|(row, _)| row)))
             }
         };
-        let other = self.lend(table.value, &kept);
+        let other = self.stored_as_argument(table.value, &stored);
         self.joined(index, from, with, join, (&row.unwrap_or_default(), &other))
     }
 
@@ -164,29 +164,29 @@ impl Flow<'_> {
             JoinKind::Left | JoinKind::Outer => quote!(let other = #other;),
         };
         let arguments = self.arguments(index, from);
-        let made = self.mapped(index, &join.mapping, join.into.value, &quote!(#arguments, other));
+        let mapped = self.mapped(index, &join.mapping, join.into.value, &quote!(#arguments, other));
         let expired = self.report_expired_versions(index, with);
-        if self.facts[index].tombstones {
+        if self.properties[index].tombstones {
             let passed = match join.into.value {
                 Payload::String | Payload::Bytes => quote!(event.as_deref()),
                 _ => quote!(event.as_ref()),
             };
-            let onward = self.onward(index, &quote!(key), &passed);
+            let forward = self.forward(index, &quote!(key), &passed);
             let body = quote! {
                 let event = match event {
-                    Some(event) => { #expired #row #other Some(#made) }
+                    Some(event) => { #expired #row #other Some(#mapped) }
                     None => None,
                 };
-                #onward
+                #forward
             };
             return self.stage_function(index, &doc, &body);
         }
-        let onward = self.onward(index, &quote!(key), &quote!(&event));
+        let forward = self.forward(index, &quote!(key), &quote!(&event));
         let body = quote! {
             #row
             #other
-            let event = #made;
-            #onward
+            let event = #mapped;
+            #forward
         };
         if join.grace.is_some() {
             return self.delayed(index, [from, with], &doc, &body);
@@ -199,7 +199,7 @@ impl Flow<'_> {
     fn delayed(&self, index: usize, [from, with]: [StageId; 2], doc: &str, body: &TokenStream) -> TokenStream {
         let (store, due, look_up) = (self.stages.stage(index), self.stages.pair(index), self.stages.call(index));
         let (name, stream) = (self.name(index), self.processor.stage(from));
-        let row = self.keep(stream.value, &quote!(event));
+        let row = self.to_stored(stream.value, &quote!(event));
         // The table retains the version that a buffered record needs, so the version can only have expired before
         // buffering.
         let expired = self.report_expired_versions(index, with);
@@ -214,9 +214,9 @@ impl Flow<'_> {
         let buffer = self.stage_function(index, &buffer_doc, &self.with_value(index, from, &buffer));
         let [key, event] = [stream.key, stream.value].map(|payload| self.names.borrowed(payload));
         let joined = self.signature(&quote!(fn #look_up), doc, &key, ("event", &event), index, body);
-        let (key_type, row_type) = (self.names.owned(stream.key), self.kept_type(stream.value));
-        let (key, lent, state) =
-            (self.borrow_key(from, &quote!(pair.key)), self.lent(stream.value), &self.facts[index].state);
+        let (key_type, row_type) = (self.names.owned(stream.key), self.store_value_type(stream.value));
+        let (key, borrow, state) =
+            (self.borrow_key(from, &quote!(pair.key)), self.borrow_row(stream.value), &self.properties[index].state);
         let due_doc = format!(" Stage `{name}`: releases a record whose grace period has ended.");
         quote! {
             #buffer
@@ -228,7 +228,7 @@ impl Flow<'_> {
                 output: &mut Output,
             ) -> Result<(), HandlerError> {
                 let Some(event) = &pair.left else { return Ok(()) };
-                #lent
+                #borrow
                 output.at(pair.time, |output| #look_up(#key, event, state, output))
             }
 

@@ -40,10 +40,10 @@ impl Flow<'_> {
     }
 
     pub(super) fn key_by(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
-        if self.follows_rows(index) {
+        if self.consumes_retractions(index) {
             return self.regrouped(index, from, doc);
         }
-        let same = self.key_of_tombstone(index).filter(|_| self.facts[index].tombstones);
+        let same = self.key_of_tombstone(index).filter(|_| self.properties[index].tombstones);
         let dropped = self.dropped(index, "NullKey");
         let key = match (self.new_key(index, from), &same) {
             (NewKey::Required(key), None) => quote!(let key = #key;),
@@ -56,8 +56,8 @@ impl Flow<'_> {
                 let Some(key) = key else { #dropped return Ok(()) };
             },
         };
-        let onward = self.onward(index, &quote!(&key), &quote!(event));
-        let body = quote!(#key #onward);
+        let forward = self.forward(index, &quote!(&key), &quote!(event));
+        let body = quote!(#key #forward);
         self.stage_function(index, doc, &if same.is_some() { body } else { self.with_value(index, from, &body) })
     }
 
@@ -66,7 +66,7 @@ impl Flow<'_> {
         let stage = &self.processor.flow[index];
         let Operation::KeyBy { key: Mapping::Expression(key), .. } = &stage.operation else { return None };
         let from = self.processor.stage(stage.inputs.first()?.value);
-        let is_hidden = || fields::seen(self.names, from.value).iter().any(|field| field.ident == "key");
+        let is_hidden = || fields::in_scope(self.names, from.value).iter().any(|field| field.ident == "key");
         let deletes = || self.retractions.stores_deletions(StageId(index)) || self.leads_to_process(index);
         if key.text.trim() != "key" || is_hidden() || !deletes() {
             return None;
@@ -94,7 +94,7 @@ impl Flow<'_> {
 
     /// `key_by` over a table: a row is retracted from its previous group, and is in no group while its key is null.
     fn regrouped(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
-        let lent = self.lent(self.processor.stage(from).value);
+        let borrow = self.borrow_row(self.processor.stage(from).value);
         let dropped = self.dropped(index, "NullKey");
         let (key, not_null) = match self.new_key(index, from) {
             NewKey::Required(key) => (key, None),
@@ -103,9 +103,9 @@ impl Flow<'_> {
                 (key, Some(quote!(let Some(group) = group else { #skip };)))
             }
         };
-        let onward = self.onward_change(index, &quote!(&group));
+        let forward = self.forward_change(index, &quote!(&group));
         let body =
-            quote!(change.clone().by(|event| { #lent #key }).try_for_each(|(group, change)| { #not_null #onward }));
+            quote!(change.clone().by(|event| { #borrow #key }).try_for_each(|(group, change)| { #not_null #forward }));
         self.stage_function(index, doc, &body)
     }
 
@@ -141,7 +141,7 @@ impl Flow<'_> {
             (None, true) => quote!(let row = output.try_look_up(&topics::#constant, key)?;),
         };
         let found = quote!(row.as_deref());
-        let found = if self.facts[with.0].tombstones { quote!(#found.and_then(Option::as_ref)) } else { found };
+        let found = if self.properties[with.0].tombstones { quote!(#found.and_then(Option::as_ref)) } else { found };
         let other = match table.value {
             Payload::Int | Payload::Long => quote!(#found.copied()),
             Payload::String => quote!(#found.map(String::as_str)),

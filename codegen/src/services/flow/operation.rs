@@ -4,24 +4,24 @@ use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use topology::ir::{FieldMapping, Mapping, Operation, Payload, SchemaId, StageId};
 
-use super::{Facts, Flow};
+use super::{Flow, StageProperties};
+use crate::services::constructor::Value;
 use crate::services::context;
 use crate::services::fields::{self, Field};
-use crate::services::made::Value;
 use crate::services::names::ident;
 
 impl Flow<'_> {
     /// The function of a stage; `None` if its output is unused.
     pub(super) fn function(&self, index: usize) -> Option<TokenStream> {
         let stage = &self.processor.flow[index];
-        let facts = &self.facts[index];
+        let properties = &self.properties[index];
         let from = stage.inputs.first().map(|input| input.value);
         let name = &stage.name;
         match (&stage.operation, from) {
             (Operation::Source { topic }, _) => {
                 let doc = format!(" Stage `{name}`: reads the topic `{}`.", self.names.topology[topic.value].name);
-                let onward = self.onward(index, &quote!(key), &quote!(event));
-                Some(self.source(&self.stages.stage(index), &doc, [index; 2], &self.counting(index, &onward)))
+                let forward = self.forward(index, &quote!(key), &quote!(event));
+                Some(self.source(&self.stages.stage(index), &doc, [index; 2], &self.with_count(index, &forward)))
             }
             (Operation::Table { history, .. }, _) => Some(self.table(index, history.is_some())),
             (Operation::Global { .. }, _) | (_, None) => None,
@@ -30,8 +30,8 @@ impl Flow<'_> {
             (Operation::Aggregate(aggregate), Some(from)) => Some(self.aggregate(index, from, aggregate)),
             (Operation::Process { step, keeps, .. }, Some(from)) => Some(self.process(index, from, step, keeps.value)),
             (Operation::Decide { .. }, Some(from)) => {
-                let (decide, happen) = (self.decide(index, from), self.happen(index));
-                Some(quote!(#decide #happen))
+                let (decide, apply_event) = (self.decide(index, from), self.apply_event(index));
+                Some(quote!(#decide #apply_event))
             }
             (Operation::Peek { effect }, Some(from)) => {
                 let doc = format!(" Stage `{name}`: evaluates `{}` and forwards every record.", one_line(&effect.text));
@@ -40,12 +40,13 @@ impl Flow<'_> {
             _ if !self.is_reached(index) => None,
             (Operation::Dedupe { within }, Some(_)) => {
                 let doc = format!(" Stage `{name}`: drops duplicates within {within:?}.");
-                let (store, onward) = (self.stages.stage(index), self.onward(index, &quote!(key), &quote!(event)));
+                let (store, forward) = (self.stages.stage(index), self.forward(index, &quote!(key), &quote!(event)));
                 let is_known = quote!(!state.#store.is_first(key, output.time()));
                 // A tombstone is never a duplicate of the record that it deletes.
-                let is_known = if facts.tombstones { quote!(event.is_some() && #is_known) } else { is_known };
+                let is_known = if properties.tombstones { quote!(event.is_some() && #is_known) } else { is_known };
                 let has_expired = quote!(state.#store.has_expired(output.time()));
-                let has_expired = if facts.tombstones { quote!(event.is_some() && #has_expired) } else { has_expired };
+                let has_expired =
+                    if properties.tombstones { quote!(event.is_some() && #has_expired) } else { has_expired };
                 let dropped = self.dropped(index, "ExpiredKey");
                 let body = quote! {
                     if #is_known {
@@ -54,7 +55,7 @@ impl Flow<'_> {
                     if #has_expired {
                         #dropped
                     }
-                    #onward
+                    #forward
                 };
                 Some(self.stage_function(index, &doc, &body))
             }
@@ -67,20 +68,20 @@ impl Flow<'_> {
             }
             (Operation::Else, Some(filter)) => {
                 let doc = format!(" Stage `{name}`: forwards the records that `{}` filters out.", self.name(filter.0));
-                let onward = if self.follows_rows(index) {
-                    self.onward_change(index, &quote!(key))
+                let forward = if self.consumes_retractions(index) {
+                    self.forward_change(index, &quote!(key))
                 } else {
-                    self.onward(index, &quote!(key), &quote!(event))
+                    self.forward(index, &quote!(key), &quote!(event))
                 };
-                Some(self.stage_function(index, &doc, &onward))
+                Some(self.stage_function(index, &doc, &forward))
             }
             (Operation::Merge, Some(_)) if self.subscribes(index) => self.subscriber(index),
             (Operation::Merge | Operation::ToStream, Some(_)) => {
                 let what =
                     if stage.operation.is_merge() { "the records of several stages" } else { "each change of a row" };
                 let doc = format!(" Stage `{name}`: forwards {what}.");
-                let onward = self.onward(index, &quote!(key), &quote!(event));
-                Some(self.stage_function(index, &doc, &onward))
+                let forward = self.forward(index, &quote!(key), &quote!(event));
+                Some(self.stage_function(index, &doc, &forward))
             }
             (Operation::Late, Some(aggregate)) => Some(self.late(index, aggregate)),
             (Operation::Map { mapping, into }, Some(from)) => Some(self.map(index, from, mapping, into.value)),
@@ -99,20 +100,20 @@ impl Flow<'_> {
     }
 
     fn filter(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
-        if self.follows_rows(index) {
-            return self.changed(index, from, doc);
+        if self.consumes_retractions(index) {
+            return self.filter_or_map_rows(index, from, doc);
         }
-        let Facts { tombstones, left_out, .. } = &self.facts[index];
+        let StageProperties { tombstones, side_outputs, .. } = &self.properties[index];
         let [key, event] = [quote!(key), quote!(event)];
-        let (call, onward) = (self.call_expression(index, from), self.onward(index, &key, &event));
-        let body = match (tombstones, left_out.is_empty()) {
+        let (call, forward) = (self.call_expression(index, from), self.forward(index, &key, &event));
+        let body = match (tombstones, side_outputs.is_empty()) {
             (false, false) => {
-                let others = self.calls(index, left_out, &key, &event);
-                quote!(if #call { #onward } else { #others })
+                let others = self.calls(index, side_outputs, &key, &event);
+                quote!(if #call { #forward } else { #others })
             }
             // A tombstone goes to both branches: the deleted record may have taken either.
             (true, false) => {
-                let others = left_out.iter().map(|reader| self.call(*reader, &key, &event));
+                let others = side_outputs.iter().map(|reader| self.call(*reader, &key, &event));
                 quote! {
                     let passes = event.map(|event| #call);
                     if passes != Some(true) {
@@ -121,7 +122,7 @@ impl Flow<'_> {
                     if passes == Some(false) {
                         return Ok(());
                     }
-                    #onward
+                    #forward
                 }
             }
             (_, true) => {
@@ -130,7 +131,7 @@ impl Flow<'_> {
                     if #refused {
                         return Ok(());
                     }
-                    #onward
+                    #forward
                 }
             }
         };
@@ -139,20 +140,21 @@ impl Flow<'_> {
 
     fn peek(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
         let call = self.call_expression(index, from);
-        let body = if self.follows_rows(index) {
-            let (lent, onward) = (self.lent(self.processor.stage(from).value), self.onward_change(index, &quote!(key)));
+        let body = if self.consumes_retractions(index) {
+            let (borrow, forward) =
+                (self.borrow_row(self.processor.stage(from).value), self.forward_change(index, &quote!(key)));
             quote! {
-                if let Some(event) = &change.new { #lent #call; }
-                #onward
+                if let Some(event) = &change.new { #borrow #call; }
+                #forward
             }
         } else {
-            let onward = self.onward(index, &quote!(key), &quote!(event));
-            let seen = if self.facts[index].tombstones {
+            let forward = self.forward(index, &quote!(key), &quote!(event));
+            let effect_call = if self.properties[index].tombstones {
                 quote!(if let Some(event) = event { #call; })
             } else {
                 quote!(#call;)
             };
-            quote!(#seen #onward)
+            quote!(#effect_call #forward)
         };
         self.stage_function(index, doc, &body)
     }
@@ -165,19 +167,19 @@ impl Flow<'_> {
             }
             _ => format!(" Stage `{}`: maps each value.", stage.name),
         };
-        if self.follows_rows(index) {
-            return self.changed(index, from, &doc);
+        if self.consumes_retractions(index) {
+            return self.filter_or_map_rows(index, from, &doc);
         }
-        let made = self.mapped(index, mapping, into, &self.arguments(index, from));
-        let (made, passed) = match (self.facts[index].tombstones, into) {
-            (false, _) => (made, quote!(&event)),
-            (true, Payload::String | Payload::Bytes) => (quote!(event.map(|event| #made)), quote!(event.as_deref())),
-            (true, _) => (quote!(event.map(|event| #made)), quote!(event.as_ref())),
+        let mapped = self.mapped(index, mapping, into, &self.arguments(index, from));
+        let (mapped, passed) = match (self.properties[index].tombstones, into) {
+            (false, _) => (mapped, quote!(&event)),
+            (true, Payload::String | Payload::Bytes) => (quote!(event.map(|event| #mapped)), quote!(event.as_deref())),
+            (true, _) => (quote!(event.map(|event| #mapped)), quote!(event.as_ref())),
         };
-        let onward = self.onward(index, &quote!(key), &passed);
+        let forward = self.forward(index, &quote!(key), &passed);
         let body = quote! {
-            let event = #made;
-            #onward
+            let event = #mapped;
+            #forward
         };
         self.stage_function(index, &doc, &body)
     }
@@ -211,7 +213,7 @@ impl Flow<'_> {
             code: quote!(expressions::#function(#arguments)),
             is_converted: field.is_converted,
         });
-        self.names.made(into, &values.collect::<Vec<_>>())
+        self.names.construct(into, &values.collect::<Vec<_>>())
     }
 
     fn flat_map(&self, index: usize, from: StageId, into: Payload, doc: &str) -> TokenStream {
@@ -220,13 +222,13 @@ impl Flow<'_> {
             Payload::String | Payload::Bytes => quote!(event.as_ref()),
             _ => quote!(&event),
         };
-        if self.follows_rows(index) {
+        if self.consumes_retractions(index) {
             return self.stage_function(index, doc, &self.flat_map_rows(index, from, into, &event));
         }
-        let onward = self.onward(index, &quote!(key), &event);
+        let forward = self.forward(index, &quote!(key), &event);
         let body = quote! {
             for event in #call {
-                #onward?;
+                #forward?;
             }
             Ok(())
         };

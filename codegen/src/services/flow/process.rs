@@ -9,7 +9,7 @@ use super::Flow;
 use super::operation::{argument, one_line};
 
 impl Flow<'_> {
-    pub(super) fn process(&self, index: usize, from: StageId, step: &Expression, keeps: Payload) -> TokenStream {
+    pub(super) fn process(&self, index: usize, from: StageId, step: &Expression, state: Payload) -> TokenStream {
         let (store, call) = (self.stages.stage(index), self.stages.call(index));
         let timers = self.timers(index, from, &TokenStream::new());
         let deletes = quote! {
@@ -18,8 +18,11 @@ impl Flow<'_> {
                 return Ok(());
             }
         };
-        let (deletes, event) =
-            if self.facts[from.0].tombstones { (Some(deletes), quote!(event)) } else { (None, quote!(Some(event))) };
+        let (deletes, event) = if self.properties[from.0].tombstones {
+            (Some(deletes), quote!(event))
+        } else {
+            (None, quote!(Some(event)))
+        };
         let body = quote! {
             state.#store.pass_record(key, output.time());
             #timers
@@ -31,24 +34,24 @@ impl Flow<'_> {
             self.name(index),
             one_line(&step.text)
         );
-        let (all, one) = (self.stage_function(index, &doc, &body), self.call_of_process(index, from, keeps));
+        let (all, one) = (self.stage_function(index, &doc, &body), self.call_of_process(index, from, state));
         quote!(#all #one)
     }
 
     /// Fires every timer that is due. `before_each` runs before each timer.
-    pub(super) fn timers(&self, index: usize, from: StageId, note: &TokenStream) -> TokenStream {
+    pub(super) fn timers(&self, index: usize, from: StageId, before_each: &TokenStream) -> TokenStream {
         let (store, call) = (self.stages.stage(index), self.stages.call(index));
         let key = self.borrow_key(from, &quote!(due.key));
         quote! {
             while let Some(due) = state.#store.next_due()? {
-                #note
+                #before_each
                 output.at(due.time, |output| #call(#key, None, state, output))?;
             }
         }
     }
 
     /// The function that calls the user's code for one record or timer.
-    fn call_of_process(&self, index: usize, from: StageId, keeps: Payload) -> TokenStream {
+    fn call_of_process(&self, index: usize, from: StageId, state: Payload) -> TokenStream {
         let (store, call, from) = (self.stages.stage(index), self.stages.call(index), self.processor.stage(from));
         let (key, event) = (self.names.borrowed(from.key), self.names.borrowed(from.value));
         let shared_key = argument("key", from.key);
@@ -56,8 +59,8 @@ impl Flow<'_> {
             Payload::Int | Payload::Long => quote!(event.copied()),
             _ => quote!(event),
         };
-        let called = |kept| quote!(stream::Ending::result(expressions::#store(#shared_key, #passed, &mut #kept, &mut kept.stage))?;);
-        let called = if self.is_whole(keeps) {
+        let called = |value| quote!(stream::Ending::result(expressions::#store(#shared_key, #passed, &mut #value, &mut kept.stage))?;);
+        let called = if self.is_whole(state) {
             let called = called(quote!(row));
             quote! {
                 let mut row = kept.value.take().map(|whole| whole.0);
@@ -67,11 +70,11 @@ impl Flow<'_> {
         } else {
             called(quote!(kept.value))
         };
-        let onward = self.onward(index, &quote!(key), &quote!(&event));
+        let forward = self.forward(index, &quote!(key), &quote!(&event));
         let body = quote! {
             let mut kept = state.#store.turn(key, output.time());
             #called
-            state.#store.put(key, kept).try_for_each(|event| { #onward })
+            state.#store.put(key, kept).try_for_each(|event| { #forward })
         };
         let doc = format!(" Stage `{}`: evaluates the expression once and forwards its output.", self.name(index));
         self.signature(&quote!(fn #call), &doc, &key, ("event", &quote!(Option<#event>)), index, &body)

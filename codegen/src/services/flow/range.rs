@@ -10,7 +10,6 @@ use quote::quote;
 use topology::ir::{Operation, StageId};
 
 use super::Flow;
-use crate::services::aggregate::Result;
 
 impl Flow<'_> {
     /// A statement that fails the record if the state in the variable `kept` is out of range.
@@ -30,7 +29,7 @@ impl Flow<'_> {
     pub(super) fn has_rows(&self, index: usize) -> Option<TokenStream> {
         let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return None };
         let position = self.processor.deletes_empty_groups(StageId(index), &self.retractions.modes)?;
-        let name = Result::all((self.names, self.stages), self.processor, aggregate, index).get(position)?.name();
+        let name = self.results(index, aggregate).get(position)?.name();
         Some(quote!(!kept.#name.is_empty()))
     }
 
@@ -49,13 +48,14 @@ impl Flow<'_> {
 
     fn tolerates_overflow(&self, index: usize) -> bool {
         let operation = &self.processor.flow[index].operation;
-        self.follows_rows(index) && matches!(operation, Operation::Aggregate(aggregate) if aggregate.window.is_none())
+        self.consumes_retractions(index)
+            && matches!(operation, Operation::Aggregate(aggregate) if aggregate.window.is_none())
     }
 
     fn range_check(&self, index: usize) -> Option<TokenStream> {
         let stage = &self.processor.flow[index];
         let Operation::Aggregate(aggregate) = &stage.operation else { return None };
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
+        let results = self.results(index, aggregate);
         results.iter().filter_map(|result| result.range_check(stage)).reduce(|all, check| quote!(#all.and(#check)))
     }
 }

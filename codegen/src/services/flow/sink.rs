@@ -14,7 +14,7 @@ impl Flow<'_> {
             sink.topics.iter().map(|topic| format!("`{}`", self.names.topology[topic.value].name)).collect();
         let (what, body) = match sink.choice {
             None if sink.routes_by_type() => ("each record by its type to one of", self.routed(index, from, sink)),
-            None => ("to the topic", self.written(index, from, sink, sink.topics[0].value)),
+            None => ("to the topic", self.write(index, from, sink, sink.topics[0].value)),
             Some(_) => ("each record to one of", self.chosen(index, from, sink, &names.join(", "))),
         };
         let doc = format!(" Stage `{}`: writes {what} {}.", self.name(index), names.join(", "));
@@ -26,11 +26,11 @@ impl Flow<'_> {
     fn chosen(&self, index: usize, from: StageId, sink: &Sink, listed: &str) -> TokenStream {
         let unlisted = format!("stage `{}` chose topic `{{other}}`, but can write only to {listed}", self.name(index));
         let names = sink.topics.iter().map(|topic| self.names.topology[topic.value].name.as_str());
-        let written: Vec<TokenStream> =
-            sink.topics.iter().map(|topic| self.written(index, from, sink, topic.value)).collect();
+        let write: Vec<TokenStream> =
+            sink.topics.iter().map(|topic| self.write(index, from, sink, topic.value)).collect();
         let call = self.call_expression(index, from);
-        let arms = quote!(#(#names => { #written })* other => Err(HandlerError::reject(format!(#unlisted))),);
-        if !self.facts[index].tombstones {
+        let arms = quote!(#(#names => { #write })* other => Err(HandlerError::reject(format!(#unlisted))),);
+        if !self.properties[index].tombstones {
             return quote!(match #call.as_ref() { #arms });
         }
         let deletions = self.deletions(index, sink, |topic| self.send(index, from, topic));
@@ -51,57 +51,62 @@ impl Flow<'_> {
         let arms = alternatives(topology, &self.names.catalog, choice).into_iter().filter_map(|alternative| {
             let (topic, variant) =
                 (*topology.topics_with(sink, alternative.schema).first()?, ident(&alternative.variant));
-            let send = Send::new(self.names, topic, [stage.key, Payload::Schema(alternative.schema)], false);
-            let written = if topology[topic].tombstones { send.value() } else { send.plain() };
-            Some(quote!(#types::#variant(event) => { #written }))
+            let send = SendCall::new(self.names, topic, [stage.key, Payload::Schema(alternative.schema)], false);
+            let write = if topology[topic].tombstones { send.value() } else { send.plain() };
+            Some(quote!(#types::#variant(event) => { #write }))
         });
-        let (written, added) = (quote!(match event { #(#arms)* }), self.added(index, from, sink));
-        let written = if added.is_empty() { written } else { quote!(let sent = #written; sent?; #(#added)* Ok(())) };
-        if !self.facts[index].tombstones {
-            return written;
+        let (write, partition_and_headers) =
+            (quote!(match event { #(#arms)* }), self.partition_and_headers(index, from, sink));
+        let write = if partition_and_headers.is_empty() {
+            write
+        } else {
+            quote!(let sent = #write; sent?; #(#partition_and_headers)* Ok(()))
+        };
+        if !self.properties[index].tombstones {
+            return write;
         }
         let deletions =
-            self.deletions(index, sink, |topic| Send::new(self.names, topic, [stage.key, Payload::Nothing], false));
+            self.deletions(index, sink, |topic| SendCall::new(self.names, topic, [stage.key, Payload::Nothing], false));
         quote! {
             let Some(event) = event else {
                 #deletions
                 return Ok(());
             };
-            #written
+            #write
         }
     }
 
     /// The statements that write a tombstone to every compacted topic of a sink, or drop it if there is none.
-    fn deletions(&self, index: usize, sink: &Sink, send: impl Fn(TopicId) -> Send) -> TokenStream {
+    fn deletions(&self, index: usize, sink: &Sink, send: impl Fn(TopicId) -> SendCall) -> TokenStream {
         let compacted = sink.topics.iter().filter(|topic| self.names.topology[topic.value].tombstones);
         let deletions: TokenStream = compacted.map(|topic| send(topic.value).deletion()).collect();
         if deletions.is_empty() { self.dropped(index, "Tombstone") } else { deletions }
     }
 
-    fn send(&self, index: usize, from: StageId, topic: TopicId) -> Send {
+    fn send(&self, index: usize, from: StageId, topic: TopicId) -> SendCall {
         let Stage { key, value, .. } = self.processor.stage(from);
-        Send::new(self.names, topic, [*key, *value], self.processor.writes_updates(StageId(index)))
+        SendCall::new(self.names, topic, [*key, *value], self.processor.writes_updates(StageId(index)))
     }
 
     /// Writes a record to a topic, with the partition and the headers that the sink gives it. A tombstone gets neither.
-    fn written(&self, index: usize, from: StageId, sink: &Sink, topic: TopicId) -> TokenStream {
+    fn write(&self, index: usize, from: StageId, sink: &Sink, topic: TopicId) -> TokenStream {
         let (node, send) = (&self.names.topology[topic], self.send(index, from, topic));
-        let written = match (self.facts[index].tombstones, node.tombstones) {
+        let write = match (self.properties[index].tombstones, node.tombstones) {
             (false, false) => send.plain(),
             (false, true) => send.value(),
             (true, false) => send.value_or_nothing(&self.dropped(index, "Tombstone")),
             (true, true) => send.value_or_tombstone(),
         };
-        let added = self.added(index, from, sink);
-        if added.is_empty() {
-            return written;
+        let partition_and_headers = self.partition_and_headers(index, from, sink);
+        if partition_and_headers.is_empty() {
+            return write;
         }
-        let value = self.facts[index].tombstones.then(|| quote!(let Some(event) = event else { return Ok(()) };));
-        quote!(#written?; #value #(#added)* Ok(()))
+        let value = self.properties[index].tombstones.then(|| quote!(let Some(event) = event else { return Ok(()) };));
+        quote!(#write?; #value #(#partition_and_headers)* Ok(()))
     }
 
     /// The statements that set the partition and the headers of the last record.
-    fn added(&self, index: usize, from: StageId, sink: &Sink) -> Vec<TokenStream> {
+    fn partition_and_headers(&self, index: usize, from: StageId, sink: &Sink) -> Vec<TokenStream> {
         let arguments = self.arguments(index, from);
         let partition = sink.partition.as_ref().map(|_| {
             let function = self.stages.partition(index);
@@ -116,7 +121,7 @@ impl Flow<'_> {
 }
 
 /// Builds the calls that produce to a topic.
-struct Send {
+struct SendCall {
     constant: Ident,
     key_format: TokenStream,
     value_format: TokenStream,
@@ -126,14 +131,14 @@ struct Send {
     method: Ident,
 }
 
-impl Send {
+impl SendCall {
     fn new(names: &Names<'_>, topic: TopicId, [key, value]: [Payload; 2], is_update: bool) -> Self {
         let node = &names.topology[topic];
-        let argument = |name: &str, given: Payload, payload: Payload| {
+        let argument = |name: &str, input: Payload, payload: Payload| {
             let name = ident(name);
             match payload {
                 Payload::Nothing => quote!(&()),
-                Payload::OneOf(choice) if given != payload => one_of(names, &name, given, choice),
+                Payload::OneOf(choice) if input != payload => one_of(names, &name, input, choice),
                 _ => quote!(#name),
             }
         };
@@ -201,10 +206,10 @@ impl Send {
 }
 
 /// Converts a record, or an enum of records, to the enum of a multi-schema topic.
-fn one_of(names: &Names<'_>, name: &Ident, given: Payload, choice: ChoiceId) -> TokenStream {
+fn one_of(names: &Names<'_>, name: &Ident, input: Payload, choice: ChoiceId) -> TokenStream {
     let target = names.owned(Payload::OneOf(choice));
-    let Payload::OneOf(source) = given else { return quote!(&#target::from(::core::clone::Clone::clone(#name))) };
-    let source_type = names.owned(given);
+    let Payload::OneOf(source) = input else { return quote!(&#target::from(::core::clone::Clone::clone(#name))) };
+    let source_type = names.owned(input);
     let variants = alternatives(names.topology, &names.catalog, source);
     let variants = variants.iter().map(|alternative| ident(&alternative.variant));
     quote!(&match #name { #(#source_type::#variants(value) => #target::from(::core::clone::Clone::clone(value)),)* })

@@ -16,10 +16,10 @@ use topology::ir::{
 };
 
 use super::Flow;
-use super::form::number;
+use super::fingerprint::hash;
 use super::operation::argument;
-use super::rows::own;
-use crate::services::aggregate::Result;
+use super::retractions::owned_row;
+use crate::services::aggregate::AggregateResult;
 use crate::services::names::{Names, StageNames, ident};
 
 /// The names of the generated state types.
@@ -28,13 +28,13 @@ pub(super) struct StateNames {
     /// The state type of each stateful sub-topology.
     pub(super) parts: Vec<Option<Ident>>,
     /// The per-key accumulator type of each `aggregate` stage.
-    kept: Vec<Option<Ident>>,
+    accumulators: Vec<Option<Ident>>,
 }
 
 impl StateNames {
     /// The per-key accumulator type of a stage, if it has one.
-    pub(super) fn kept(&self, stage: usize) -> Option<&Ident> {
-        self.kept[stage].as_ref()
+    pub(super) fn accumulator(&self, stage: usize) -> Option<&Ident> {
+        self.accumulators[stage].as_ref()
     }
 
     pub(super) fn new(names: &Names<'_>, processor: &Processor, stages: &StageNames, parts: &[Part]) -> Self {
@@ -42,13 +42,13 @@ impl StateNames {
         taken.extend(["Cursor", "Decode", "DecodeError", "Encode"].map(str::to_owned));
         let has_state = |stage: &StageId| processor.stage(*stage).operation.has_state();
         let has_own = |stage: usize| matches!(processor.flow[stage].operation, Operation::Aggregate(_));
-        let kept: Vec<Option<Ident>> = (0..processor.flow.len())
+        let accumulators: Vec<Option<Ident>> = (0..processor.flow.len())
             .map(|stage| has_own(stage).then(|| stages.type_of(stage, "Kept", &taken)))
             .collect();
-        taken.extend(kept.iter().flatten().map(ToString::to_string));
+        taken.extend(accumulators.iter().flatten().map(ToString::to_string));
         let first = |part: &Part| part.stages.iter().copied().find(has_state);
         let parts = parts.iter().map(|part| Some(stages.type_of(first(part)?.0, "State", &taken))).collect();
-        Self { parts, kept }
+        Self { parts, accumulators }
     }
 }
 
@@ -58,9 +58,9 @@ pub(in crate::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<
         return None;
     }
     let topics = flow.names.topology.flow_topics(service);
-    let constants = topics.iter().filter_map(|topic| flow.own_topic(service, topic));
-    let kept = flow.processor.flow.iter().enumerate().filter_map(|(index, stage)| match &stage.operation {
-        Operation::Aggregate(aggregate) => flow.kept(index, aggregate),
+    let constants = topics.iter().filter_map(|topic| flow.internal_topic(service, topic));
+    let accumulators = flow.processor.flow.iter().enumerate().filter_map(|(index, stage)| match &stage.operation {
+        Operation::Aggregate(aggregate) => flow.accumulator_definition(index, aggregate),
         _ => None,
     });
     let identities = flow.names.topology.declared_identities(service);
@@ -80,19 +80,19 @@ pub(in crate::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<
         use topology_runtime::{format, stream};
 
         #(#constants)*
-        #(#kept)*
+        #(#accumulators)*
         #(#parts)*
     })
 }
 
 impl Flow<'_> {
     /// The constant of a repartition, subscription or response topic.
-    fn own_topic(&self, service: &Service, topic: &FlowTopic) -> Option<TokenStream> {
+    fn internal_topic(&self, service: &Service, topic: &FlowTopic) -> Option<TokenStream> {
         let (constant, name) = (self.stages.constant(topic.role), topic.name.as_str());
         let pins = self.names.topology.partitioning_subjects(service, topic).into_iter().map(|(_, subject)| subject);
         let pins = (pins.len() > 0).then(|| quote!(.with_partitioning_subjects(&[#(#pins),*])));
         let (key, value, row) =
-            (self.names.format(topic.key), self.names.format(topic.value), self.kept_type(topic.value));
+            (self.names.format(topic.key), self.names.format(topic.value), self.store_value_type(topic.value));
         let (stage, plain) = (topic.role.stage(), |value: TokenStream| quote!(format::Plain<#value>));
         let (is_table, is_framed) =
             (self.gives[stage.0] != Gives::Records, self.names.topology.frames_rows(self.processor));
@@ -106,7 +106,7 @@ impl Flow<'_> {
             _ if is_table && is_framed => quote!(format::TableChanges<#value, #row>),
             _ if is_table => plain(self.change_type(stage.0)),
             _ if self.emits_changes(stage.0) => quote!(format::Changes<#value, #row>),
-            _ if self.facts[stage.0].tombstones => quote!(format::Nullable<#value>),
+            _ if self.properties[stage.0].tombstones => quote!(format::Nullable<#value>),
             _ => value,
         };
         let subjects = [(Side::Key, quote!(with_key_subjects)), (Side::Value, quote!(with_value_subjects))];
@@ -123,11 +123,11 @@ impl Flow<'_> {
     }
 
     /// The definition of a stage's per-key accumulator.
-    fn kept(&self, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
-        let name = self.state.kept[index].as_ref()?;
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
+    fn accumulator_definition(&self, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
+        let name = self.state.accumulators[index].as_ref()?;
+        let results = self.results(index, aggregate);
         let mut fields: Vec<(Ident, TokenStream)> =
-            results.iter().filter_map(|result| Some((result.name(), result.keeper()?))).collect();
+            results.iter().filter_map(|result| Some((result.name(), result.accumulator_type()?))).collect();
         fields.extend(self.row_count(index).map(|name| (name, quote!(aggregate::RowCount))));
         let (names, types): (Vec<_>, Vec<_>) = fields.into_iter().unzip();
         let is_merged = aggregate.window.as_ref().is_some_and(|window| matches!(window.shape, WindowShape::Session(_)));
@@ -136,7 +136,7 @@ impl Flow<'_> {
             let merges = results.iter().filter_map(|result| result.merge(&argument("key", key)));
             let borrowed = self.names.borrowed(key);
             // Only the expression of a `fold` uses the key.
-            let key = results.iter().any(Result::is_fold).then(|| quote!(key: #borrowed,));
+            let key = results.iter().any(AggregateResult::is_fold).then(|| quote!(key: #borrowed,));
             quote! {
                 impl #name {
                     /// Merges another accumulator into this one.
@@ -146,7 +146,8 @@ impl Flow<'_> {
                 }
             }
         });
-        let (total, accumulator) = (self.total(index, name, &results), self.accumulator(index, aggregate, name));
+        let (total_impl, accumulator) =
+            (self.total_impl(index, name, &results), self.accumulator(index, aggregate, name));
         let doc = format!(" The per-key accumulator of stage `{}`.", self.processor.flow[index].name);
         // An aggregate without functions stores only that the key had a record.
         let [out, cursor] =
@@ -159,7 +160,7 @@ impl Flow<'_> {
             }
 
             #merge
-            #total
+            #total_impl
             #accumulator
 
             impl Encode for #name {
@@ -179,31 +180,31 @@ impl Flow<'_> {
     /// The struct with a sub-topology's state stores for one partition.
     fn part_state(&self, part: &Part, name: &Ident, topics: &[FlowTopic], identities: &StateIdentities) -> TokenStream {
         let mut fields = Vec::new();
-        let mut news = Vec::new();
-        let mut shown = Vec::new();
+        let mut constructors = Vec::new();
+        let mut visits = Vec::new();
         let mut queried = Vec::new();
         for id in &part.stages {
             let changelog = topics.iter().find(|topic| topic.role == FlowRole::Changelog(*id));
             let (Some(changelog), Some((store_type, new))) = (changelog, self.store(*id)) else { continue };
             let (store, changelog) = (self.stages.stage(id.0), changelog.name.as_str());
             fields.push(quote!(pub(crate) #store: #store_type));
-            news.push(quote!(#store: #new));
-            shown.push(quote!(see(#changelog, &mut self.#store);));
+            constructors.push(quote!(#store: #new));
+            visits.push(quote!(see(#changelog, &mut self.#store);));
             queried.push(self.queried(*id));
         }
         for topic in topics.iter().filter(|topic| part.has(topic.role, self.processor)) {
             let FlowRole::References(stage) = topic.role else { continue };
             let (store, changelog) = (self.stages.references(stage.0), topic.name.as_str());
-            let [referred, by] = self.reference_keys(stage).map(|key| self.names.format(key));
+            let [right_key, left_key] = self.reference_keys(stage).map(|key| self.names.format(key));
             // The foreign-key index must be rebuilt when the `on` expression changes.
             let on = match &self.processor.stage(stage).operation {
                 Operation::Join(Join { on: Some(on), .. }) => on.words(),
                 _ => String::new(),
             };
-            let form = Literal::u32_unsuffixed(number(&format!("references {on}")));
-            fields.push(quote!(pub(crate) #store: stream::ForeignKeyIndex<#referred, #by>));
-            news.push(quote!(#store: stream::ForeignKeyIndex::new(#form)));
-            shown.push(quote!(see(#changelog, &mut self.#store);));
+            let fingerprint = Literal::u32_unsuffixed(hash(&format!("references {on}")));
+            fields.push(quote!(pub(crate) #store: stream::ForeignKeyIndex<#right_key, #left_key>));
+            constructors.push(quote!(#store: stream::ForeignKeyIndex::new(#fingerprint)));
+            visits.push(quote!(see(#changelog, &mut self.#store);));
         }
         let messages = messages(self.names.topology, self.processor, &part.stages).into_iter().map(|(name, files)| {
             let files = Literal::byte_string(&files);
@@ -224,7 +225,7 @@ impl Flow<'_> {
 
             impl stream::State for #name {
                 fn new() -> Self {
-                    Self { #(#news,)* }
+                    Self { #(#constructors,)* }
                 }
 
                 #on_disk
@@ -232,7 +233,7 @@ impl Flow<'_> {
                 #identities
 
                 fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-                    #(#shown)*
+                    #(#visits)*
                     #retained
                 }
 
@@ -248,30 +249,30 @@ impl Flow<'_> {
     fn queried(&self, id: StageId) -> TokenStream {
         let stage = self.processor.stage(id);
         let (name, store) = (stage.name.as_str(), self.stages.stage(id.0));
-        let kept = match &stage.operation {
-            Operation::Process { keeps: kept, .. } | Operation::Decide { state: kept, .. } => kept.value,
+        let payload = match &stage.operation {
+            Operation::Process { keeps: payload, .. } | Operation::Decide { state: payload, .. } => payload.value,
             _ => stage.value,
         };
         let value = match &stage.operation {
             Operation::Aggregate(aggregate) => {
-                let made = self.stages.made(id.0);
+                let build_result = self.stages.result(id.0);
                 if aggregate.window.is_some() {
-                    quote!(crate::flow::#made)
+                    quote!(crate::flow::#build_result)
                 } else {
-                    quote!(|key, (), kept| crate::flow::#made(key, kept))
+                    quote!(|key, (), kept| crate::flow::#build_result(key, kept))
                 }
             }
             Operation::Table { .. } | Operation::Join(Join { on: Some(_), .. }) | Operation::Process { .. } => {
-                let own = if self.is_whole(kept) { quote!(row.0.clone()) } else { own(kept) };
-                quote!(|_, (), row| #own)
+                let owned_row = if self.is_whole(payload) { quote!(row.0.clone()) } else { owned_row(payload) };
+                quote!(|_, (), row| #owned_row)
             }
             Operation::Decide { .. } => {
-                let own = if self.is_whole(kept) { quote!(row.0.clone()) } else { own(kept) };
-                quote!(|_, (), row| { let row = row.state(); #own })
+                let owned_row = if self.is_whole(payload) { quote!(row.0.clone()) } else { owned_row(payload) };
+                quote!(|_, (), row| { let row = row.state(); #owned_row })
             }
             _ => return quote!(query.size(#name, &self.#store);),
         };
-        let format = self.names.format(kept);
+        let format = self.names.format(payload);
         let gives = self.has_rows(id.0).map_or_else(
             || quote!(gives::<#format>(#value)),
             |has_rows| quote!(gives_where::<#format>(|kept| #has_rows, #value)),
@@ -281,7 +282,7 @@ impl Flow<'_> {
 
     /// The fingerprint that prefixes each value in the changelog of a stage.
     pub(in crate::services) fn fingerprint(&self, id: StageId) -> Option<u32> {
-        Some(self.form(id)? ^ if self.retracts_results(id) { RETRACTING } else { 0 })
+        Some(self.format_fingerprint(id)? ^ if self.retracts_results(id) { RETRACTING } else { 0 })
     }
 
     /// Whether a stage is an aggregation that retracts updates which do not come from a declared table. Earlier
@@ -289,15 +290,15 @@ impl Flow<'_> {
     pub(in crate::services) fn retracts_results(&self, id: StageId) -> bool {
         let stage = self.processor.stage(id);
         matches!(stage.operation, Operation::Aggregate(_))
-            && self.follows_rows(id.0)
+            && self.consumes_retractions(id.0)
             && stage.inputs.iter().all(|input| self.gives[input.value.0] == Gives::Records)
     }
 
     /// The type of a stage's state store, and an expression that creates an empty store.
     fn store(&self, id: StageId) -> Option<(TokenStream, TokenStream)> {
         let stage = self.processor.stage(id);
-        let (key, value) = (self.names.format(stage.key), self.kept_type(stage.value));
-        let form = Literal::u32_unsuffixed(self.fingerprint(id)?);
+        let (key, value) = (self.names.format(stage.key), self.store_value_type(stage.value));
+        let fingerprint = Literal::u32_unsuffixed(self.fingerprint(id)?);
         Some(match &stage.operation {
             Operation::Table { history: Some(history), .. } => {
                 let history = milliseconds(*history);
@@ -306,11 +307,11 @@ impl Flow<'_> {
                     self.processor.leading_to(id).iter().any(is_timed).then(|| quote!(.with_untimed_tombstones()));
                 (
                     quote!(stream::VersionedTable<#key, #value>),
-                    quote!(stream::VersionedTable::new(#form, #history) #untimed),
+                    quote!(stream::VersionedTable::new(#fingerprint, #history) #untimed),
                 )
             }
             Operation::Table { .. } | Operation::Join(Join { on: Some(_), .. }) => {
-                (quote!(stream::Table<#key, #value>), quote!(stream::Table::new(#form)))
+                (quote!(stream::Table<#key, #value>), quote!(stream::Table::new(#fingerprint)))
             }
             Operation::Suppress { wait } => {
                 let wait = milliseconds(*wait);
@@ -318,28 +319,28 @@ impl Flow<'_> {
                 match self.processor.windows_before(stage) {
                     None => (
                         quote!(stream::SuppressBuffer<#key, #value>),
-                        quote!(stream::SuppressBuffer::new(#form, #hold)),
+                        quote!(stream::SuppressBuffer::new(#fingerprint, #hold)),
                     ),
                     Some(_) => (
                         quote!(stream::SuppressBuffer<#key, #value, i64>),
-                        quote!(stream::SuppressBuffer::empty(#form, #hold)),
+                        quote!(stream::SuppressBuffer::empty(#fingerprint, #hold)),
                     ),
                 }
             }
             Operation::Process { keeps, .. } => {
-                let value = self.kept_type(keeps.value);
-                (quote!(stream::Timers<#key, #value>), quote!(stream::Timers::new(#form)))
+                let value = self.store_value_type(keeps.value);
+                (quote!(stream::Timers<#key, #value>), quote!(stream::Timers::new(#fingerprint)))
             }
             Operation::Decide { state, .. } => {
-                let value = self.kept_type(state.value);
-                (quote!(stream::Aggregates<#key, #value>), quote!(stream::Aggregates::new(#form)))
+                let value = self.store_value_type(state.value);
+                (quote!(stream::Aggregates<#key, #value>), quote!(stream::Aggregates::new(#fingerprint)))
             }
             Operation::Dedupe { within } => {
                 let within = milliseconds(*within);
-                (quote!(stream::Deduplicate<#key>), quote!(stream::Deduplicate::new(#form, #within)))
+                (quote!(stream::Deduplicate<#key>), quote!(stream::Deduplicate::new(#fingerprint, #within)))
             }
             Operation::Join(Join { within: Some(within), kind, .. }) => {
-                let types = self.processor.inputs(stage).map(|side| self.kept_type(side.value));
+                let types = self.processor.inputs(stage).map(|side| self.store_value_type(side.value));
                 let [before, after, grace] = [within.before, within.after, within.grace].map(milliseconds);
                 let kind = match kind.value {
                     JoinKind::Inner => quote!(Inner),
@@ -347,30 +348,30 @@ impl Flow<'_> {
                     JoinKind::Outer => quote!(Outer),
                 };
                 let within = quote!(stream::JoinWindow { before: #before, after: #after, grace: #grace });
-                let new = quote!(stream::StreamJoin::new(#form, #within, stream::Join::#kind));
+                let new = quote!(stream::StreamJoin::new(#fingerprint, #within, stream::Join::#kind));
                 (quote!(stream::StreamJoin<#key, #(#types),*>), new)
             }
             // The buffer is that of a left join with an empty stream.
             Operation::Join(Join { grace: Some(grace), .. }) => {
                 let (row, grace) =
-                    (self.kept_type(self.processor.inputs(stage).next()?.value), milliseconds(grace.value));
+                    (self.store_value_type(self.processor.inputs(stage).next()?.value), milliseconds(grace.value));
                 let within = quote!(stream::JoinWindow { before: 0, after: 0, grace: #grace });
                 (
                     quote!(stream::StreamJoin<#key, #row, ()>),
-                    quote!(stream::StreamJoin::new(#form, #within, stream::Join::Left)),
+                    quote!(stream::StreamJoin::new(#fingerprint, #within, stream::Join::Left)),
                 )
             }
             Operation::Aggregate(aggregate) => {
-                let kept = self.state.kept[id.0].as_ref()?;
+                let accumulator = self.state.accumulators[id.0].as_ref()?;
                 let store = match &aggregate.window {
-                    None => (quote!(stream::Table<#key, #kept>), quote!(stream::Table::new(#form))),
+                    None => (quote!(stream::Table<#key, #accumulator>), quote!(stream::Table::new(#fingerprint))),
                     Some(window) => {
                         let (store, shape) = shape(window);
                         let offset = (!window.offset.is_zero()).then(|| milliseconds(window.offset)).into_iter();
                         let zone = window.time_zone.as_ref().map(time_zone);
                         (
-                            quote!(stream::#store<#key, #kept>),
-                            quote!(stream::#store::new(#form, #shape) #(.with_offset(#offset))* #zone),
+                            quote!(stream::#store<#key, #accumulator>),
+                            quote!(stream::#store::new(#fingerprint, #shape) #(.with_offset(#offset))* #zone),
                         )
                     }
                 };
@@ -382,7 +383,7 @@ impl Flow<'_> {
 }
 
 /// Whether a processor's interactive queries or commands use Protobuf messages.
-pub(in crate::services) fn keeps_messages(topology: &Topology, processor: &Processor) -> bool {
+pub(in crate::services) fn uses_protobuf(topology: &Topology, processor: &Processor) -> bool {
     let all: Vec<StageId> = (0..processor.flow.len()).map(StageId).collect();
     !messages(topology, processor, &all).is_empty()
 }
@@ -390,7 +391,7 @@ pub(in crate::services) fn keeps_messages(topology: &Topology, processor: &Proce
 /// The Protobuf messages in the queryable state and the commands of `stages`, each with the files that define it.
 fn messages(topology: &Topology, processor: &Processor, stages: &[StageId]) -> BTreeMap<String, Vec<u8>> {
     let stages = stages.iter().map(|stage| processor.stage(*stage));
-    let asked = stages.map(|stage| match &stage.operation {
+    let payloads = stages.map(|stage| match &stage.operation {
         Operation::Process { keeps, .. } => vec![stage.key, keeps.value],
         Operation::Decide { state, .. } => {
             let commands = processor.inputs(stage).map(|commands| commands.value);
@@ -400,7 +401,7 @@ fn messages(topology: &Topology, processor: &Processor, stages: &[StageId]) -> B
         operation if operation.refers() => vec![stage.key, stage.value],
         _ => Vec::new(),
     });
-    let schemas = asked.flatten().flat_map(|payload| topology.schemas_of(payload));
+    let schemas = payloads.flatten().flat_map(|payload| topology.schemas_of(payload));
     let messages = schemas.filter_map(|schema| match &*topology[schema].document {
         Document::Protobuf(document) => {
             Some((topology.record_name(schema)?, document.file().parent_pool().encode_to_vec()))

@@ -9,7 +9,7 @@ use topology::ir::{
 
 use super::Flow;
 use super::state::milliseconds;
-use crate::services::head;
+use crate::services::preamble;
 
 impl Flow<'_> {
     /// The builder calls of a sub-topology: its watermarks and its idle timeout.
@@ -18,7 +18,7 @@ impl Flow<'_> {
         let watermarks = watermarks.filter(|watermark| self.is_reached(watermark.stage.0));
         let watermarks = watermarks.map(|watermark| self.watermark(watermark));
         let idle = self.processor.idle.as_ref().filter(|_| part.stages.iter().any(|stage| self.fires(*stage)));
-        let idle = idle.map(|idle| head::duration(idle.value)).map(|idle| quote!(.idle_timeout(#idle)));
+        let idle = idle.map(|idle| preamble::duration(idle.value)).map(|idle| quote!(.idle_timeout(#idle)));
         quote!(#(#watermarks)* #idle)
     }
 
@@ -64,8 +64,9 @@ impl Flow<'_> {
             let (input, awaited) = (self.topic_name(*input), awaited.iter().map(|input| self.topic_name(*input)));
             quote!(.waits_for(#input, &[#(#awaited),*]))
         });
-        let delay = self.processor.max_producer_delay.map(head::duration).map(|it| quote!(.max_producer_delay(#it)));
-        let skew = self.processor.max_clock_skew.map(head::duration).map(|it| quote!(.max_clock_skew(#it)));
+        let delay =
+            self.processor.max_producer_delay.map(preamble::duration).map(|it| quote!(.max_producer_delay(#it)));
+        let skew = self.processor.max_clock_skew.map(preamble::duration).map(|it| quote!(.max_clock_skew(#it)));
         let tables = tables.map(|table| quote!(.table_input(#table)));
         extractors.chain(shuffles).chain(tables).chain(waits).chain(delay).chain(skew).collect()
     }
@@ -77,7 +78,7 @@ impl Flow<'_> {
         let time = |source: &StageId| {
             let (stage, moment) = (self.processor.stage(*source), self.call_expression(source.0, *source));
             let time = quote!(topology_runtime::stream::event_time(#moment, timestamp));
-            match (&stage.time, self.facts[source.0].tombstones, &stage.operation) {
+            match (&stage.time, self.properties[source.0].tombstones, &stage.operation) {
                 (None, ..) => quote!(Some(timestamp)),
                 (_, false, _) => quote!(Some(#time)),
                 // A tombstone has no value to evaluate the expression on. The runtime moves its timestamp back to that
@@ -93,8 +94,8 @@ impl Flow<'_> {
         let times: Vec<TokenStream> = sources.iter().map(time).collect();
         let time =
             if let [time] = &times[..] { time.clone() } else { quote!([#(#times),*].into_iter().flatten().min()) };
-        let (constant, lent) = (self.source_topic(topic, sources), self.lent_value(timed.0));
-        Some(quote!(.event_time(#constant, |key, event, timestamp| { #lent #time })))
+        let (constant, borrow) = (self.source_topic(topic, sources), self.borrow_nullable_event(timed.0));
+        Some(quote!(.event_time(#constant, |key, event, timestamp| { #borrow #time })))
     }
 
     /// The fields `inputs` and `after`.
@@ -129,16 +130,17 @@ impl Flow<'_> {
     }
 
     fn tick(&self, index: usize) -> Option<TokenStream> {
-        let (stage, store, note) = (&self.processor.flow[index], self.stages.stage(index), quote!(passes = true;));
+        let (stage, store, before_each) =
+            (&self.processor.flow[index], self.stages.stage(index), quote!(passes = true;));
         let (from, pair) = (stage.inputs.first()?.value, self.stages.pair(index));
         let due = match &stage.operation {
-            Operation::Aggregate(aggregate) => self.finals((index, from), aggregate, &note),
-            Operation::Suppress { .. } => self.held_long_enough(index, from, &note),
-            Operation::Process { .. } => self.timers(index, from, &note),
-            _ => quote!(for pair in state.#store.over(time) { #note #pair(&pair, state, output)?; }),
+            Operation::Aggregate(aggregate) => self.emit_closed_windows((index, from), aggregate, &before_each),
+            Operation::Suppress { .. } => self.emit_due_updates(index, from, &before_each),
+            Operation::Process { .. } => self.timers(index, from, &before_each),
+            _ => quote!(for pair in state.#store.over(time) { #before_each #pair(&pair, state, output)?; }),
         };
         let pass = (!matches!(stage.operation, Operation::Join(_))).then(|| quote!(state.#store.pass(time);));
-        let (name, state) = (self.stages.tick(index), self.facts[index].state.as_ref()?);
+        let (name, state) = (self.stages.tick(index), self.properties[index].state.as_ref()?);
         let doc = format!(" Stage `{}`: emits the results that are due at the watermark `time`.", self.name(index));
         Some(quote! {
             #[doc = #doc]

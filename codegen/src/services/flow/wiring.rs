@@ -31,7 +31,7 @@ impl Flow<'_> {
                 Input::Own(role) => {
                     let read = self.stages.reader(*role);
                     let topic = if let FlowRole::Repartition(stage) = role {
-                        self.handed_on(stage.0)
+                        self.repartition_input(stage.0)
                     } else {
                         let constant = self.stages.constant(*role);
                         quote!(state::#constant)
@@ -39,10 +39,10 @@ impl Flow<'_> {
                     quote!(.input(#topic, flow::#read))
                 }
             });
-            let past = part.stages.iter().filter_map(|stage| self.past(*stage));
+            let event_history = part.stages.iter().filter_map(|stage| self.event_history(*stage));
             let watermarks = self.watermarks(part);
             parts.push(
-                quote!(.part(topology_runtime::stream::SubTopology::<state::#state>::new() #(#inputs)* #(#past)* #watermarks)),
+                quote!(.part(topology_runtime::stream::SubTopology::<state::#state>::new() #(#inputs)* #(#event_history)* #watermarks)),
             );
         }
         flows.into_values().chain(parts).chain(self.event_time()).collect()
@@ -56,13 +56,15 @@ impl Flow<'_> {
     }
 
     /// Registers the event topic of an event-sourced aggregate, and the function that applies its events.
-    fn past(&self, stage: StageId) -> Option<TokenStream> {
+    fn event_history(&self, stage: StageId) -> Option<TokenStream> {
         matches!(self.processor.stage(stage).operation, Operation::Decide { .. }).then_some(())?;
         let events = self.service.writes().next()?;
-        let (constant, again) = (self.names.constant(events.value), self.stages.again(stage.0));
-        Some(match crate::services::rules::event(self.service) {
-            None => quote!(.past(topics::#constant, flow::#again)),
-            Some(today) => quote!(.past_as(topics::#constant, flow::#again, |event| crate::#today::from(event).into())),
+        let (constant, read_back) = (self.names.constant(events.value), self.stages.read_back(stage.0));
+        Some(match crate::services::decider::event(self.service) {
+            None => quote!(.past(topics::#constant, flow::#read_back)),
+            Some(current_event) => {
+                quote!(.past_as(topics::#constant, flow::#read_back, |event| crate::#current_event::from(event).into()))
+            }
         })
     }
 

@@ -39,7 +39,7 @@ const FUNCTIONS: [&str; 10] =
 const WINDOWS: [&str; 4] = ["tumbling: 1m", "hopping: 2m, every: 1m", "sliding: 1m", "session: 1m"];
 
 /// A seeded generator of stages.
-pub(super) struct Draw<'n> {
+pub(super) struct StageGenerator<'n> {
     state: u64,
     names: &'n [String],
 }
@@ -51,7 +51,7 @@ struct Input<'t> {
     stage: &'t Stage,
 }
 
-impl<'n> Draw<'n> {
+impl<'n> StageGenerator<'n> {
     pub(super) fn new(seed: u64, names: &'n [String]) -> Self {
         Self { state: seed, names }
     }

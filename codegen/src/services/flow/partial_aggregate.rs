@@ -12,41 +12,41 @@ use syn::Expr;
 use topology::ir::{Aggregate, FlowRole, Function, Gives, Operation, Outcome, Payload, Sink, StageId, Then};
 
 use super::Flow;
-use super::form::number;
-use crate::services::aggregate::Result;
+use super::fingerprint::hash;
+use crate::services::aggregate::AggregateResult;
 
 /// The maximum number of functions in a partial aggregate. A reader may have to try every permutation of them.
 const MAX_FUNCTIONS: usize = 6;
 
 impl Flow<'_> {
     /// The aggregations that can read partial aggregates from a stage's repartition topic.
-    fn added_up(&self, stage: usize) -> Vec<(usize, &Aggregate)> {
-        let is_told_apart = matches!(
+    fn partial_aggregate_readers(&self, stage: usize) -> Vec<(usize, &Aggregate)> {
+        let is_distinguishable = matches!(
             self.processor.flow[stage].value,
             Payload::String | Payload::Int | Payload::Long | Payload::Schema(_) | Payload::OneOf(_)
         );
-        if !is_told_apart || self.gives[stage] != Gives::Records {
+        if !is_distinguishable || self.gives[stage] != Gives::Records {
             return Vec::new();
         }
-        let aggregates = self.facts[stage].apart.iter().filter_map(|reader| {
+        let aggregates = self.properties[stage].repartitioned.iter().filter_map(|reader| {
             let Operation::Aggregate(aggregate) = &self.processor.flow[reader.stage].operation else { return None };
-            self.adds_up(reader.stage, aggregate).then_some((reader.stage, aggregate))
+            self.is_mergeable(reader.stage, aggregate).then_some((reader.stage, aggregate))
         });
         aggregates.collect()
     }
 
     /// Whether accumulators can be merged in any order. This depends only on the inputs of the state fingerprint, so a
     /// stage that resumes from its state can also read the partial aggregates that were in flight.
-    fn adds_up(&self, index: usize, aggregate: &Aggregate) -> bool {
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
+    fn is_mergeable(&self, index: usize, aggregate: &Aggregate) -> bool {
+        let results = self.results(index, aggregate);
         let mut functions = results.iter().filter_map(|result| match result.outcome {
-            Outcome::Function { function, .. } => Some((*function, result.kept.to_string())),
+            Outcome::Function { function, .. } => Some((*function, result.accumulated.to_string())),
             Outcome::Shared(_) => None,
         });
-        let is_exact = |(function, kept): (Function, String)| match function {
+        let is_exact = |(function, value_type): (Function, String)| match function {
             Function::Count | Function::Min | Function::Max => true,
             // Floating-point rounding depends on the order.
-            Function::Sum => !matches!(kept.as_str(), "f32" | "f64"),
+            Function::Sum => !matches!(value_type.as_str(), "f32" | "f64"),
             _ => false,
         };
         let is_plain = aggregate.window.is_none() && !self.processor.flow[index].is_cogroup();
@@ -54,122 +54,134 @@ impl Flow<'_> {
     }
 
     /// The aggregation for which a stage writes partial aggregates instead of records.
-    pub(super) fn subtotal(&self, stage: usize) -> Option<usize> {
-        let [(index, aggregate)] = self.added_up(stage)[..] else { return None };
-        let facts = &self.facts[stage];
+    pub(super) fn partial_aggregate(&self, stage: usize) -> Option<usize> {
+        let [(index, aggregate)] = self.partial_aggregate_readers(stage)[..] else { return None };
+        let properties = &self.properties[stage];
         let on_error = &self.service.reading()?.on_error;
         // An instance of an earlier release rejects partial aggregates, and must stop rather than skip them.
         let stops = on_error.then == Then::Stop && on_error.retry_topics.is_empty();
         let part = self.parts.iter().find(|part| part.stages.contains(&StageId(stage)))?;
         let is_sink = |stage: &StageId| matches!(self.processor.stage(*stage).operation, Operation::Sink(_));
         // A rejected write fails the input record that caused it, which is unknown for a partial aggregate.
-        let can_be_refused = facts.state.is_none() && part.stages.iter().any(is_sink);
-        let is_sent = facts.apart.len() == 1 && !facts.tombstones && stops && !can_be_refused;
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
-        (is_sent && self.shows_order(&results) && takes_plain_values(aggregate) && self.tells_the_last_value(index))
-            .then_some(index)
+        let can_be_rejected = properties.state.is_none() && part.stages.iter().any(is_sink);
+        let is_sent = properties.repartitioned.len() == 1 && !properties.tombstones && stops && !can_be_rejected;
+        let results = self.results(index, aggregate);
+        (is_sent
+            && self.identifies_function_order(&results)
+            && takes_plain_values(aggregate)
+            && self.only_last_value_is_observed(index))
+        .then_some(index)
     }
 
     /// Whether the fingerprint of a partial aggregate identifies the order of its functions, which a deployment can
     /// change while the partial aggregate is in flight.
-    fn shows_order(&self, results: &[Result<'_>]) -> bool {
-        let forms: Vec<String> = results.iter().filter_map(|result| result.form(self.names)).collect();
-        forms.len() <= MAX_FUNCTIONS && (0..forms.len()).all(|position| !forms[..position].contains(&forms[position]))
+    fn identifies_function_order(&self, results: &[AggregateResult<'_>]) -> bool {
+        let function_inputs: Vec<String> =
+            results.iter().filter_map(|result| result.fingerprint_input(self.names)).collect();
+        function_inputs.len() <= MAX_FUNCTIONS
+            && (0..function_inputs.len())
+                .all(|position| !function_inputs[..position].contains(&function_inputs[position]))
     }
 
     /// Whether downstream stages observe only the last value, when a stage emits several values for a key at once.
-    fn tells_the_last_value(&self, stage: usize) -> bool {
+    fn only_last_value_is_observed(&self, stage: usize) -> bool {
         let reads = |index: &usize| self.processor.flow[*index].inputs.iter().any(|input| input.value.0 == stage);
         (0..self.processor.flow.len()).filter(reads).all(|reader| match self.processor.flow[reader].operation {
             // A dynamically chosen topic can depend on a skipped intermediate value.
             Operation::Sink(Sink { choice: None, .. }) => self.processor.writes_updates(StageId(reader)),
-            Operation::Map { .. } => self.tells_the_last_value(reader),
+            Operation::Map { .. } => self.only_last_value_is_observed(reader),
             _ => false,
         })
     }
 
     /// The function that writes a record's contribution as a partial aggregate.
-    pub(super) fn subtotal_function(&self, stage: usize) -> Option<TokenStream> {
-        let index = self.subtotal(stage)?;
-        let (function, kept) = (self.stages.subtotal(index), self.state.kept(index)?);
+    pub(super) fn partial_aggregate_function(&self, stage: usize) -> Option<TokenStream> {
+        let index = self.partial_aggregate(stage)?;
+        let (function, accumulator) = (self.stages.partial_aggregate(index), self.state.accumulator(index)?);
         let Operation::Aggregate(aggregate) = &self.processor.flow[index].operation else { return None };
         let arguments = self.arguments(index, StageId(stage));
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
+        let results = self.results(index, aggregate);
         let adds = results.iter().filter_map(|result| result.add(&arguments));
         let constant = self.stages.constant(FlowRole::Repartition(StageId(stage)));
         let body = quote! {
-            let mut kept = state::#kept::default();
+            let mut kept = state::#accumulator::default();
             #(#adds)*
             output.subtotal(&state::#constant, key, kept)
         };
         let doc = format!(" Stage `{}`: adds a record to a partial aggregate before repartitioning.", self.name(index));
         let key = self.names.borrowed(self.processor.flow[stage].key);
-        let event = ("event", &self.given(StageId(stage)));
-        Some(self.signature(&quote!(fn #function), &doc, &key, event, stage, &self.counting(index, &body)))
+        let event = ("event", &self.event_type(StageId(stage)));
+        Some(self.signature(&quote!(fn #function), &doc, &key, event, stage, &self.with_count(index, &body)))
     }
 
     /// A stage's repartition topic as it is consumed, including partial aggregates.
-    pub(super) fn handed_on(&self, stage: usize) -> TokenStream {
+    pub(super) fn repartition_input(&self, stage: usize) -> TokenStream {
         let constant = self.stages.constant(FlowRole::Repartition(StageId(stage)));
-        let kept = self.added_up(stage).into_iter().filter_map(|(index, _)| self.state.kept(index));
-        quote!(state::#constant #(.with_subtotals::<state::#kept>())*)
+        let accumulator =
+            self.partial_aggregate_readers(stage).into_iter().filter_map(|(index, _)| self.state.accumulator(index));
+        quote!(state::#constant #(.with_subtotals::<state::#accumulator>())*)
     }
 
     /// The value type of a repartition topic, and code that handles the variable `event`. `forward` handles an ordinary
     /// record. `None` if the topic cannot hold partial aggregates.
-    pub(super) fn subtotals(&self, stage: usize, onward: &TokenStream) -> Option<(TokenStream, TokenStream)> {
+    pub(super) fn partial_aggregates(&self, stage: usize, forward: &TokenStream) -> Option<(TokenStream, TokenStream)> {
         let value = self.names.owned(self.processor.flow[stage].value);
-        let value = if self.facts[stage].tombstones { quote!(Option<#value>) } else { value };
-        let lent = self.lent_value(stage);
-        self.or_subtotals(stage, (value, quote!(#lent #onward)))
+        let value = if self.properties[stage].tombstones { quote!(Option<#value>) } else { value };
+        let borrow = self.borrow_nullable_event(stage);
+        self.with_partial_aggregates(stage, (value, quote!(#borrow #forward)))
     }
 
     /// Extends a repartition topic's value type, and the code that handles a value, with the partial aggregates that
     /// the topic may hold.
-    pub(super) fn or_subtotals(
+    pub(super) fn with_partial_aggregates(
         &self,
         stage: usize,
         single: (TokenStream, TokenStream),
     ) -> Option<(TokenStream, TokenStream)> {
-        let aggregates = self.added_up(stage);
+        let aggregates = self.partial_aggregate_readers(stage);
         if aggregates.is_empty() {
             return None;
         }
-        Some(aggregates.into_iter().fold(single, |(value, onward), (index, aggregate)| {
-            let (kept, store, pass_on) =
-                (self.state.kept(index), self.stages.stage(index), self.pass_on(index, aggregate));
+        Some(aggregates.into_iter().fold(single, |(value, forward), (index, aggregate)| {
+            let (accumulator, store, check_and_emit) =
+                (self.state.accumulator(index), self.stages.stage(index), self.check_and_emit(index, aggregate));
             let body = quote! {
                 match event {
-                    stream::Subtotal::One(event) => { #onward }
+                    stream::Subtotal::One(event) => { #forward }
                     stream::Subtotal::Of(other) => {
                         let (kept, time) =
                             state.#store.update(key, output.time(), |kept| stream::Total::merge(kept, other.clone()));
-                        #pass_on
+                        #check_and_emit
                     }
                 }
             };
-            (quote!(stream::Subtotal<#value, state::#kept>), body)
+            (quote!(stream::Subtotal<#value, state::#accumulator>), body)
         }))
     }
 
     /// Implements `stream::Total` for an accumulator that may arrive as a partial aggregate.
-    pub(super) fn total(&self, index: usize, name: &Ident, results: &[Result<'_>]) -> Option<TokenStream> {
-        let is_read = |stage: &usize| self.added_up(*stage).iter().any(|(reader, _)| *reader == index);
+    pub(super) fn total_impl(
+        &self,
+        index: usize,
+        name: &Ident,
+        results: &[AggregateResult<'_>],
+    ) -> Option<TokenStream> {
+        let is_read = |stage: &usize| self.partial_aggregate_readers(*stage).iter().any(|(reader, _)| *reader == index);
         (0..self.processor.flow.len()).find(is_read)?;
-        let mut meaning = vec![format!("subtotal {}", self.processor.flow[index].origin())];
-        meaning.extend(results.iter().filter_map(|result| result.form(self.names)));
-        let form = Literal::u32_unsuffixed(number(&meaning.join("\n")));
+        let mut inputs = vec![format!("subtotal {}", self.processor.flow[index].origin())];
+        inputs.extend(results.iter().filter_map(|result| result.fingerprint_input(self.names)));
+        let fingerprint = Literal::u32_unsuffixed(hash(&inputs.join("\n")));
         let merges = results.iter().filter_map(|result| result.merge(&TokenStream::new()));
         let merges = merges.chain(self.row_count(index).map(|rows| quote!(self.#rows.merge(other.#rows);)));
-        let reordered = (meaning.len() > 2 && self.shows_order(results)).then(|| {
-            let (stage, forms) = (&meaning[0], &meaning[1..]);
-            let fields = results.iter().filter(|result| result.outcome.input().is_some()).map(Result::name);
-            let positions = (0..forms.len()).map(Literal::usize_unsuffixed);
+        let reordered = (inputs.len() > 2 && self.identifies_function_order(results)).then(|| {
+            let (stage, function_inputs) = (&inputs[0], &inputs[1..]);
+            let fields = results.iter().filter(|result| result.outcome.input().is_some()).map(AggregateResult::name);
+            let positions = (0..function_inputs.len()).map(Literal::usize_unsuffixed);
             let rows = self.row_count(index).map(|rows| quote!(total.#rows = Decode::decode(cursor).ok()?;));
             quote! {
                 fn decode_reordered(form: u32, cursor: &mut Cursor<'_>) -> ::core::option::Option<Self> {
                     let mut total = Self::default();
-                    for position in stream::operator::partial_aggregate::function_order(form, #stage, &[#(#forms),*])? {
+                    for position in stream::operator::partial_aggregate::function_order(form, #stage, &[#(#function_inputs),*])? {
                         match position {
                             #(#positions => total.#fields = Decode::decode(cursor).ok()?,)*
                             _ => return ::core::option::Option::None,
@@ -182,7 +194,7 @@ impl Flow<'_> {
         });
         Some(quote! {
             impl stream::Total for #name {
-                const FORM: u32 = #form;
+                const FORM: u32 = #fingerprint;
 
                 fn merge(&mut self, other: Self) {
                     #(#merges)*

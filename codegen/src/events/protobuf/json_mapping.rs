@@ -12,7 +12,7 @@ use super::names::NamedField;
 use crate::events::source::ident;
 
 /// The inputs for generating Serde support for all packages.
-pub(super) struct Texts<'a> {
+pub(super) struct SerdeSupport<'a> {
     /// The fields of each message, by its full name.
     pub(super) fields: &'a BTreeMap<String, Vec<NamedField>>,
     /// The name of the top-level module with the JSON mapping of well-known types.
@@ -22,13 +22,13 @@ pub(super) struct Texts<'a> {
 /// The macro input for a field or a variant: its JSON names, its Rust name, and its `Form` unless that is `Plain`.
 type Entry = TokenStream;
 
-impl Texts<'_> {
+impl SerdeSupport<'_> {
     /// Appends Serde support after each type, and records the `prost-types` messages that it contains.
-    pub(super) fn tell(&self, items: &mut Vec<Item>, known: &mut BTreeSet<String>) {
+    pub(super) fn append_impls(&self, items: &mut Vec<Item>, known: &mut BTreeSet<String>) {
         let names = super::full_names(items);
         let one_ofs: BTreeMap<String, ItemEnum> = items.iter().flat_map(one_ofs).collect();
         for item in std::mem::take(items) {
-            let told = match &item {
+            let impls = match &item {
                 Item::Struct(message) => {
                     let fields = names.get(&message.ident.to_string()).and_then(|name| self.fields.get(name));
                     fields.map(|fields| self.message(message, fields, &one_ofs, known)).unwrap_or_default()
@@ -40,11 +40,11 @@ impl Texts<'_> {
                 _ => Vec::new(),
             };
             items.push(item);
-            items.extend(told);
+            items.extend(impls);
         }
         for item in items {
             if let Item::Mod(ItemMod { content: Some((_, items)), .. }) = item {
-                self.tell(items, known);
+                self.append_impls(items, known);
             }
         }
     }
@@ -57,7 +57,7 @@ impl Texts<'_> {
         known: &mut BTreeSet<String>,
     ) -> Vec<Item> {
         let aliases = aliases(fields);
-        let (mut entries, mut required, mut choices, mut told) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let (mut entries, mut required, mut choices, mut impls) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         for member in &message.fields {
             let Some(name) = &member.ident else { continue };
             let mut named = fields.iter().filter(|field| *name == field.ident).peekable();
@@ -87,18 +87,18 @@ impl Texts<'_> {
             let variants: Vec<Entry> = variants.collect();
             let path: syn::Path = syn::parse_str(&path).expect("it is the type of a field");
             choices.push(quote!(oneof #name));
-            told.push(parse_quote! {
+            impls.push(parse_quote! {
                 #[cfg(feature = "serde")]
                 ::topology_codec::serde_as_one_of! { #path { #(#variants,)* } }
             });
         }
         let name = &message.ident;
         let required = (!required.is_empty()).then(|| quote!(required { #(#required,)* }));
-        told.push(parse_quote! {
+        impls.push(parse_quote! {
             #[cfg(feature = "serde")]
             ::topology_codec::serde_as_message! { #name { #(#entries,)* } #required #(#choices)* }
         });
-        told
+        impls
     }
 
     /// The `Form` of a field; `None` for `Plain`. `module` is the nested module that declares the field, or empty.

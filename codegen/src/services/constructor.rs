@@ -28,13 +28,13 @@ impl Value<'_> {
     }
 
     fn initializer(&self) -> TokenStream {
-        self.field.holding(&self.converted())
+        self.field.initializer(&self.converted())
     }
 }
 
 impl Names<'_> {
     /// An expression that constructs a record from these values.
-    pub(crate) fn made(&self, schema: SchemaId, values: &[Value<'_>]) -> TokenStream {
+    pub(crate) fn construct(&self, schema: SchemaId, values: &[Value<'_>]) -> TokenStream {
         let record = self.schema(schema);
         let all = fields::all(self, schema);
         let value_of = |field: &Field| values.iter().find(|value| value.field.ident == field.ident);
@@ -47,20 +47,21 @@ impl Names<'_> {
             return quote!(#record { #(#initializers,)* ..::core::default::Default::default() });
         };
         let signature = self.signature(root);
-        let arguments = signature.takes.iter().map(|place| match value_of(&all[*place]) {
+        let arguments = signature.field_indexes.iter().map(|index| match value_of(&all[*index]) {
             // A string parameter accepts any `Into<String>`; a struct field does not.
             Some(value) if signature.parameters.is_none() => value.code.clone(),
             Some(value) => value.converted(),
             None => {
                 let reason = format!(
                     "the default of `{}` cannot be expressed in Rust; set the field explicitly",
-                    all[*place].name
+                    all[*index].name
                 );
                 quote!(::core::compile_error!(#reason))
             }
         });
         let new = self.new_record(root, &signature, &arguments.collect::<Vec<_>>());
-        let is_taken = |value: &Value<'_>| signature.takes.iter().any(|place| all[*place].ident == value.field.ident);
+        let is_taken =
+            |value: &Value<'_>| signature.field_indexes.iter().any(|index| all[*index].ident == value.field.ident);
         let others: Vec<TokenStream> = values.iter().filter(|value| !is_taken(value)).map(Value::initializer).collect();
         if others.is_empty() { new } else { quote!(#record { #(#others,)* ..#new }) }
     }
@@ -76,7 +77,7 @@ impl Names<'_> {
         let Some(parameters) = signature.parameters else { return quote!(#record::new(#(#arguments),*)) };
         let parameters = path(parameters);
         let fields = self.types.fields(id);
-        let names = signature.takes.iter().map(|place| -> Ident { ident(&fields[*place].ident) });
+        let names = signature.field_indexes.iter().map(|index| -> Ident { ident(&fields[*index].ident) });
         quote!(#record::new(#parameters { #(#names: #arguments),* }))
     }
 }

@@ -11,42 +11,42 @@ use super::Flow;
 
 impl Flow<'_> {
     /// The functions of a foreign-key join: for left-side changes, subscriptions, right-side changes and responses.
-    pub(super) fn refer(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
+    pub(super) fn foreign_key_join(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
         let [from, with] = sides;
         let functions = [
-            self.asking(index, from, join),
-            self.asked(index, with),
-            self.answering(index, with),
-            self.answered(index, sides),
-            self.both_rows(index, sides, join),
+            self.subscribe(index, from, join),
+            self.handle_subscription(index, with),
+            self.notify_subscribers(index, with),
+            self.handle_response(index, sides),
+            self.value_joiner(index, sides, join),
         ];
         quote!(#(#functions)*)
     }
 
     /// The closure that extracts the foreign key of a left row.
     fn foreign_key(&self, index: usize, from: StageId) -> TokenStream {
-        let [referred, _] = self.reference_keys(StageId(index));
-        let (on, arguments, lent) =
-            (self.stages.on(index), self.arguments(index, from), self.lent(self.processor.stage(from).value));
-        let key = self.nullable_key(referred, &quote!(expressions::#on(#arguments)));
-        quote!(|event| { #lent #key })
+        let [right_key, _] = self.reference_keys(StageId(index));
+        let (on, arguments, borrow) =
+            (self.stages.on(index), self.arguments(index, from), self.borrow_row(self.processor.stage(from).value));
+        let key = self.nullable_key(right_key, &quote!(expressions::#on(#arguments)));
+        quote!(|event| { #borrow #key })
     }
 
-    fn asking(&self, index: usize, from: StageId, join: &Join) -> TokenStream {
-        let [_, by] = self.reference_keys(StageId(index));
-        let (by, foreign_key) = (self.names.format(by), self.foreign_key(index, from));
+    fn subscribe(&self, index: usize, from: StageId, join: &Join) -> TokenStream {
+        let [_, left_key] = self.reference_keys(StageId(index));
+        let (left_key, foreign_key) = (self.names.format(left_key), self.foreign_key(index, from));
         let both = self.stages.pair(index);
-        let questions = self.stages.constant(FlowRole::Questions(StageId(index)));
-        let (store, onward) = (self.stages.stage(index), self.onward_change(index, &quote!(key)));
+        let subscriptions = self.stages.constant(FlowRole::Questions(StageId(index)));
+        let (store, forward) = (self.stages.stage(index), self.forward_change(index, &quote!(key)));
         let doc = format!(" Stage `{}`: subscribes to the row that a foreign key refers to.", self.name(index));
         let dropped = (join.kind.value == JoinKind::Inner).then(|| self.dropped(index, "NullJoinKey")).into_iter();
         // Every subscription gets a response, as for a left join. A row's foreign key can change and change back while
         // a response is in flight, and only a second response corrects the stale one.
         let body = quote! {
             let mut awaits_answer = false;
-            for (other, question) in stream::operator::foreign_key_join::ask::<#by, _, _>(key, change, stream::Join::Left, #foreign_key) {
+            for (other, question) in stream::operator::foreign_key_join::ask::<#left_key, _, _>(key, change, stream::Join::Left, #foreign_key) {
                 awaits_answer |= question.subscribes();
-                output.send(&state::#questions, &other, &question)?;
+                output.send(&state::#subscriptions, &other, &question)?;
             }
             if awaits_answer {
                 return Ok(());
@@ -58,32 +58,32 @@ impl Flow<'_> {
             if change.old.is_none() && change.new.is_none() {
                 return Ok(());
             }
-            #onward
+            #forward
         };
         self.stage_function(index, &doc, &body)
     }
 
-    fn asked(&self, index: usize, with: StageId) -> TokenStream {
+    fn handle_subscription(&self, index: usize, with: StageId) -> TokenStream {
         let (row, store) = (self.look_up_row(with, &quote!(i64::MAX)), self.stages.references(index));
-        let answers = self.stages.constant(FlowRole::Answers(StageId(index)));
+        let responses = self.stages.constant(FlowRole::Answers(StageId(index)));
         let body = quote! {
             let row = #row;
             let row = row.as_ref().map(|(row, time)| (row, *time));
             let Some((by, answer, time)) = state.#store.ask(key, question, output.time(), row) else {
                 return Ok(());
             };
-            output.at(time, |output| output.send(&state::#answers, &by, &answer))
+            output.at(time, |output| output.send(&state::#responses, &by, &answer))
         };
         let doc = format!(" Stage `{}`: responds to a subscription.", self.name(index));
-        self.own_reader(FlowRole::Questions(StageId(index)), &doc, "question", with, &body)
+        self.internal_topic_reader(FlowRole::Questions(StageId(index)), &doc, "question", with, &body)
     }
 
-    fn answering(&self, index: usize, with: StageId) -> TokenStream {
+    fn notify_subscribers(&self, index: usize, with: StageId) -> TokenStream {
         let store = self.stages.references(index);
-        let answers = self.stages.constant(FlowRole::Answers(StageId(index)));
+        let responses = self.stages.constant(FlowRole::Answers(StageId(index)));
         let body = quote! {
             for (by, answer) in state.#store.answers(key, change.new.as_ref()) {
-                output.send(&state::#answers, &by, &answer)?;
+                output.send(&state::#responses, &by, &answer)?;
             }
             Ok(())
         };
@@ -93,31 +93,38 @@ impl Flow<'_> {
         self.signature(&quote!(fn #name), &doc, &key, ("change", &quote!(&#change)), with.0, &body)
     }
 
-    fn answered(&self, index: usize, [from, _]: [StageId; 2]) -> TokenStream {
+    fn handle_response(&self, index: usize, [from, _]: [StageId; 2]) -> TokenStream {
         let (row, both) = (self.look_up_row(from, &quote!(i64::MAX)), self.stages.pair(index));
-        let (store, onward) = (self.stages.stage(index), self.onward_change(index, &quote!(key)));
-        let [referred, _] = self.reference_keys(StageId(index));
-        let (referred, foreign_key) = (self.names.format(referred), self.foreign_key(index, from));
+        let (store, forward) = (self.stages.stage(index), self.forward_change(index, &quote!(key)));
+        let [right_key, _] = self.reference_keys(StageId(index));
+        let (right_key, foreign_key) = (self.names.format(right_key), self.foreign_key(index, from));
         let body = quote! {
             let row = #row;
             // Ignore a stale response: a row whose foreign key has changed has sent a new subscription.
-            let row = row.filter(|(event, _)| answer.applies_to::<#referred, _>(event, #foreign_key));
+            let row = row.filter(|(event, _)| answer.applies_to::<#right_key, _>(event, #foreign_key));
             let Some((event, time)) = row else { return Ok(()) };
             let row = #both(key, Some(&event), answer.row.as_ref());
             let change = state.#store.change(key, time.max(output.time()), row);
             if change.old.is_none() && change.new.is_none() {
                 return Ok(());
             }
-            output.at(change.time, |output| { #onward })
+            output.at(change.time, |output| { #forward })
         };
         let doc = format!(" Stage `{}`: joins a row with the row that its foreign key refers to.", self.name(index));
-        self.own_reader(FlowRole::Answers(StageId(index)), &doc, "answer", StageId(index), &body)
+        self.internal_topic_reader(FlowRole::Answers(StageId(index)), &doc, "answer", StageId(index), &body)
     }
 
     /// A function that consumes a subscription or response topic, in the sub-topology that contains the stage `part`.
-    fn own_reader(&self, role: FlowRole, doc: &str, what: &str, part: StageId, body: &TokenStream) -> TokenStream {
-        let [referred, by] = self.reference_keys(role.stage());
-        let key = self.names.borrowed(if matches!(role, FlowRole::Questions(_)) { referred } else { by });
+    fn internal_topic_reader(
+        &self,
+        role: FlowRole,
+        doc: &str,
+        what: &str,
+        part: StageId,
+        body: &TokenStream,
+    ) -> TokenStream {
+        let [right_key, left_key] = self.reference_keys(role.stage());
+        let key = self.names.borrowed(if matches!(role, FlowRole::Questions(_)) { right_key } else { left_key });
         let (name, value) = (self.stages.reader(role), self.reference_type(role));
         self.signature(&quote!(pub(crate) fn #name), doc, &key, (what, &quote!(&#value)), part.0, body)
     }
@@ -125,8 +132,8 @@ impl Flow<'_> {
     /// The key types of the referenced (right) and the referencing (left) table.
     pub(super) fn reference_keys(&self, stage: StageId) -> [Payload; 2] {
         let stage = self.processor.stage(stage);
-        let referred = self.processor.inputs(stage).nth(1).map_or(Payload::Nothing, |asked| asked.key);
-        [referred, stage.key]
+        let right_key = self.processor.inputs(stage).nth(1).map_or(Payload::Nothing, |right| right.key);
+        [right_key, stage.key]
     }
 
     /// The value type of a subscription or response topic.
@@ -134,8 +141,8 @@ impl Flow<'_> {
         if let FlowRole::Questions(_) = role {
             return quote!(stream::operator::foreign_key_join::Subscription);
         }
-        let asked = self.processor.inputs(self.processor.stage(role.stage())).nth(1);
-        let row = self.kept_type(asked.map_or(Payload::Nothing, |asked| asked.value));
+        let right = self.processor.inputs(self.processor.stage(role.stage())).nth(1);
+        let row = self.store_value_type(right.map_or(Payload::Nothing, |right| right.value));
         quote!(stream::operator::foreign_key_join::SubscriptionResponse<#row>)
     }
 

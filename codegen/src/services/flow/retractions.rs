@@ -11,7 +11,7 @@ use super::{Flow, Reader};
 
 impl Flow<'_> {
     /// Whether a stage consumes changes, each with the row that it retracts.
-    pub(super) fn follows_rows(&self, stage: usize) -> bool {
+    pub(super) fn consumes_retractions(&self, stage: usize) -> bool {
         self.retractions.are_consumed_by(StageId(stage))
     }
 
@@ -22,23 +22,23 @@ impl Flow<'_> {
 
     /// The type of the changes that a stage emits.
     pub(super) fn change_type(&self, stage: usize) -> TokenStream {
-        let row = self.kept_type(self.processor.flow[stage].value);
+        let row = self.store_value_type(self.processor.flow[stage].value);
         quote!(stream::Change<#row>)
     }
 
     /// Code that forwards the variable `change` downstream.
-    pub(super) fn onward_change(&self, index: usize, key: &TokenStream) -> TokenStream {
-        self.onward_change_to(index, &self.facts[index].readers, key)
+    pub(super) fn forward_change(&self, index: usize, key: &TokenStream) -> TokenStream {
+        self.forward_change_to(index, &self.properties[index].readers, key)
     }
 
     /// Forwards the variable `change` to the stage's repartition topic, and to `readers` among the stages that it calls
     /// directly.
-    pub(super) fn onward_change_to(&self, index: usize, readers: &[Reader], key: &TokenStream) -> TokenStream {
+    pub(super) fn forward_change_to(&self, index: usize, readers: &[Reader], key: &TokenStream) -> TokenStream {
         // A stage that forwards its input unchanged already holds a reference.
-        let is_lent = matches!(self.processor.flow[index].operation, Operation::Else | Operation::Peek { .. });
-        let change = if is_lent { quote!(change) } else { quote!(&change) };
+        let is_borrowed = matches!(self.processor.flow[index].operation, Operation::Else | Operation::Peek { .. });
+        let change = if is_borrowed { quote!(change) } else { quote!(&change) };
         let calls = self.change_calls(index, readers, key, &change);
-        if self.facts[index].apart.is_empty() {
+        if self.properties[index].repartitioned.is_empty() {
             return calls;
         }
         let constant = self.stages.constant(FlowRole::Repartition(StageId(index)));
@@ -61,11 +61,11 @@ impl Flow<'_> {
                 && self.processor.groups_can_become_empty(updates.origin, &self.retractions.modes)
         });
         let calls = readers.iter().map(|reader| {
-            if self.follows_rows(reader.stage) {
+            if self.consumes_retractions(reader.stage) {
                 return self.call(*reader, key, change);
             }
             let call = self.calls(index, &[*reader], key, &quote!(event));
-            if !self.facts[index].tombstones {
+            if !self.properties[index].tombstones {
                 quote!(event.map_or(Ok(()), |event| #call))
             } else if is_aggregated && !self.retractions.stores_deletions(StageId(reader.stage)) {
                 // The input of a `process` must not depend on whether another reader of the aggregate needs deletions.
@@ -76,8 +76,8 @@ impl Flow<'_> {
             }
         });
         let calls: Vec<TokenStream> = calls.collect();
-        let event = readers.iter().any(|reader| !self.follows_rows(reader.stage)).then(|| {
-            let event = self.lend_on(self.processor.flow[index].value, &quote!(change.new));
+        let event = readers.iter().any(|reader| !self.consumes_retractions(reader.stage)).then(|| {
+            let event = self.borrow_stored(self.processor.flow[index].value, &quote!(change.new));
             quote!(let event = #event;)
         });
         match calls.split_last() {
@@ -87,7 +87,7 @@ impl Flow<'_> {
     }
 
     /// Rebinds the stored row in the variable `event` to the type that expressions take.
-    pub(super) fn lent(&self, payload: Payload) -> TokenStream {
+    pub(super) fn borrow_row(&self, payload: Payload) -> TokenStream {
         match payload {
             Payload::String => quote!(let event = event.as_str();),
             Payload::Bytes => quote!(let event = event.as_slice();),
@@ -97,60 +97,60 @@ impl Flow<'_> {
     }
 
     /// Converts an owned value to the store's value type.
-    pub(super) fn stored(&self, payload: Payload, made: &TokenStream) -> TokenStream {
-        if self.is_whole(payload) { quote!(stream::Whole(#made)) } else { made.clone() }
+    pub(super) fn stored(&self, payload: Payload, computed: &TokenStream) -> TokenStream {
+        if self.is_whole(payload) { quote!(stream::Whole(#computed)) } else { computed.clone() }
     }
 
     /// Applies a filter to a row, yielding the row or `None`.
-    fn passed(&self, from: StageId, call: &TokenStream) -> TokenStream {
-        let lent = self.lent(self.processor.stage(from).value);
-        let own = own(self.processor.stage(from).value);
+    fn filter_row(&self, from: StageId, call: &TokenStream) -> TokenStream {
+        let borrow = self.borrow_row(self.processor.stage(from).value);
+        let owned_row = owned_row(self.processor.stage(from).value);
         // A `Copy` value needs no closure.
         let passed = match self.processor.stage(from).value {
-            Payload::Int | Payload::Long => quote!(then_some(#own)),
-            _ => quote!(then(|| #own)),
+            Payload::Int | Payload::Long => quote!(then_some(#owned_row)),
+            _ => quote!(then(|| #owned_row)),
         };
-        quote!({ let row = event; #lent #call.#passed })
+        quote!({ let row = event; #borrow #call.#passed })
     }
 
     /// Applies a map to a row.
-    fn made_of_row(&self, index: usize, from: StageId, mapping: &Mapping, into: Payload) -> TokenStream {
-        let lent = self.lent(self.processor.stage(from).value);
-        let made = self.stored(into, &self.mapped(index, mapping, into, &self.arguments(index, from)));
-        quote!({ #lent Some(#made) })
+    fn map_row(&self, index: usize, from: StageId, mapping: &Mapping, into: Payload) -> TokenStream {
+        let borrow = self.borrow_row(self.processor.stage(from).value);
+        let computed = self.stored(into, &self.mapped(index, mapping, into, &self.arguments(index, from)));
+        quote!({ #borrow Some(#computed) })
     }
 
     /// Applies a `filter`, `else` or `map` stage to the input row `event`.
-    pub(super) fn then(&self, index: usize, from: StageId) -> Option<TokenStream> {
+    pub(super) fn apply_to_row(&self, index: usize, from: StageId) -> Option<TokenStream> {
         let Stage { operation, inputs, .. } = &self.processor.flow[index];
         match operation {
-            Operation::Filter { .. } => Some(self.passed(from, &self.call_expression(index, from))),
+            Operation::Filter { .. } => Some(self.filter_row(from, &self.call_expression(index, from))),
             Operation::Else => {
                 let call = self.call_expression(inputs.first()?.value.0, from);
-                Some(self.passed(from, &quote!((!#call))))
+                Some(self.filter_row(from, &quote!((!#call))))
             }
-            Operation::Map { mapping, into } => Some(self.made_of_row(index, from, mapping, into.value)),
+            Operation::Map { mapping, into } => Some(self.map_row(index, from, mapping, into.value)),
             _ => None,
         }
     }
 
     /// The function of a filter or a map over rows.
-    pub(super) fn changed(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
-        let Some(made) = self.then(index, from) else { return TokenStream::new() };
-        let (key, left_out) = (quote!(key), &self.facts[index].left_out);
-        let onward = self.onward_change(index, &key);
-        let body = if left_out.is_empty() {
+    pub(super) fn filter_or_map_rows(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
+        let Some(computed) = self.apply_to_row(index, from) else { return TokenStream::new() };
+        let (key, side_outputs) = (quote!(key), &self.properties[index].side_outputs);
+        let forward = self.forward_change(index, &key);
+        let body = if side_outputs.is_empty() {
             quote! {
-                let Some(change) = change.then(|event| #made) else { return Ok(()) };
-                #onward
+                let Some(change) = change.then(|event| #computed) else { return Ok(()) };
+                #forward
             }
         } else {
             // A row that switches branches is retracted from one before it is added to the other.
-            let (lent, call) = (self.lent(self.processor.stage(from).value), self.call_expression(index, from));
-            let others = self.change_calls(index, left_out, &key, &quote!(&change));
+            let (borrow, call) = (self.borrow_row(self.processor.stage(from).value), self.call_expression(index, from));
+            let others = self.change_calls(index, side_outputs, &key, &quote!(&change));
             quote! {
-                change.clone().by(|event| { #lent #call }).try_for_each(|(passes, change)| {
-                    if passes { #onward } else { #others }
+                change.clone().by(|event| { #borrow #call }).try_for_each(|(passes, change)| {
+                    if passes { #forward } else { #others }
                 })
             }
         };
@@ -159,13 +159,13 @@ impl Flow<'_> {
 
     /// The body of a `flat_map` over rows: it retracts the items of the old row, then inserts those of the new row.
     pub(super) fn flat_map_rows(&self, index: usize, from: StageId, into: Payload, item: &TokenStream) -> TokenStream {
-        let (lent, call) = (self.lent(self.processor.stage(from).value), self.call_expression(index, from));
-        let (borrowed, row) = (self.names.borrowed(into), self.keep(into, &quote!(event)));
-        let onward = self.onward_change(index, &quote!(key));
+        let (borrow, call) = (self.borrow_row(self.processor.stage(from).value), self.call_expression(index, from));
+        let (borrowed, row) = (self.names.borrowed(into), self.to_stored(into, &quote!(event)));
+        let forward = self.forward_change(index, &quote!(key));
         quote! {
             for (row, is_retracted) in [(&change.old, true), (&change.new, false)] {
                 let Some(event) = row else { continue };
-                #lent
+                #borrow
                 for event in #call {
                     let event: #borrowed = #item;
                     let (row, time) = (Some(#row), change.time);
@@ -174,7 +174,7 @@ impl Flow<'_> {
                     } else {
                         stream::Change { old: None, new: row, time }
                     };
-                    #onward?;
+                    #forward?;
                 }
             }
             Ok(())
@@ -184,14 +184,14 @@ impl Flow<'_> {
     /// A table-table join: a function for the changes of each side, and the value joiner.
     pub(super) fn join_rows(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
         if self.subscribes(index) {
-            let (subscriber, both) = (self.subscriber(index), self.both_rows(index, sides, join));
+            let (subscriber, both) = (self.subscriber(index), self.value_joiner(index, sides, join));
             return quote!(#subscriber #both);
         }
         let both = self.stages.pair(index);
         let names = [self.stages.stage(index), self.stages.other(index)];
-        let onward = self.onward_change(index, &quote!(key));
-        let sides_told = if self.leads_somewhere(index) { &sides[..] } else { &[] };
-        let functions = sides_told.iter().enumerate().map(|(position, side)| {
+        let forward = self.forward_change(index, &quote!(key));
+        let active_sides = if self.has_downstream(index) { &sides[..] } else { &[] };
+        let functions = active_sides.iter().enumerate().map(|(position, side)| {
             let other = sides[1 - position];
             let [from, with] = [*side, other].map(|side| self.processor.stage(side).name.as_str());
             let doc =
@@ -208,20 +208,21 @@ impl Flow<'_> {
                 let row = #row;
                 let row = row.as_ref().map(|(row, time)| (row, *time));
                 let Some(change) = change.join(row, #joined) else { return Ok(()) };
-                output.at(change.time, |output| { #onward })
+                output.at(change.time, |output| { #forward })
             };
-            self.reading(&names[position], index, *side, &doc, &body)
+            self.input_function(&names[position], index, *side, &doc, &body)
         });
         let functions: Vec<TokenStream> = functions.collect();
-        let both = self.both_rows(index, sides, join);
+        let both = self.value_joiner(index, sides, join);
         quote!(#(#functions)* #both)
     }
 
     /// The value joiner: combines two rows, one of which may be missing.
-    pub(super) fn both_rows(&self, index: usize, [left, right]: [StageId; 2], join: &Join) -> TokenStream {
+    pub(super) fn value_joiner(&self, index: usize, [left, right]: [StageId; 2], join: &Join) -> TokenStream {
         let (left, right) = (self.processor.stage(left), self.processor.stage(right));
-        let (event, other) = (self.lend(left.value, &quote!(event)), self.lend(right.value, &quote!(other)));
-        let seen = match join.kind.value {
+        let (event, other) =
+            (self.stored_as_argument(left.value, &quote!(event)), self.stored_as_argument(right.value, &quote!(other)));
+        let bindings = match join.kind.value {
             JoinKind::Inner => quote!(let (event, other) = (#event?, #other?);),
             JoinKind::Left => quote!(let (event, other) = (#event?, #other);),
             JoinKind::Outer => quote! {
@@ -230,16 +231,16 @@ impl Flow<'_> {
             },
         };
         let key = argument("key", left.key);
-        let made = self.mapped(index, &join.mapping, join.into.value, &quote!(#key, event, other));
-        let made = self.stored(join.into.value, &made);
-        let [first, second, row] = [left.value, right.value, join.into.value].map(|value| self.kept_type(value));
+        let computed = self.mapped(index, &join.mapping, join.into.value, &quote!(#key, event, other));
+        let computed = self.stored(join.into.value, &computed);
+        let [first, second, row] = [left.value, right.value, join.into.value].map(|value| self.store_value_type(value));
         let (name, key) = (self.stages.pair(index), self.names.borrowed(left.key));
         let doc = format!(" Stage `{}`: builds the joined row.", self.name(index));
         quote! {
             #[doc = #doc]
             fn #name(key: #key, event: Option<&#first>, other: Option<&#second>) -> Option<#row> {
-                #seen
-                Some(#made)
+                #bindings
+                Some(#computed)
             }
         }
     }
@@ -267,11 +268,11 @@ impl Flow<'_> {
         let Stage { operation, inputs, .. } = &self.processor.flow[index];
         let inputs = inputs.iter().map(|input| input.value);
         match operation {
-            Operation::Join(Join { within: None, .. }) if !self.follows_rows(index) => {
+            Operation::Join(Join { within: None, .. }) if !self.consumes_retractions(index) => {
                 inputs.skip(1).filter(|table| !self.is_plain_table(*table)).collect()
             }
             _ if operation.refers() => inputs.collect(),
-            _ if !self.leads_somewhere(index) => Vec::new(),
+            _ if !self.has_downstream(index) => Vec::new(),
             _ if self.subscribes(index) => self.looked_up_by_subscriber(index),
             Operation::Join(Join { within: None, .. }) => inputs.collect(),
             _ => Vec::new(),
@@ -296,18 +297,18 @@ impl Flow<'_> {
             (Operation::Table { history, .. }, _) => {
                 let store = self.stages.stage(index);
                 let row = if history.is_some() { quote!(row_at(key, time)) } else { quote!(row(key)) };
-                let own = own(stage.value);
-                quote!(state.#store.#row.map(|(row, time)| (#own, time)))
+                let owned_row = owned_row(stage.value);
+                quote!(state.#store.#row.map(|(row, time)| (#owned_row, time)))
             }
             (Operation::Aggregate(_), _) => {
-                let (store, made) = (self.stages.stage(index), self.stages.made(index));
-                let row = self.stored(stage.value, &quote!(#made(key, kept)));
+                let (store, computed) = (self.stages.stage(index), self.stages.result(index));
+                let row = self.stored(stage.value, &quote!(#computed(key, kept)));
                 let exists = self.has_result(index).map(|has_result| quote!(.filter(|(kept, _)| #has_result)));
                 quote!(state.#store.row(key) #exists .map(|(kept, time)| (#row, time)))
             }
             (Operation::Join(Join { on: Some(_), .. }), _) => {
-                let (store, own) = (self.stages.stage(index), own(stage.value));
-                quote!(state.#store.row(key).map(|(row, time)| (#own, time)))
+                let (store, owned_row) = (self.stages.stage(index), owned_row(stage.value));
+                quote!(state.#store.row(key).map(|(row, time)| (#owned_row, time)))
             }
             (Operation::Join(_), Some(left)) => {
                 let right = stage.inputs.get(1)?.value;
@@ -321,19 +322,20 @@ impl Flow<'_> {
                 }
             }
             (_, Some(from)) => {
-                let (row, made) = (self.look_up_row(from, &quote!(time)), self.then(index, from)?);
+                let (row, computed) = (self.look_up_row(from, &quote!(time)), self.apply_to_row(index, from)?);
                 quote! {
                     let (row, time) = #row?;
                     let event = &row;
-                    let row = #made?;
+                    let row = #computed?;
                     Some((row, time))
                 }
             }
             (_, None) => return None,
         };
-        let (name, key, row) = (self.stages.row(index), self.names.borrowed(stage.key), self.kept_type(stage.value));
+        let (name, key, row) =
+            (self.stages.row(index), self.names.borrowed(stage.key), self.store_value_type(stage.value));
         let doc = format!(" Stage `{}`: looks up the row of a key and its timestamp.", stage.name);
-        let state = self.facts[index].state.as_ref()?;
+        let state = self.properties[index].state.as_ref()?;
         Some(quote! {
             #[doc = #doc]
             fn #name(key: #key, time: i64, state: &mut state::#state) -> Option<(#row, i64)> {
@@ -347,8 +349,8 @@ impl Flow<'_> {
         matches!(self.processor.stage(stage).operation, Operation::Table { .. } | Operation::Global { .. })
     }
 
-    pub(super) fn leads_somewhere(&self, index: usize) -> bool {
-        self.facts[index].leads_somewhere()
+    pub(super) fn has_downstream(&self, index: usize) -> bool {
+        self.properties[index].has_downstream()
     }
 
     pub(super) fn name(&self, index: usize) -> &str {
@@ -357,6 +359,6 @@ impl Flow<'_> {
 }
 
 /// An owned copy of the borrowed variable `row`.
-pub(super) fn own(payload: Payload) -> TokenStream {
+pub(super) fn owned_row(payload: Payload) -> TokenStream {
     if matches!(payload, Payload::Int | Payload::Long) { quote!(*row) } else { quote!(row.clone()) }
 }

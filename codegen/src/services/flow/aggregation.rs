@@ -7,34 +7,45 @@ use topology::ir::{Aggregate, Emit, Lateness, Operation, Payload, RecordContext,
 use super::operation::argument;
 use super::state::milliseconds;
 use super::{Flow, Reader};
-use crate::services::aggregate::Result;
-use crate::services::made::Value;
+use crate::services::aggregate::AggregateResult;
+use crate::services::constructor::Value;
 
 impl Flow<'_> {
+    /// The output values of the aggregation in stage `index`.
+    pub(super) fn results<'a>(&self, index: usize, aggregate: &'a Aggregate) -> Vec<AggregateResult<'a>> {
+        AggregateResult::all((self.names, self.stages), self.processor, aggregate, index)
+    }
+
     pub(super) fn aggregate(&self, index: usize, from: StageId, aggregate: &Aggregate) -> TokenStream {
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, index);
+        let results = self.results(index, aggregate);
         let positions = 0..self.processor.flow[index].inputs.len();
-        let functions = positions.map(|position| self.adding((index, position), aggregate, &results));
-        let made = self.made(index, from, aggregate, &results);
-        quote!(#(#functions)* #made)
+        let functions = positions.map(|position| self.aggregation_input((index, position), aggregate, &results));
+        let result_function = self.result_function(index, from, aggregate, &results);
+        quote!(#(#functions)* #result_function)
     }
 
     /// The function for one input of an aggregation.
-    fn adding(&self, (index, position): (usize, usize), aggregate: &Aggregate, results: &[Result<'_>]) -> TokenStream {
+    fn aggregation_input(
+        &self,
+        (index, position): (usize, usize),
+        aggregate: &Aggregate,
+        results: &[AggregateResult<'_>],
+    ) -> TokenStream {
         let (store, from) = (self.stages.stage(index), self.processor.flow[index].inputs[position].value);
         let change = self.accumulate((index, position), results);
-        let (delete, pass_on) = (self.delete_empty_group(index, aggregate), self.pass_on(index, aggregate));
+        let (delete, check_and_emit) =
+            (self.delete_empty_group(index, aggregate), self.check_and_emit(index, aggregate));
         let windows = aggregate.window.as_ref().map(|window| match window.shape {
             WindowShape::Regular { .. } => quote!(state.#store.of(time)),
             WindowShape::Sliding(_) => quote!(state.#store.of(key, time)),
             WindowShape::Session(_) => {
-                let key = results.iter().any(Result::is_fold).then(|| quote!(key,));
+                let key = results.iter().any(AggregateResult::is_fold).then(|| quote!(key,));
                 quote!(state.#store.of(key, time, |all, one| all.merge(#key one)))
             }
         });
         let windows = windows.zip(aggregate.window.as_ref()).map(|(windows, window)| {
             let (previous, late) =
-                (self.previous_results(index, window), self.when_late(index, from, window.late.value));
+                (self.previous_results(index, window), self.handle_late(index, from, window.late.value));
             let partly_late = self.report_closed_windows(index, window.shape);
             quote! {
                 #previous
@@ -45,7 +56,7 @@ impl Flow<'_> {
             }
         });
         let (what, body) = match aggregate.window.as_ref().map(|window| window.emit) {
-            None if self.follows_rows(index) => {
+            None if self.consumes_retractions(index) => {
                 let name = self.name(index);
                 (
                     "retracts the old version of a row from the result of its key, and adds the new version",
@@ -54,7 +65,7 @@ impl Flow<'_> {
                         let updated = state.#store.update_by(key, time, change, #change);
                         let Some((kept, time)) = updated else { return Err(stream::unknown_row(#name)) };
                         #delete
-                        #pass_on
+                        #check_and_emit
                     },
                 )
             }
@@ -63,7 +74,7 @@ impl Flow<'_> {
                 quote! {
                     let time = output.time();
                     let (kept, time) = state.#store.update(key, time, #change);
-                    #pass_on
+                    #check_and_emit
                 },
             ),
             Some(Emit::Eager) => (
@@ -74,13 +85,13 @@ impl Flow<'_> {
                     for window in windows {
                         let (kept, time) = state.#store.update(key, window, time, #change);
                         #delete
-                        #pass_on?;
+                        #check_and_emit?;
                     }
                     Ok(())
                 },
             ),
             Some(Emit::Final) => {
-                let finals = self.finals((index, from), aggregate, &TokenStream::new());
+                let emit_closed_windows = self.emit_closed_windows((index, from), aggregate, &TokenStream::new());
                 let update = quote!(state.#store.update(key, window, time, #change););
                 let update = match self.reject_out_of_range(index) {
                     None if delete.is_none() => update,
@@ -94,35 +105,35 @@ impl Flow<'_> {
                         for window in windows {
                             #update
                         }
-                        #finals
+                        #emit_closed_windows
                         Ok(())
                     },
                 )
             }
         };
         let doc = format!(" Stage `{}`: {what}.", self.processor.flow[index].name);
-        let body = if self.follows_rows(index) { body } else { self.with_value(index, from, &body) };
-        self.reading(&self.stages.input(index, position), index, from, &doc, &body)
+        let body = if self.consumes_retractions(index) { body } else { self.with_value(index, from, &body) };
+        self.input_function(&self.stages.input(index, position), index, from, &doc, &body)
     }
 
     /// A closure that applies a record or a change from one input to the state of a key.
-    fn accumulate(&self, (index, position): (usize, usize), results: &[Result<'_>]) -> TokenStream {
+    fn accumulate(&self, (index, position): (usize, usize), results: &[AggregateResult<'_>]) -> TokenStream {
         let from = self.processor.flow[index].inputs[position].value;
         let arguments = self.arguments(index, from);
         let own = results.iter().filter(|result| result.outcome.input() == Some(position));
         let adds = own.clone().filter_map(|result| result.add(&arguments));
-        if !self.follows_rows(index) {
+        if !self.consumes_retractions(index) {
             return quote!(|kept| { #(#adds)* });
         }
-        let prepares = own.clone().filter_map(Result::make_retractable);
+        let prepares = own.clone().filter_map(AggregateResult::make_retractable);
         let removes = own.filter_map(|result| result.remove(&arguments));
-        let lent = self.lent(self.processor.stage(from).value);
+        let borrow = self.borrow_row(self.processor.stage(from).value);
         let [remove_row, add_row] = self.count_rows(index, &arguments).unwrap_or_default();
         quote! {
             |kept| {
                 #(#prepares)*
-                if let Some(event) = &change.old { #lent #(#removes)* #remove_row }
-                if let Some(event) = &change.new { #lent #(#adds)* #add_row }
+                if let Some(event) = &change.old { #borrow #(#removes)* #remove_row }
+                if let Some(event) = &change.new { #borrow #(#adds)* #add_row }
             }
         }
     }
@@ -136,8 +147,8 @@ impl Flow<'_> {
             WindowShape::Sliding(_) => quote!(1),
             WindowShape::Session(gap) => milliseconds(gap).into_token_stream(),
         };
-        let (store, made) = (self.stages.stage(index), self.stages.made(index));
-        let row = self.stored(self.processor.flow[index].value, &quote!(#made(key, window, kept)));
+        let (store, build_result) = (self.stages.stage(index), self.stages.result(index));
+        let row = self.stored(self.processor.flow[index].value, &quote!(#build_result(key, window, kept)));
         let row = self.has_rows(index).map_or(row.clone(), |has_rows| quote!((#has_rows).then(|| #row)));
         Some(
             quote!(let mut previous = stream::WindowResults::around(&state.#store, key, (time, #margin), |window, kept| #row);),
@@ -145,15 +156,15 @@ impl Flow<'_> {
     }
 
     /// Code that handles a late record, which no open window accepts.
-    fn when_late(&self, index: usize, from: StageId, lateness: Lateness) -> TokenStream {
+    fn handle_late(&self, index: usize, from: StageId, lateness: Lateness) -> TokenStream {
         let name = self.processor.flow[index].name.as_str();
         match lateness {
             Lateness::Drop => {
-                let left_out = &self.facts[index].left_out;
-                let readers = left_out.iter().map(|reader| self.call(*reader, &quote!(key), &quote!(event)));
-                if self.follows_rows(index) && !left_out.is_empty() {
-                    let lent = self.lent(self.processor.stage(from).value);
-                    return quote!(output.late(#name); if let Some(event) = &change.new { #lent #(#readers?;)* });
+                let side_outputs = &self.properties[index].side_outputs;
+                let readers = side_outputs.iter().map(|reader| self.call(*reader, &quote!(key), &quote!(event)));
+                if self.consumes_retractions(index) && !side_outputs.is_empty() {
+                    let borrow = self.borrow_row(self.processor.stage(from).value);
+                    return quote!(output.late(#name); if let Some(event) = &change.new { #borrow #(#readers?;)* });
                 }
                 quote!(output.late(#name); #(#readers?;)*)
             }
@@ -170,30 +181,30 @@ impl Flow<'_> {
         let aggregate = &self.processor.stage(aggregate).name;
         let doc = format!(" Stage `{name}`: forwards the records that are too late for `{aggregate}`.");
         let (key, event) = (self.names.borrowed(*key), self.names.borrowed(*value));
-        let (function, onward) = (self.stages.stage(index), self.onward(index, &quote!(key), &quote!(event)));
-        self.signature(&quote!(fn #function), &doc, &key, ("event", &event), index, &self.counting(index, &onward))
+        let (function, forward) = (self.stages.stage(index), self.forward(index, &quote!(key), &quote!(event)));
+        self.signature(&quote!(fn #function), &doc, &key, ("event", &event), index, &self.with_count(index, &forward))
     }
 
     /// Emits the result of the accumulator `kept`, with the event time `time`.
-    pub(super) fn pass_on(&self, index: usize, aggregate: &Aggregate) -> TokenStream {
+    pub(super) fn check_and_emit(&self, index: usize, aggregate: &Aggregate) -> TokenStream {
         let (check, emit) = (self.reject_out_of_range(index), self.emit_result(index, aggregate));
         quote!(#check #emit)
     }
 
     /// Whether a stage reads the results of an aggregation.
     pub(super) fn has_readers(&self, index: usize) -> bool {
-        !self.facts[index].readers.is_empty() || !self.facts[index].apart.is_empty()
+        !self.properties[index].readers.is_empty() || !self.properties[index].repartitioned.is_empty()
     }
 
     /// A statement that retracts an out-of-range result only from the stages that consume retractions, so that sinks
     /// retain the last result.
     fn retract_out_of_range(&self, index: usize) -> Option<TokenStream> {
         let (consumers, others): (Vec<Reader>, Vec<Reader>) =
-            self.facts[index].readers.iter().partition(|reader| self.follows_rows(reader.stage));
-        if others.is_empty() || !self.facts[index].tombstones || self.has_rows(index).is_some() {
+            self.properties[index].readers.iter().partition(|reader| self.consumes_retractions(reader.stage));
+        if others.is_empty() || !self.properties[index].tombstones || self.has_rows(index).is_some() {
             return None;
         }
-        let emit = self.emit(index, &self.onward_change_to(index, &consumers, &quote!(key)));
+        let emit = self.emit(index, &self.forward_change_to(index, &consumers, &quote!(key)));
         Some(quote!(if change.new.is_none() { return #emit; }))
     }
 
@@ -203,16 +214,16 @@ impl Flow<'_> {
             let check = fits.map(|fits| quote!(let _fits = #fits;));
             return quote!(#check Ok::<(), HandlerError>(()));
         }
-        let (store, made) = (self.stages.stage(index), self.stages.made(index));
+        let (store, build_result) = (self.stages.stage(index), self.stages.result(index));
         let window = aggregate.window.is_some().then(|| quote!(window,));
-        let result = quote!(#made(key, #window kept));
+        let result = quote!(#build_result(key, #window kept));
         if !self.emits_changes(index) {
-            let emit = self.emit(index, &self.onward(index, &quote!(key), &quote!(&event)));
+            let emit = self.emit(index, &self.forward(index, &quote!(key), &quote!(&event)));
             let Some(fits) = fits else { return quote!(let event = #result; #emit) };
             return quote!(let event = (#fits).then(|| #result); event.map_or(Ok(()), |event| #emit));
         }
         let row = self.stored(aggregate.into.value, &result);
-        let emit = self.emit(index, &self.onward_change(index, &quote!(key)));
+        let emit = self.emit(index, &self.forward_change(index, &quote!(key)));
         let out_of_range = self.retract_out_of_range(index);
         match aggregate.window.as_ref().map(|window| window.shape) {
             None if fits.is_some() => quote! {
@@ -252,12 +263,12 @@ impl Flow<'_> {
 
     /// Runs `forward` with the variable `time` as event time and, if a downstream stage needs it, with the variable
     /// `window`.
-    pub(super) fn emit(&self, index: usize, onward: &TokenStream) -> TokenStream {
+    pub(super) fn emit(&self, index: usize, forward: &TokenStream) -> TokenStream {
         let needs_window = |(stage, context): (&Stage, &RecordContext)| {
             (context.has_window || matches!(stage.operation, Operation::Suppress { .. }))
                 && self.processor.windows_before(stage).is_some_and(|(aggregate, _)| aggregate.0 == index)
         };
-        let timed = quote!(output.at(time, |output| { #onward }));
+        let timed = quote!(output.at(time, |output| { #forward }));
         if self.processor.flow.iter().zip(&self.contexts).any(needs_window) {
             quote!(stream::in_window(output, window, |output| #timed))
         } else {
@@ -266,12 +277,12 @@ impl Flow<'_> {
     }
 
     /// The function that converts an accumulator to the output value. Interactive queries also use it.
-    pub(super) fn made(
+    pub(super) fn result_function(
         &self,
         index: usize,
         from: StageId,
         aggregate: &Aggregate,
-        results: &[Result<'_>],
+        results: &[AggregateResult<'_>],
     ) -> Option<TokenStream> {
         let (from, into) = (self.processor.stage(from).key, aggregate.into.value);
         let (key, other) =
@@ -279,41 +290,41 @@ impl Flow<'_> {
         let shared = quote!(#key, #other);
         let values: Vec<Value<'_>> = results.iter().filter_map(|result| result.field_value(&shared)).collect();
         let value = match into {
-            Payload::Schema(schema) if !values.is_empty() => self.names.made(schema, &values),
+            Payload::Schema(schema) if !values.is_empty() => self.names.construct(schema, &values),
             _ => {
                 let values = results.iter().map(|result| result.value(&shared));
                 quote!(#(#values)*)
             }
         };
-        let (name, kept) = (self.stages.made(index), self.state.kept(index)?);
-        let (key, made) = (self.names.borrowed(from), self.names.owned(into));
+        let (name, accumulator) = (self.stages.result(index), self.state.accumulator(index)?);
+        let (key, return_type) = (self.names.borrowed(from), self.names.owned(into));
         let window = aggregate.window.is_some().then(|| quote!(window: stream::Window,));
         let doc = format!(" Stage `{}`: builds the result from the accumulator.", self.name(index));
         Some(quote! {
             #[doc = #doc]
-            pub(crate) fn #name(key: #key, #window kept: &state::#kept) -> #made {
+            pub(crate) fn #name(key: #key, #window kept: &state::#accumulator) -> #return_type {
                 #value
             }
         })
     }
 
     /// Emits the final results of closed windows. `before_each` runs before each result.
-    pub(super) fn finals(
+    pub(super) fn emit_closed_windows(
         &self,
         (index, from): (usize, StageId),
         aggregate: &Aggregate,
-        note: &TokenStream,
+        before_each: &TokenStream,
     ) -> TokenStream {
         let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(closed.key)));
-        let pass_on = self.pass_on(index, aggregate);
+        let check_and_emit = self.check_and_emit(index, aggregate);
         // Earlier releases stored empty groups.
         let skip = self.is_empty_group(index).map(|is_empty| quote!(if #is_empty { continue; }));
         quote! {
             while let Some(closed) = state.#store.next_final() {
-                #note
+                #before_each
                 let (key, window, kept, time) = (#key, closed.window, &closed.value, closed.time);
                 #skip
-                #pass_on?;
+                #check_and_emit?;
             }
         }
     }

@@ -31,21 +31,21 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> Option<syn::File> 
     let name = aggregate(service);
     let (id, command) = (unborrowed(names, stage.key), unborrowed(names, commands.value));
     let upcasts = event(service).map(|event| Upcasts::of(names, processor, stage.value, &name, event));
-    let (event, lent_event) = match &upcasts {
+    let (event, borrowed_event) = match &upcasts {
         Some(Upcasts { event, .. }) => (quote!(#event), quote!(#event)),
         None => (names.owned(stage.value), unborrowed(names, stage.value)),
     };
     let (methods, events) = upcasts.map(|upcasts| (upcasts.methods, upcasts.definition)).unzip();
     let owned = names.owned(state);
     let is_whole = super::flow::is_whole(names, state);
-    let kept = if is_whole { quote!(stream::Whole<#owned>) } else { owned.clone() };
-    let (lent, given, made) = if is_whole {
+    let stored_state = if is_whole { quote!(stream::Whole<#owned>) } else { owned.clone() };
+    let (borrowed, unwrapped, wrapper) = if is_whole {
         (quote!(state.map(|state| &state.0)), quote!(state.map(|state| state.0)), quote!(stream::Whole))
     } else {
         (quote!(state), quote!(state), TokenStream::new())
     };
-    let evolved = quote!(<Self as Aggregate>::evolve(#given, event));
-    let evolved = if is_whole { quote!(#made(#evolved)) } else { evolved };
+    let evolved = quote!(<Self as Aggregate>::evolve(#unwrapped, event));
+    let evolved = if is_whole { quote!(#wrapper(#evolved)) } else { evolved };
     let title = format!(" The decider of the aggregate `{}`.", service.name);
     let about =
         format!(" The aggregate `{}`. It is implemented in `{}`.", service.name, processor.functions.as_ref()?.path);
@@ -70,7 +70,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> Option<syn::File> 
             fn decide(id: &#id, state: Option<&#owned>, command: &#command) -> Result<Vec<#event>, Rejection>;
 
             /// Applies an event and returns the new state. `state` is `None` for the first event.
-            fn evolve(state: Option<#owned>, event: &#lent_event) -> #owned;
+            fn evolve(state: Option<#owned>, event: &#borrowed_event) -> #owned;
 
             #methods
         }
@@ -79,15 +79,15 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> Option<syn::File> 
 
         impl stream::Decider for #name {
             type Id = #id;
-            type State = #kept;
+            type State = #stored_state;
             type Command = #command;
             type Event = #event;
 
-            fn decide(id: &#id, state: Option<&#kept>, command: &#command) -> Result<Vec<#event>, Rejection> {
-                <Self as Aggregate>::decide(id, #lent, command)
+            fn decide(id: &#id, state: Option<&#stored_state>, command: &#command) -> Result<Vec<#event>, Rejection> {
+                <Self as Aggregate>::decide(id, #borrowed, command)
             }
 
-            fn evolve(state: Option<#kept>, event: &#event) -> #kept {
+            fn evolve(state: Option<#stored_state>, event: &#event) -> #stored_state {
                 #evolved
             }
         }
