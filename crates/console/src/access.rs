@@ -1,8 +1,7 @@
-//! Who may look, and how they connect.
+//! Authentication and TLS.
 //!
-//! Without a token, only this machine is answered, and under one of its own names, so that no page of elsewhere can read
-//! here by giving its own name this address. With one, whoever knows it is answered: programs send it as
-//! `Authorization: Bearer`, and browsers as a cookie, which they get for it.
+//! Without a token, the console accepts only requests whose `Host` is a loopback name, which prevents DNS rebinding.
+//! With a token, programs send it as `Authorization: Bearer`, and browsers send the cookie that they get at login.
 
 use std::io;
 use std::net::SocketAddr;
@@ -21,18 +20,17 @@ use tokio_rustls::server::TlsStream;
 
 const COOKIE: &str = "topology-console";
 
-/// How long a client may take to agree on encryption.
-const HANDSHAKE: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// So many connections wait to be served at most.
-const WAITING: usize = 64;
+/// The maximum number of established connections that wait to be served.
+const MAX_PENDING_CONNECTIONS: usize = 64;
 
-/// Who may look, and how they connect.
+/// The authentication and TLS settings of the console.
 #[derive(Clone, Default)]
 pub struct Access {
-    /// What they have to know. Default: nothing, and only this machine is answered.
+    /// The access token. Default: none, and only requests to a loopback name are accepted.
     pub token: Option<String>,
-    /// What the next connection is encrypted with. Default: nothing.
+    /// Returns the TLS acceptor for the next connection. Default: no TLS.
     pub tls: Option<Arc<dyn Fn() -> TlsAcceptor + Send + Sync>>,
 }
 
@@ -46,91 +44,90 @@ impl std::fmt::Debug for Access {
 }
 
 impl Access {
-    /// Whether somebody may see pages.
-    pub(crate) fn admits(&self, headers: &HeaderMap) -> bool {
+    /// Whether a request is authorized.
+    pub(crate) fn is_authorized(&self, headers: &HeaderMap) -> bool {
         if self.token.is_none() {
-            return names_this_machine(headers);
+            return has_loopback_host(headers);
         }
         let texts = |name| headers.get_all(name).iter().filter_map(|value: &HeaderValue| value.to_str().ok());
         let mut bearers = texts(header::AUTHORIZATION).filter_map(|value| value.strip_prefix("Bearer "));
         let cookies = texts(header::COOKIE).flat_map(|value| value.split(';'));
         let mut cookies = cookies.filter_map(|cookie| cookie.trim().strip_prefix(COOKIE)?.strip_prefix('='));
-        bearers.any(|token| self.is_token(token)) || cookies.any(|cookie| is_same(cookie, &self.encoded()))
+        bearers.any(|token| self.is_token(token)) || cookies.any(|cookie| constant_time_eq(cookie, &self.encoded()))
     }
 
-    /// Whether this is the token.
     pub(crate) fn is_token(&self, text: &str) -> bool {
-        self.token.as_ref().is_some_and(|token| is_same(text, token))
+        self.token.as_ref().is_some_and(|token| constant_time_eq(text, token))
     }
 
-    /// Whether a browser sends something from a page of the very server that it sends it to.
-    pub(crate) fn is_from_own_page(headers: &HeaderMap) -> bool {
+    /// Whether the `Origin` of a request matches its `Host`.
+    pub(crate) fn is_same_origin(headers: &HeaderMap) -> bool {
         let text = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok());
         let origin = text(header::ORIGIN).and_then(|origin| origin.split_once("://"));
         origin.is_some_and(|(_, host)| text(header::HOST) == Some(host))
     }
 
-    /// What makes a browser remember the token until it ends.
+    /// The `Set-Cookie` value that stores the token for the browser session.
     pub(crate) fn cookie(&self) -> String {
         let secure = if self.tls.is_some() { "; Secure" } else { "" };
         format!("{COOKIE}={}; Path=/; HttpOnly; SameSite=Strict{secure}", self.encoded())
     }
 
-    /// The token as cookies can have it.
+    /// The token, percent-encoded for a cookie.
     fn encoded(&self) -> String {
         utf8_percent_encode(self.token.as_deref().unwrap_or_default(), NON_ALPHANUMERIC).to_string()
     }
 }
 
-/// Compares in a time that says nothing about the letters.
-pub(crate) fn is_same(one: &str, other: &str) -> bool {
+/// Compares in constant time.
+pub(crate) fn constant_time_eq(one: &str, other: &str) -> bool {
     one.as_bytes().ct_eq(other.as_bytes()).into()
 }
 
-fn names_this_machine(headers: &HeaderMap) -> bool {
+fn has_loopback_host(headers: &HeaderMap) -> bool {
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    let name = host.rsplit_once(':').filter(|(_, port)| port.bytes().all(|letter| letter.is_ascii_digit()));
+    let name = host.rsplit_once(':').filter(|(_, port)| port.bytes().all(|byte| byte.is_ascii_digit()));
     matches!(name.map_or(host, |(name, _)| name), "127.0.0.1" | "localhost" | "[::1]")
 }
 
-/// Accepts encrypted connections. They agree on encryption side by side: one that hangs holds up nobody.
-pub(crate) struct Encrypted {
+/// Accepts TLS connections. Handshakes run concurrently, so a stalled handshake does not block other clients.
+pub(crate) struct TlsListener {
     address: SocketAddr,
-    agreed: mpsc::Receiver<(TlsStream<TcpStream>, SocketAddr)>,
+    established: mpsc::Receiver<(TlsStream<TcpStream>, SocketAddr)>,
 }
 
-impl Encrypted {
-    pub(crate) fn begin(
+impl TlsListener {
+    pub(crate) fn start(
         mut listener: TcpListener,
         acceptor: Arc<dyn Fn() -> TlsAcceptor + Send + Sync>,
     ) -> io::Result<Self> {
         let address = TcpListener::local_addr(&listener)?;
-        let (sender, agreed) = mpsc::channel(WAITING);
+        let (sender, established) = mpsc::channel(MAX_PENDING_CONNECTIONS);
         tokio::spawn(async move {
             while !sender.is_closed() {
                 let (stream, address) = Listener::accept(&mut listener).await;
-                let (sender, agreeing) = (sender.clone(), acceptor().accept(stream));
+                let (sender, handshake) = (sender.clone(), acceptor().accept(stream));
                 tokio::spawn(async move {
-                    if let Ok(Ok(stream)) = timeout(HANDSHAKE, agreeing).await {
+                    if let Ok(Ok(stream)) = timeout(HANDSHAKE_TIMEOUT, handshake).await {
                         drop(sender.send((stream, address)).await);
                     }
                 });
             }
         });
-        Ok(Self { address, agreed })
+        Ok(Self { address, established })
     }
 }
 
-impl Listener for Encrypted {
+impl Listener for TlsListener {
     type Io = TlsStream<TcpStream>;
     type Addr = SocketAddr;
 
     async fn accept(&mut self) -> (Self::Io, Self::Addr) {
         loop {
-            match self.agreed.recv().await {
+            match self.established.recv().await {
                 Some(accepted) => return accepted,
-                // The runtime ends, and this with it.
-                None => sleep(HANDSHAKE).await,
+                // The Tokio runtime is shutting down, and will drop this future.
+                None => sleep(HANDSHAKE_TIMEOUT).await,
             }
         }
     }
@@ -149,24 +146,24 @@ mod tests {
     }
 
     #[test]
-    fn without_a_token_only_names_of_this_machine_are_answered() {
-        let is_answered = |host: &str| Access::default().admits(&headers(header::HOST, host));
+    fn without_a_token_only_loopback_hosts_are_accepted() {
+        let is_authorized = |host: &str| Access::default().is_authorized(&headers(header::HOST, host));
         for host in ["127.0.0.1:8090", "localhost", "localhost:1", "[::1]:8090", "[::1]"] {
-            assert!(is_answered(host), "{host}");
+            assert!(is_authorized(host), "{host}");
         }
         for host in ["", "example.com:8090", "127.0.0.1.example.com", "localhost:80:80", "192.0.2.1"] {
-            assert!(!is_answered(host), "{host}");
+            assert!(!is_authorized(host), "{host}");
         }
-        assert!(!Access::default().admits(&HeaderMap::new()));
+        assert!(!Access::default().is_authorized(&HeaderMap::new()));
     }
 
     #[test]
-    fn with_a_token_whoever_knows_it_is_answered() {
+    fn the_token_is_accepted_as_bearer_or_cookie() {
         let access = Access { token: Some("open; sesame".to_owned()), tls: None };
         let cookie = access.cookie();
         let cookie = cookie.split(';').next().unwrap();
-        assert!(access.admits(&headers(header::AUTHORIZATION, "Bearer open; sesame")));
-        assert!(access.admits(&headers(header::COOKIE, &format!("other=1; {cookie}"))));
+        assert!(access.is_authorized(&headers(header::AUTHORIZATION, "Bearer open; sesame")));
+        assert!(access.is_authorized(&headers(header::COOKIE, &format!("other=1; {cookie}"))));
         for (name, value) in [
             (header::HOST, "localhost"),
             (header::AUTHORIZATION, "Bearer open"),
@@ -174,23 +171,23 @@ mod tests {
             (header::COOKIE, "topology-console="),
             (header::COOKIE, "topology-console=open; sesame"),
         ] {
-            assert!(!access.admits(&headers(name, value)), "{value}");
+            assert!(!access.is_authorized(&headers(name, value)), "{value}");
         }
         assert!(!format!("{access:?}").contains("sesame"));
     }
 
     #[test]
-    fn only_pages_of_this_server_may_act() {
+    fn cross_origin_requests_are_rejected() {
         let is_own = |origin: &str| {
             let mut headers = headers(header::HOST, "127.0.0.1:8090");
             headers.insert(header::ORIGIN, HeaderValue::from_str(origin).unwrap());
-            Access::is_from_own_page(&headers)
+            Access::is_same_origin(&headers)
         };
         assert!(is_own("http://127.0.0.1:8090"));
         for origin in ["null", "", "http://127.0.0.1:9090", "http://example.com", "http://127.0.0.1:8090.example.com"] {
             assert!(!is_own(origin), "{origin}");
         }
-        assert!(!Access::is_from_own_page(&headers(header::HOST, "127.0.0.1:8090")));
-        assert!(!Access::is_from_own_page(&HeaderMap::new()));
+        assert!(!Access::is_same_origin(&headers(header::HOST, "127.0.0.1:8090")));
+        assert!(!Access::is_same_origin(&HeaderMap::new()));
     }
 }

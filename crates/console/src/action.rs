@@ -1,7 +1,6 @@
-//! What can be done to a system from its pages, if the caller of the console lets it.
+//! The actions that users can perform in the console, if its caller allows writes.
 //!
-//! The console decides nothing about it: it shows what its caller says would happen, and asks for it once somebody has
-//! confirmed.
+//! The console only shows the caller's plan for an action, and has the caller perform it after a confirmation.
 
 use monitoring::messages::{ProducePreview, ProduceRequest};
 use serde::Deserialize;
@@ -9,15 +8,15 @@ use serde_json::Value;
 
 const CANNOT_PRODUCE: &str = "this console cannot produce records";
 
-/// Can act on a system. Its functions may block: each is called on a thread that can wait.
+/// Performs actions on a system. Its methods may block. A `String` error is a message for the user.
 pub trait Actor {
-    /// The command that does the same, as people type it.
+    /// The equivalent command line.
     fn command(&self, action: &Action) -> String;
 
-    /// What would happen; or, for people, why it cannot be done. It changes nothing.
+    /// Describes what the action would do, without changing anything.
     fn plan(&self, action: &Action) -> Result<String, String>;
 
-    /// Does it and says what was done; or, for people, why it was not.
+    /// Performs the action, and describes the result.
     fn act(&self, action: &Action) -> Result<String, String>;
 
     /// A generated `key` and `value` that match the schemas of a topic. Default: an error.
@@ -36,80 +35,80 @@ pub trait Actor {
     }
 }
 
-/// Something that can be done.
+/// An operation that changes the system.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// A consumer group goes to another place in its topics.
+    /// Resets the offsets of a consumer group.
     Move {
         /// The group, or its service.
         group: String,
-        /// Where to, such as `earliest` or `10m`.
+        /// The target position, such as `earliest` or `10m`.
         to: String,
     },
-    /// A process that `topology up` runs ends and begins again.
+    /// Restarts a process that `topology up` runs.
     Restart {
-        /// Its name, or that of its service.
+        /// The name of the process or of its service.
         process: String,
     },
-    /// A service handles its dead letters again.
+    /// Replays the dead letters of a service.
     Replay {
         /// The service.
         service: String,
         /// The original records, such as `orders:3:1234`, separated by spaces. Default: all that were not replayed.
         letter: Option<String>,
     },
-    /// Preferred leaders lead their partitions again.
+    /// Runs a preferred leader election.
     Elect {
-        /// The only topic that is meant. Default: all.
+        /// Limits the election to one topic. Default: all topics.
         topic: Option<String>,
     },
-    /// Partitions are spread over brokers.
+    /// Reassigns partitions evenly across brokers.
     Reassign {
-        /// The only topic that is meant. Default: all.
+        /// Limits the reassignment to one topic. Default: all topics.
         topic: Option<String>,
-        /// The ids of the only brokers that shall have them, such as `1,2,3`. Default: all brokers.
+        /// The ids of the target brokers, such as `1,2,3`. Default: all brokers.
         brokers: Option<String>,
-        /// How much each broker may copy in a second, such as `50MB`. Default: as much as it can.
+        /// The replication throttle per broker and second, such as `50MB`. Default: unlimited.
         throttle: Option<String>,
     },
-    /// Partitions on their way to other brokers stay where they were.
+    /// Cancels ongoing partition reassignments.
     Cancel {
-        /// The only topic that is meant. Default: all.
+        /// Limits the cancellation to one topic. Default: all topics.
         topic: Option<String>,
     },
 }
 
-/// An action as forms and addresses have it, behind its name.
+/// The parameters of an action, from a form or a query string.
 #[derive(Clone, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct Asked {
+pub(crate) struct ActionForm {
     pub(crate) name: String,
     pub(crate) to: String,
     pub(crate) letter: String,
     pub(crate) brokers: String,
     pub(crate) throttle: String,
-    /// What only forms of this console have.
+    /// The CSRF token.
     pub(crate) token: String,
     /// The id of the preview that is confirmed.
     pub(crate) preview: String,
 }
 
-impl Asked {
-    /// The action of this name; none where there is no such action.
+impl ActionForm {
+    /// The action with the name `what`, or `None` if the name is unknown.
     pub(crate) fn action(&self, what: &str) -> Option<Action> {
         let Self { name, to, letter, brokers, throttle, .. } = self.clone();
-        let given = |text: String| Some(text).filter(|text| !text.is_empty());
+        let non_empty = |text: String| Some(text).filter(|text| !text.is_empty());
         match what {
             "move" => Some(Action::Move { group: name, to: to.trim().to_owned() }),
             "restart" => Some(Action::Restart { process: name }),
-            "replay" => Some(Action::Replay { service: name, letter: given(letter) }),
-            "elect" => Some(Action::Elect { topic: given(name) }),
+            "replay" => Some(Action::Replay { service: name, letter: non_empty(letter) }),
+            "elect" => Some(Action::Elect { topic: non_empty(name) }),
             "reassign" => Some(Action::Reassign {
-                topic: given(name),
-                brokers: given(brokers.replace(' ', "")),
-                throttle: given(throttle.replace(' ', "")),
+                topic: non_empty(name),
+                brokers: non_empty(brokers.replace(' ', "")),
+                throttle: non_empty(throttle.replace(' ', "")),
             }),
-            "cancel" => Some(Action::Cancel { topic: given(name) }),
+            "cancel" => Some(Action::Cancel { topic: non_empty(name) }),
             _ => None,
         }
     }

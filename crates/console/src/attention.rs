@@ -4,9 +4,9 @@ use launch::state::{Phase, ProcessRecord};
 use provision::observed::BrokerLiveness;
 use serde::Serialize;
 
+use crate::poller::PolledState;
 use crate::system::Comparison;
 use crate::ui::units;
-use crate::watch::Seen;
 
 /// One problem.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -21,11 +21,11 @@ pub(crate) struct Reason {
 }
 
 /// All problems, most severe first.
-pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
+pub(crate) fn reasons(polled: &PolledState) -> Vec<Reason> {
     let mut reasons = Vec::new();
     let mut about =
         |page, subject: Option<&String>, what| reasons.push(Reason { what, page, subject: subject.cloned() });
-    for BrokerLiveness { id, address, problem, silent_ms } in &seen.pulse.brokers {
+    for BrokerLiveness { id, address, problem, silent_ms } in &polled.liveness.brokers {
         if let Some(why) = problem {
             about(
                 "/brokers",
@@ -37,21 +37,21 @@ pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
             );
         }
     }
-    if let Err(why) = &seen.comparison {
+    if let Err(why) = &polled.comparison {
         about("/topics", None, format!("the cluster cannot be compared with the manifest: {why}"));
     }
-    if let Err(why) = &seen.now.groups {
+    if let Err(why) = &polled.sample.groups {
         about("/groups", None, format!("consumer lag is unknown: {why}"));
     }
-    if let Some(failure) = &seen.now.failure {
+    if let Some(failure) = &polled.sample.failure {
         about("/brokers", None, failure.clone());
     }
-    for process in seen.now.processes.iter().flat_map(|status| &status.processes) {
-        if let Some(trouble) = trouble(&process.record) {
-            about("/services", Some(&process.record.name), trouble);
+    for process in polled.sample.processes.iter().flat_map(|status| &status.processes) {
+        if let Some(problem) = problem_of(&process.record) {
+            about("/services", Some(&process.record.name), problem);
         }
     }
-    if let Ok(comparison) = &seen.comparison {
+    if let Ok(comparison) = &polled.comparison {
         for (count, what) in [
             (comparison.observed.leaderless, "offline partitions (no leader, so they cannot be read or written)"),
             (comparison.observed.under_replicated, "under-replicated partitions"),
@@ -62,16 +62,16 @@ pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
             }
         }
     }
-    for status in seen.now.groups.iter().flatten() {
-        let verdict = seen.verdict(&status.group);
+    for status in polled.sample.groups.iter().flatten() {
+        let verdict = polled.verdict(&status.group);
         if let Some(why) = &status.problem {
             about("/groups", Some(&status.group), format!("the lag of group {} is unknown: {why}", status.group));
         } else if verdict.needs_attention() {
             let lag = status.lag.unwrap_or_default();
-            about("/groups", Some(&status.group), format!("group {}: {}, lag {lag}", status.group, verdict.words()));
+            about("/groups", Some(&status.group), format!("group {}: {}, lag {lag}", status.group, verdict.label()));
         }
     }
-    if let Ok(comparison) = &seen.comparison {
+    if let Ok(comparison) = &polled.comparison {
         differences(comparison, |page, what| about(page, None, what));
     }
     reasons
@@ -87,15 +87,15 @@ fn differences(comparison: &Comparison, mut add: impl FnMut(&'static str, String
     }
     let count = comparison.plan.steps.len();
     if count > 0 {
-        let things = if count == 1 { "change" } else { "changes" };
-        add("/topics", format!("the cluster differs from the manifest: `topology apply` would make {count} {things}"));
+        let noun = if count == 1 { "change" } else { "changes" };
+        add("/topics", format!("the cluster differs from the manifest: `topology apply` would make {count} {noun}"));
     }
     for problem in &comparison.plan.problems {
         add("/topics", format!("{}: {}", problem.about, problem.what));
     }
 }
 
-fn trouble(record: &ProcessRecord) -> Option<String> {
+fn problem_of(record: &ProcessRecord) -> Option<String> {
     let is_in_trouble = match record.phase {
         Phase::CrashLooping | Phase::Unready => true,
         Phase::Exited => !record.has_finished(),
@@ -108,10 +108,10 @@ fn trouble(record: &ProcessRecord) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use monitoring::Sample;
     use provision::GroupStatus;
 
     use super::*;
-    use crate::system::Now;
 
     #[test]
     fn a_group_that_cannot_be_read_needs_attention() {
@@ -124,9 +124,9 @@ mod tests {
             lag: None,
             problem: Some("not authorised".to_owned()),
         };
-        let mut seen = Seen::new(Err("nobody looks".to_owned()));
-        seen.see(Now::of(vec![status]));
+        let mut polled = PolledState::new(Err("nobody looks".to_owned()));
+        polled.record_sample(Sample::of(vec![status]));
         let what = "the lag of group billing is unknown: not authorised".to_owned();
-        assert!(reasons(&seen).contains(&Reason { what, page: "/groups", subject: Some("billing".to_owned()) }));
+        assert!(reasons(&polled).contains(&Reason { what, page: "/groups", subject: Some("billing".to_owned()) }));
     }
 }

@@ -1,29 +1,29 @@
-//! Since when the records of one partition have waited for a group.
+//! Tracks the age of a group's unconsumed records on one partition.
 //!
-//! Records are not read for that: it is when a look saw their offsets first.
+//! Records are not read. A record's arrival time is that of the first poll that saw its offset.
 
-use crate::course::Point;
+use crate::offset_history::Point;
 
-/// So many arrivals are remembered. Beyond that, neighbours become one, and the records of the earlier seem a little younger.
-const MOST: usize = 32;
+/// Beyond this limit, adjacent arrivals are merged, which slightly understates the age of the earlier records.
+const MAX_ARRIVALS: usize = 32;
 
-/// How old the oldest record is that waits for a group.
+/// The age of a group's oldest unconsumed record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Age {
     pub(crate) milliseconds: u64,
-    /// Whether it is older than what is remembered.
-    pub(crate) is_at_least: bool,
+    /// Whether the record arrived before tracking began, so that the age is a lower bound.
+    pub(crate) is_lower_bound: bool,
 }
 
-/// When the records came that wait on a partition, the oldest first.
+/// The arrival times of a partition's unconsumed records, oldest first.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Backlog {
     arrivals: Vec<Arrival>,
-    /// Whether the first ones were there before anybody looked.
-    is_at_least: bool,
+    /// Whether the first arrival's records existed before tracking began.
+    is_lower_bound: bool,
 }
 
-/// The records before `end` were there at a time.
+/// The offsets before `end` existed at the time `at`.
 #[derive(Clone, Copy, Debug)]
 struct Arrival {
     at: u64,
@@ -31,32 +31,33 @@ struct Arrival {
 }
 
 impl Backlog {
-    /// Takes where the group is now, and where it was at the look before.
+    /// Updates the arrivals from the offsets of the previous poll and of the current one.
     pub(crate) fn add(&mut self, before: Option<Point>, now: Point) {
         if before.is_none_or(|before| now.committed < before.committed || now.end < before.end) {
-            // Nobody saw these records come: the look is the first, the group went back, or the topic is another one.
-            *self = Self { arrivals: Vec::new(), is_at_least: now.has_waiting() };
+            // The arrival times are unknown: this is the first poll, the group was rewound, or the topic was recreated.
+            *self = Self { arrivals: Vec::new(), is_lower_bound: now.has_unconsumed() };
         }
-        let handled = self.arrivals.partition_point(|arrival| !Point { end: arrival.end, ..now }.has_waiting());
+        let handled = self.arrivals.partition_point(|arrival| !Point { end: arrival.end, ..now }.has_unconsumed());
         self.arrivals.drain(..handled);
-        self.is_at_least &= handled == 0;
-        if !now.has_waiting() {
+        self.is_lower_bound &= handled == 0;
+        if !now.has_unconsumed() {
             self.arrivals.shrink_to_fit();
         } else if self.arrivals.last().is_none_or(|last| last.end < now.end) {
-            self.make_room();
+            self.merge_if_full();
             self.arrivals.push(Arrival { at: now.at, end: now.end });
         }
     }
 
-    /// For how long the first record has waited at this time; none where none waits.
+    /// The age of the oldest unconsumed record at the time `at`; `None` if there is no lag.
     pub(crate) fn age(&self, at: u64) -> Option<Age> {
         let first = self.arrivals.first()?;
-        Some(Age { milliseconds: at.saturating_sub(first.at), is_at_least: self.is_at_least })
+        Some(Age { milliseconds: at.saturating_sub(first.at), is_lower_bound: self.is_lower_bound })
     }
 
-    /// Forgets the arrival whose neighbours are nearest to each other; never the first, which is the one that is told.
-    fn make_room(&mut self) {
-        if self.arrivals.len() < MOST {
+    /// At the limit, drops the arrival whose neighbours are closest in time. The first arrival stays, because it
+    /// determines the age.
+    fn merge_if_full(&mut self) {
+        if self.arrivals.len() < MAX_ARRIVALS {
             return;
         }
         let gaps = self.arrivals.windows(3).map(|three| three[2].at.saturating_sub(three[0].at));

@@ -4,12 +4,14 @@
 //! the first submission.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use axum::http::StatusCode;
 use axum::response::Html;
 use launch::proc::identity::RunId;
 use tokio::sync::watch;
+
+use crate::poller::lock;
 
 /// How many responses are retained, and how many ids. The form of an id without a response is refused.
 const MAX_RESPONSES: usize = 16;
@@ -55,7 +57,7 @@ impl Confirmations {
         id: &str,
         write: impl Future<Output = Response> + Send + 'static,
     ) -> Option<watch::Receiver<Option<Response>>> {
-        let mut submissions = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut submissions = lock(&self.0);
         if let Some(known) = submissions.iter().find(|known| known.id == id) {
             return known.response.clone();
         }

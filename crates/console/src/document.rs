@@ -1,21 +1,21 @@
-//! What was seen as JSON, for scripts.
+//! The documents of the JSON API.
 
 use std::collections::BTreeMap;
 
 use launch::status::ProcessStatus;
+use monitoring::{ProcessDetails, SearchResult};
 use provision::observed::{Controllers, ObservedTopic};
 use provision::{GroupStatus, Plan};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::attention::{Reason, reasons};
-use crate::course::{Course, Point};
 use crate::figures;
 use crate::history::Verdict;
-use crate::system::{Records, Told};
-use crate::watch::Seen;
+use crate::offset_history::{OffsetHistory, Point};
+use crate::poller::PolledState;
 
-/// The whole system. It refers to what was seen: of a large cluster, a copy would be large too.
+/// The whole system. It borrows the polled state, which is expensive to copy for a large cluster.
 #[derive(Debug, Serialize)]
 pub(crate) struct SystemDocument<'a> {
     format_version: u32,
@@ -39,9 +39,10 @@ pub(crate) struct GroupDocument<'a> {
     behind_ms: u64,
 }
 
-/// One thing under its name. It is written as it is: as a [`Value`], that of a large cluster would take tens of megabytes.
+/// A document with one named member. The member is serialized directly: for a large cluster, a [`Value`] would take
+/// tens of megabytes.
 #[derive(Debug, Serialize)]
-pub(crate) struct Answer<'a, T> {
+pub(crate) struct Envelope<'a, T> {
     format_version: u32,
     #[serde(flatten)]
     member: BTreeMap<&'a str, T>,
@@ -54,15 +55,15 @@ pub(crate) struct RecordsDocument<'a> {
     note: Option<&'a str>,
 }
 
-pub(crate) fn system<'a>(place: &'a str, seen: &'a Seen) -> SystemDocument<'a> {
-    let comparison = seen.comparison.as_ref();
+pub(crate) fn system<'a>(environment: &'a str, polled: &'a PolledState) -> SystemDocument<'a> {
+    let comparison = polled.comparison.as_ref();
     SystemDocument {
         format_version: 1,
-        environment: place,
-        attention: reasons(seen),
-        processes: seen.now.processes.as_ref().map(|status| &status.processes[..]),
-        groups: groups(seen).ok(),
-        groups_problem: seen.now.groups.as_ref().err(),
+        environment,
+        attention: reasons(polled),
+        processes: polled.sample.processes.as_ref().map(|status| &status.processes[..]),
+        groups: groups(polled).ok(),
+        groups_problem: polled.sample.groups.as_ref().err(),
         brokers: comparison.ok().map(|comparison| comparison.observed.brokers),
         controllers: comparison.ok().and_then(|comparison| comparison.controllers.as_ref()),
         topics: comparison.ok().map(|comparison| &comparison.observed.topics),
@@ -71,50 +72,53 @@ pub(crate) fn system<'a>(place: &'a str, seen: &'a Seen) -> SystemDocument<'a> {
     }
 }
 
-/// Every group with its verdict; or why they are not known.
-pub(crate) fn groups(seen: &Seen) -> Result<Vec<GroupDocument<'_>>, String> {
-    let groups = seen.now.groups.as_ref().map_err(String::clone)?;
-    Ok(groups.iter().map(|status| group(seen, status)).collect())
+/// Every group with its verdict, or the error from listing the groups.
+pub(crate) fn groups(polled: &PolledState) -> Result<Vec<GroupDocument<'_>>, String> {
+    let groups = polled.sample.groups.as_ref().map_err(String::clone)?;
+    Ok(groups.iter().map(|status| group(polled, status)).collect())
 }
 
-fn group<'a>(seen: &Seen, status: &'a GroupStatus) -> GroupDocument<'a> {
-    let behind_ms = seen.history(&status.group).age().map_or(0, |age| age.milliseconds);
-    GroupDocument { status, verdict: seen.verdict(&status.group), behind_ms }
+fn group<'a>(polled: &PolledState, status: &'a GroupStatus) -> GroupDocument<'a> {
+    let behind_ms = polled.history(&status.group).age().map_or(0, |age| age.milliseconds);
+    GroupDocument { status, verdict: polled.verdict(&status.group), behind_ms }
 }
 
-/// One group, and how far it was on all its partitions together.
-pub(crate) fn group_with_history(seen: &Seen, status: &GroupStatus) -> Value {
+/// One group, with the history of its offsets summed over all partitions.
+pub(crate) fn group_with_history(polled: &PolledState, status: &GroupStatus) -> Value {
     let point =
         |point: Point| json!({ "at_ms": point.at, "committed": point.committed, "end": point.end, "lag": point.lag() });
-    let points = |course: &Course| course.points().map(point).collect::<Value>();
-    let (history, mut document) = (seen.history(&status.group), json!(group(seen, status)));
+    let points = |offsets: &OffsetHistory| offsets.points().map(point).collect::<Value>();
+    let (history, mut document) = (polled.history(&status.group), json!(group(polled, status)));
     document["history"] = json!({ "recent": points(history.recent()), "day": points(history.day()) });
     document
 }
 
-pub(crate) fn records(Records { records, note }: &Records) -> RecordsDocument<'_> {
+pub(crate) fn records(SearchResult { records, note }: &SearchResult) -> RecordsDocument<'_> {
     RecordsDocument { format_version: 1, records: records.iter().map(AsRef::as_ref).collect(), note: note.as_deref() }
 }
 
-pub(crate) fn answer<T>(member: &str, answer: T) -> Answer<'_, T> {
-    Answer { format_version: 1, member: BTreeMap::from([(member, answer)]) }
+pub(crate) fn envelope<T>(member: &str, value: T) -> Envelope<'_, T> {
+    Envelope { format_version: 1, member: BTreeMap::from([(member, value)]) }
 }
 
-/// Why there is no answer.
 pub(crate) fn error(why: &str) -> Value {
     json!({ "format_version": 1, "error": why })
 }
 
-/// One process, and what it says of itself.
-pub(crate) fn process(process: &ProcessStatus, told: &Told, kept: Option<&Result<Value, String>>) -> Value {
+/// One process with its metrics, its log and its state.
+pub(crate) fn process(
+    process: &ProcessStatus,
+    details: &ProcessDetails,
+    state: Option<&Result<Value, String>>,
+) -> Value {
     json!({
         "format_version": 1,
         "process": process,
-        "metrics": told.metrics.as_ref().ok().map(|text| figures::read(text)),
-        "metrics_problem": told.metrics.as_ref().err(),
-        "log": told.log.as_ref().ok(),
-        "log_problem": told.log.as_ref().err(),
-        "state": kept.and_then(|kept| kept.as_ref().ok()),
-        "state_problem": kept.and_then(|kept| kept.as_ref().err()),
+        "metrics": details.metrics.as_ref().ok().map(|text| figures::read(text)),
+        "metrics_problem": details.metrics.as_ref().err(),
+        "log": details.log.as_ref().ok(),
+        "log_problem": details.log.as_ref().err(),
+        "state": state.and_then(|state| state.as_ref().ok()),
+        "state_problem": state.and_then(|state| state.as_ref().err()),
     })
 }

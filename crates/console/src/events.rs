@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use monitoring::Sample;
 use provision::GroupStatus;
 use serde::{Deserialize, Serialize};
 
 use crate::history::DAY_MS;
-use crate::system::Now;
 
 /// The most events that are stored. A crash loop or a rebalance storm displaces its own oldest events first.
 const CAPACITY: usize = 5_000;
@@ -73,9 +73,10 @@ impl Events {
 }
 
 /// The restarts and rebalances that happened between two polls.
-pub(crate) fn changes<'a>(at_ms: u64, before: &'a Now, after: &'a Now) -> impl Iterator<Item = Event> + 'a {
-    let processes =
-        |sample: &'a Now| sample.processes.iter().flat_map(|status| &status.processes).map(|process| &process.record);
+pub(crate) fn changes<'a>(at_ms: u64, before: &'a Sample, after: &'a Sample) -> impl Iterator<Item = Event> + 'a {
+    let processes = |sample: &'a Sample| {
+        sample.processes.iter().flat_map(|status| &status.processes).map(|process| &process.record)
+    };
     let started: BTreeMap<&String, u64> =
         processes(before).filter_map(|old| Some((&old.name, old.started_at?))).collect();
     let restarts = processes(after).filter_map(move |record| {
@@ -84,7 +85,7 @@ pub(crate) fn changes<'a>(at_ms: u64, before: &'a Now, after: &'a Now) -> impl I
         let subject = record.service.clone().unwrap_or_default();
         Some(Event { at_ms, kind: EventKind::Restart, subject, text: format!("{} restarted", record.name) })
     });
-    let groups = |sample: &'a Now| sample.groups.iter().flatten().filter(|status| status.problem.is_none());
+    let groups = |sample: &'a Sample| sample.groups.iter().flatten().filter(|status| status.problem.is_none());
     let earlier: BTreeMap<&String, &GroupStatus> = groups(before).map(|status| (&status.group, status)).collect();
     let rebalances = groups(after).filter_map(move |new| {
         let old = earlier.get(&new.group)?;

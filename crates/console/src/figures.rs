@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::prometheus::SampleLine;
+
 /// The labels that a figure is grouped by. It is summed over all others.
 const GROUPING_LABELS: [&str; 3] = ["topic", "stage", "changelog"];
 
@@ -22,8 +24,10 @@ pub(crate) fn read(text: &str) -> BTreeMap<String, Figure> {
     for line in text.lines() {
         if let Some((name, help)) = line.strip_prefix("# HELP ").and_then(|rest| rest.split_once(' ')) {
             help.clone_into(&mut figures.entry(name.to_owned()).or_default().help);
-        } else if let Some((name, part, value)) = sample(line) {
-            *figures.entry(name.to_owned()).or_default().values.entry(part.to_owned()).or_default() += value;
+        } else if let Some(sample) = SampleLine::parse(line).filter(|sample| !sample.name.ends_with("_bucket")) {
+            let part = GROUPING_LABELS.into_iter().find_map(|name| sample.label(name)).unwrap_or_default();
+            let figure = figures.entry(sample.name.to_owned()).or_default();
+            *figure.values.entry(part.to_owned()).or_default() += sample.value;
         }
     }
     let names: Vec<String> = figures.keys().cloned().collect();
@@ -40,24 +44,12 @@ pub(crate) fn read(text: &str) -> BTreeMap<String, Figure> {
     figures
 }
 
-/// The name of a sample, its grouping label and its value; `None` for a histogram bucket.
-fn sample(line: &str) -> Option<(&str, &str, f64)> {
-    let (series, value) = line.rsplit_once(' ').filter(|_| !line.starts_with('#'))?;
-    let (name, labels) = series.split_once('{').unwrap_or((series, ""));
-    let label = |wanted: &str| {
-        let mut labels = labels.trim_end_matches('}').split(',');
-        labels.find_map(|label| label.strip_prefix(wanted)?.strip_prefix("=\"")?.strip_suffix('"'))
-    };
-    let part = GROUPING_LABELS.into_iter().find_map(label).unwrap_or_default();
-    Some((name, part, value.parse().ok()?)).filter(|_| !name.ends_with("_bucket"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_added_up_by_topic_and_nothing_is_left_out() {
+    fn figures_are_summed_by_topic_and_zeros_are_omitted() {
         let text = "\
 # HELP handled Records that are done with.
 # TYPE handled counter

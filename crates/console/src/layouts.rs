@@ -1,16 +1,16 @@
 //! Caches the replica layout, because reading it queries every broker about every partition.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use provision::Layout;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use crate::watch::{REST, Watch, apart};
+use crate::poller::{BACKOFF_FACTOR, Poller, lock, run_detached};
 
 /// A layout is reused for this long.
-const FRESH: Duration = Duration::from_secs(5);
+const MAX_AGE: Duration = Duration::from_secs(5);
 
 /// The interval of the background refresh while a page is open, while none is, and after slow responses.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
@@ -24,35 +24,35 @@ const SAMPLE_BACKOFF: u32 = 500;
 const LAYOUT_TIMEOUT: Duration = Duration::from_millis(150);
 
 /// A shared layout, or why it is unavailable.
-pub(crate) type Known = Arc<Result<Layout, String>>;
+pub(crate) type SharedLayout = Arc<Result<Layout, String>>;
 
 /// The latest layout of a system.
 #[derive(Debug)]
 pub(crate) struct Layouts {
-    watch: Arc<Watch>,
-    last: Mutex<Option<Last>>,
+    poller: Arc<Poller>,
+    last: Mutex<Option<Entry>>,
     /// One request reads the layout, and the others wait for its result.
-    turn: Semaphore,
+    refresh: Semaphore,
 }
 
 #[derive(Clone, Debug)]
-struct Last {
-    layout: Known,
+struct Entry {
+    layout: SharedLayout,
     since: Instant,
     took: Duration,
 }
 
 impl Layouts {
     /// Creates the cache, and refreshes it in the background for the throughput charts until it is dropped.
-    pub(crate) fn start(watch: &Arc<Watch>) -> Arc<Self> {
-        let layouts = Arc::new(Self { watch: Arc::clone(watch), last: Mutex::default(), turn: Semaphore::new(1) });
+    pub(crate) fn start(poller: &Arc<Poller>) -> Arc<Self> {
+        let layouts = Arc::new(Self { poller: Arc::clone(poller), last: Mutex::default(), refresh: Semaphore::new(1) });
         let weak = Arc::downgrade(&layouts);
         tokio::spawn(async move {
             loop {
-                tokio::time::sleep(FRESH).await;
+                tokio::time::sleep(MAX_AGE).await;
                 let Some(layouts) = weak.upgrade() else { break };
-                let least = if layouts.watch.is_attended() { SAMPLE_INTERVAL } else { IDLE_SAMPLE_INTERVAL };
-                let pause = |last: &Last| (last.took * SAMPLE_BACKOFF).clamp(least, MAX_SAMPLE_INTERVAL);
+                let min = if layouts.poller.has_open_page() { SAMPLE_INTERVAL } else { IDLE_SAMPLE_INTERVAL };
+                let pause = |last: &Entry| (last.took * SAMPLE_BACKOFF).clamp(min, MAX_SAMPLE_INTERVAL);
                 if layouts.last().is_none_or(|last| last.since.elapsed() >= pause(&last)) {
                     layouts.fresh().await;
                 }
@@ -62,25 +62,25 @@ impl Layouts {
     }
 
     /// A layout that is at most a few seconds old.
-    pub(crate) async fn fresh(&self) -> Known {
-        let _turn = self.turn.acquire().await.expect("nobody closes it");
-        if let Some(last) = self.last().filter(|last| last.since.elapsed() < FRESH) {
+    pub(crate) async fn fresh(&self) -> SharedLayout {
+        let _permit = self.refresh.acquire().await.expect("the semaphore is never closed");
+        if let Some(last) = self.last().filter(|last| last.since.elapsed() < MAX_AGE) {
             return last.layout;
         }
-        let (watch, begun) = (Arc::clone(&self.watch), Instant::now());
-        let layout = Arc::new(apart(move || watch.system.layout()).await);
+        let (poller, started) = (Arc::clone(&self.poller), Instant::now());
+        let layout = Arc::new(run_detached(move || poller.system.layout()).await);
         if let Ok(layout) = &*layout {
-            self.watch.lock().see_layout(layout);
+            self.poller.lock().record_layout(layout);
         }
-        let last = Last { layout: Arc::clone(&layout), since: Instant::now(), took: begun.elapsed() };
-        *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some(last);
+        let last = Entry { layout: Arc::clone(&layout), since: Instant::now(), took: started.elapsed() };
+        *lock(&self.last) = Some(last);
         layout
     }
 
     /// The latest layout, for a page that must be quick and may stay open for days. Its refresh backs off after slow responses.
-    pub(crate) async fn at_hand(self: &Arc<Self>) -> Option<Known> {
-        let is_due = self.last().is_none_or(|last| last.since.elapsed() >= FRESH.max(last.took * REST));
-        if is_due && self.turn.available_permits() > 0 {
+    pub(crate) async fn latest(self: &Arc<Self>) -> Option<SharedLayout> {
+        let is_due = self.last().is_none_or(|last| last.since.elapsed() >= MAX_AGE.max(last.took * BACKOFF_FACTOR));
+        if is_due && self.refresh.available_permits() > 0 {
             let layouts = Arc::clone(self);
             drop(timeout(LAYOUT_TIMEOUT, tokio::spawn(async move { layouts.fresh().await })).await);
         }
@@ -88,11 +88,11 @@ impl Layouts {
     }
 
     /// The last layout, without a request to the brokers.
-    pub(crate) fn cached(&self) -> Option<Known> {
+    pub(crate) fn cached(&self) -> Option<SharedLayout> {
         self.last().map(|last| last.layout)
     }
 
-    fn last(&self) -> Option<Last> {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    fn last(&self) -> Option<Entry> {
+        lock(&self.last).clone()
     }
 }

@@ -3,9 +3,9 @@
 //! | layer | modules |
 //! |---|---|
 //! | interface | [`system`], the data source; [`action`]; [`access`], authentication and TLS |
-//! | polling | `watch` polls in the background; `layouts` caches replicas and sizes; `tail` and `scans` read records |
-//! | history | `course`, `backlog` and `history` give a group's lag and status; `series`, `events` and `throughput` feed the charts; `moment` is the saved form |
-//! | analysis | `attention` lists problems; `live` and `picture` draw the data flow; `scrape` and `figures` read the metrics of services; `acls`; `cost`; `lineage` |
+//! | polling | `poller`, in the background; `layouts` caches replicas and sizes; `tail` and `scans` read records |
+//! | history | `offset_history`, `backlog` and `history` give a group's lag and status; `series`, `events` and `throughput` feed the charts; `history_line` is the saved form |
+//! | analysis | `attention` lists problems; `live` and `diagram_cache` draw the data flow; `scrape` and `figures` read the metrics of services, through `prometheus`; `acls`; `cost`; `lineage` |
 //! | output | `pages`, built from `ui`; `document`, the JSON; `metrics`, for Prometheus; `csv`; `assets` |
 //! | HTTP | `routes` and `server`; `confirmations` runs a confirmed write once |
 //!
@@ -14,21 +14,22 @@
 pub mod system;
 pub mod action;
 pub mod access;
-mod watch;
+mod poller;
 mod layouts;
 mod confirmations;
 mod tail;
 mod scans;
-mod course;
+mod offset_history;
 mod backlog;
 mod history;
 mod series;
 mod events;
 mod throughput;
-mod moment;
+mod history_line;
 mod attention;
 mod live;
-mod picture;
+mod diagram_cache;
+mod prometheus;
 mod scrape;
 mod figures;
 mod acls;

@@ -14,8 +14,8 @@ use topology::graph::{Edge, EdgeKind, Graph, Group, Mark, Node, NodeKind, Overla
 use topology::ir::Service;
 use topology::name::{GroupId, TopicName};
 
+use crate::poller::PolledState;
 use crate::ui::{self, units};
-use crate::watch::Seen;
 
 /// The most brokers, undeclared topics and undeclared groups that are drawn, each.
 const MAX_NODES: usize = 40;
@@ -31,7 +31,7 @@ pub(crate) struct LiveGraph {
 
 impl LiveGraph {
     /// The declared topics and services.
-    pub(crate) fn declared(topology: &Topology, seen: &Seen, layout: Option<&Layout>) -> Self {
+    pub(crate) fn declared(topology: &Topology, polled: &PolledState, layout: Option<&Layout>) -> Self {
         let (mut graph, mut overlay) = (data_flow(topology), Overlay::default());
         graph.title = format!("{}: live view", topology.name);
         let services: BTreeMap<&str, &Service> =
@@ -40,10 +40,10 @@ impl LiveGraph {
         for node in graph.groups.iter_mut().flat_map(|group| &mut group.nodes) {
             let (name, entry) = (node.label[0].as_str(), overlay.node(&node.id));
             if node.kind == NodeKind::Topic {
-                node.mark = health::topic(entry, name, seen, layout);
+                node.mark = health::topic(entry, name, polled, layout);
                 topics.insert(node.id.clone(), name.to_owned());
             } else if let Some(service) = services.get(name) {
-                node.mark = health::service(entry, service, seen);
+                node.mark = health::service(entry, service, polled);
                 groups.extend(service.group().map(|group| (node.id.clone(), group.as_str())));
             } else {
                 entry.link = Some(format!("/acls?search={}", ui::encode(name)));
@@ -56,21 +56,21 @@ impl LiveGraph {
         for edge in &mut graph.edges {
             let entry = overlay.edge(&edge.from, &edge.to);
             if let Some(topic) = topics.get(&edge.to) {
-                edge.amount = traffic::produced(entry, seen, topic, producers[&edge.to]);
+                edge.amount = traffic::produced(entry, polled, topic, producers[&edge.to]);
             } else if let Some((topic, group)) = topics.get(&edge.from).zip(groups.get(&edge.to)) {
-                edge.amount = traffic::consumed(entry, seen, topic, group);
+                edge.amount = traffic::consumed(entry, polled, topic, group);
             }
         }
         Self { graph, overlay, omitted: Vec::new() }
     }
 
     /// The same with undeclared topics and groups, the brokers and the registry.
-    pub(crate) fn whole(topology: &Topology, seen: &Seen, layout: Option<&Layout>) -> Self {
-        let mut live = Self::declared(topology, seen, layout);
-        let mut undeclared = live.undeclared_topics(seen, layout);
-        let groups = live.undeclared_groups(topology, seen, &undeclared);
+    pub(crate) fn full(topology: &Topology, polled: &PolledState, layout: Option<&Layout>) -> Self {
+        let mut live = Self::declared(topology, polled, layout);
+        let mut undeclared = live.undeclared_topics(polled, layout);
+        let groups = live.undeclared_groups(topology, polled, &undeclared);
         undeclared.extend(groups);
-        let cluster = live.cluster(seen);
+        let cluster = live.cluster(polled);
         for (id, title, nodes) in [("undeclared", "not in the manifest", undeclared), ("cluster", "cluster", cluster)] {
             if !nodes.is_empty() {
                 live.graph.groups.push(Group { id, title: Some(title.to_owned()), nodes });
@@ -79,8 +79,8 @@ impl LiveGraph {
         live
     }
 
-    fn undeclared_topics(&mut self, seen: &Seen, layout: Option<&Layout>) -> Vec<Node> {
-        let Ok(found) = &seen.comparison else { return Vec::new() };
+    fn undeclared_topics(&mut self, polled: &PolledState, layout: Option<&Layout>) -> Vec<Node> {
+        let Ok(found) = &polled.comparison else { return Vec::new() };
         let declared: BTreeSet<&str> =
             found.desired.topics.keys().chain(found.desired.external.topics.keys()).map(TopicName::as_str).collect();
         let others = found.observed.topics.iter().filter(|(name, topic)| {
@@ -89,14 +89,19 @@ impl LiveGraph {
         let mut nodes = Vec::new();
         for ((name, topic), number) in self.limit(others, "undeclared topic", "/topics") {
             let (id, about) = (format!("other_topic_{number}"), format!("partitions: {}", topic.partitions));
-            health::topic(self.overlay.node(&id), name, seen, layout);
+            health::topic(self.overlay.node(&id), name, polled, layout);
             nodes.push(Node { id, kind: NodeKind::Topic, label: [name.clone(), about], mark: Some(Mark::Undeclared) });
         }
         nodes
     }
 
     /// The groups that have members and belong to no service. This also adds their edges.
-    fn undeclared_groups(&mut self, topology: &Topology, seen: &Seen, undeclared_topics: &[Node]) -> Vec<Node> {
+    fn undeclared_groups(
+        &mut self,
+        topology: &Topology,
+        polled: &PolledState,
+        undeclared_topics: &[Node],
+    ) -> Vec<Node> {
         let topics = self.graph.nodes().chain(undeclared_topics).filter(|node| node.kind == NodeKind::Topic);
         let topics: BTreeMap<String, String> = topics.map(|node| (node.label[0].clone(), node.id.clone())).collect();
         let declared: BTreeSet<&str> =
@@ -104,16 +109,16 @@ impl LiveGraph {
         let is_undeclared = |status: &&GroupStatus| status.members > 0 && !declared.contains(status.group.as_str());
         let mut nodes = Vec::new();
         for (status, number) in
-            self.limit(seen.now.groups.iter().flatten().filter(is_undeclared), "undeclared group", "/groups")
+            self.limit(polled.sample.groups.iter().flatten().filter(is_undeclared), "undeclared group", "/groups")
         {
             let id = format!("other_group_{number}");
             let consumed: BTreeSet<&str> = status.partitions.iter().map(|partition| partition.topic.as_str()).collect();
             for (topic, from) in consumed.into_iter().filter_map(|topic| topics.get_key_value(topic)) {
-                let amount = traffic::consumed(self.overlay.edge(from, &id), seen, topic, &status.group);
+                let amount = traffic::consumed(self.overlay.edge(from, &id), polled, topic, &status.group);
                 let (from, to, kind) = (from.clone(), id.clone(), EdgeKind::Records);
                 self.graph.edges.push(Edge { from, to, label: String::new(), amount, kind, only_from: Vec::new() });
             }
-            health::group(self.overlay.node(&id), status, seen);
+            health::group(self.overlay.node(&id), status, polled);
             let label = [status.group.clone(), format!("group, {}", units::plural(status.members, "member"))];
             nodes.push(Node { id, kind: NodeKind::Consumer, label, mark: Some(Mark::Undeclared) });
         }
@@ -121,15 +126,15 @@ impl LiveGraph {
     }
 
     /// The brokers, and the registry if the manifest has schemas.
-    fn cluster(&mut self, seen: &Seen) -> Vec<Node> {
+    fn cluster(&mut self, polled: &PolledState) -> Vec<Node> {
         let mut nodes = Vec::new();
-        for (broker, _) in self.limit(seen.pulse.brokers.iter(), "broker", "/brokers") {
+        for (broker, _) in self.limit(polled.liveness.brokers.iter(), "broker", "/brokers") {
             let (id, label) =
                 (format!("broker_{}", broker.id), [format!("broker {}", broker.id), broker.address.clone()]);
             let mark = health::server(self.overlay.node(&id), "/brokers", broker.problem.as_deref());
             nodes.push(Node { id, kind: NodeKind::Broker, label, mark });
         }
-        if let Ok(comparison) = &seen.comparison {
+        if let Ok(comparison) = &polled.comparison {
             let problem = comparison.registry_problem.as_deref();
             let url = comparison.observed.registry.as_ref().map(|registry| registry.url.as_str());
             if url.is_some() || problem.is_some() {
@@ -156,12 +161,13 @@ impl LiveGraph {
 mod tests {
     use std::io;
 
+    use monitoring::Sample;
     use provision::observed::{ObservedTopic, PartitionLag};
     use provision::{Desired, Observed};
     use topology::graph::Health;
 
     use super::*;
-    use crate::system::{Comparison, Now};
+    use crate::system::Comparison;
 
     const MANIFEST: &str = "\
 topology: shop
@@ -187,7 +193,7 @@ consumers: { billing: { topics: [orders] }, board: { topics: [notes] } }
     }
 
     #[test]
-    fn what_differs_from_the_manifest_is_marked() {
+    fn differences_from_the_manifest_are_marked() {
         let loaded = topology::load("topology.yaml", MANIFEST, &|_| Err(io::Error::from(io::ErrorKind::NotFound)));
         let topology = loaded.topology.unwrap();
         let desired = Desired::for_environment(&topology, &topology.environments[0]);
@@ -197,7 +203,7 @@ consumers: { billing: { topics: [orders] }, board: { topics: [notes] } }
         let plan = provision::plan(&desired, &observed);
         let groups =
             vec![group("shop-billing", 1, "orders"), group("shop-board", 0, "notes"), group("spy", 1, "orders")];
-        let mut seen = Seen::new(Ok(Comparison {
+        let mut polled = PolledState::new(Ok(Comparison {
             desired,
             observed,
             plan,
@@ -205,8 +211,8 @@ consumers: { billing: { topics: [orders] }, board: { topics: [notes] } }
             manifest_problem: None,
             controllers: None,
         }));
-        seen.see(Now::of(groups));
-        let LiveGraph { graph, overlay, .. } = LiveGraph::whole(&topology, &seen, None);
+        polled.record_sample(Sample::of(groups));
+        let LiveGraph { graph, overlay, .. } = LiveGraph::full(&topology, &polled, None);
 
         let nodes = graph.groups.iter().flat_map(|group| &group.nodes);
         let marked: Vec<_> = nodes.filter_map(|node| Some((node.label[0].as_str(), node.mark?))).collect();

@@ -7,6 +7,7 @@ use std::fmt::{self, Display};
 use std::sync::Arc;
 
 use launch::state::{Phase, ProcessRecord};
+use monitoring::Sample;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeGaugeValue, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
@@ -15,9 +16,9 @@ use provision::observed::{Broker, BrokerLiveness, Folder, Partition};
 use provision::{ClusterLiveness, GroupStatus, Layout};
 
 use crate::history::Verdict;
-use crate::layouts::Known;
-use crate::system::{Comparison, Now};
-use crate::watch::Seen;
+use crate::layouts::SharedLayout;
+use crate::poller::PolledState;
+use crate::system::Comparison;
 
 /// An offset that every partition has.
 type WaterMark = fn(&Partition) -> Option<i64>;
@@ -29,25 +30,25 @@ const WATER_MARKS: [(&str, &str, WaterMark); 2] = [
 
 type Labels = Vec<(&'static str, String)>;
 
-/// Everything that is known at one moment. What is not known has no series, and `kminion_exporter_up` is 0 then.
+/// The data of one scrape. Unknown values have no series, and make `kminion_exporter_up` 0.
 #[derive(Debug)]
-pub(crate) struct Sample {
-    layout: Known,
-    now: Arc<Now>,
+pub(crate) struct Metrics {
+    layout: SharedLayout,
+    sample: Arc<Sample>,
     comparison: Option<Arc<Comparison>>,
-    pulse: ClusterLiveness,
-    /// For each group of `now`: its verdict, and for how many seconds its oldest record has waited.
+    liveness: ClusterLiveness,
+    /// The verdict and the time lag in seconds of each group in `sample`.
     verdicts: Vec<(Verdict, u64)>,
 }
 
-impl Sample {
-    pub(crate) fn of(layout: Known, seen: &Seen) -> Self {
+impl Metrics {
+    pub(crate) fn of(layout: SharedLayout, polled: &PolledState) -> Self {
         let verdict = |GroupStatus { group, .. }: &GroupStatus| {
-            (seen.verdict(group), seen.history(group).age().map_or(0, |age| age.milliseconds / 1000))
+            (polled.verdict(group), polled.history(group).age().map_or(0, |age| age.milliseconds / 1000))
         };
-        let verdicts = seen.now.groups.iter().flatten().map(verdict).collect();
-        let (now, comparison) = (Arc::clone(&seen.now), seen.comparison.clone().ok());
-        Self { layout, now, comparison, pulse: seen.pulse.clone(), verdicts }
+        let verdicts = polled.sample.groups.iter().flatten().map(verdict).collect();
+        let (sample, comparison) = (Arc::clone(&polled.sample), polled.comparison.clone().ok());
+        Self { layout, sample, comparison, liveness: polled.liveness.clone(), verdicts }
     }
 
     /// Encodes the metrics and passes them to `send` in chunks of a few kilobytes, until it returns an error.
@@ -57,50 +58,54 @@ impl Sample {
         text::encode(&mut Chunks(send), &registry)
     }
 
-    fn is_whole(&self) -> bool {
+    fn is_complete(&self) -> bool {
         let is_told = |layout: &Layout| {
             layout.brokers.iter().all(|broker| broker.problem.is_none())
                 && layout.partitions().all(|partition| partition.first.is_some() && partition.end.is_some())
         };
         self.layout.as_ref().as_ref().is_ok_and(is_told)
-            && self.now.groups.as_ref().is_ok_and(|groups| groups.iter().all(|group| group.problem.is_none()))
+            && self.sample.groups.as_ref().is_ok_and(|groups| groups.iter().all(|group| group.problem.is_none()))
             && self.comparison.as_ref().is_some_and(|comparison| comparison.registry_problem.is_none())
     }
 }
 
-impl Collector for Sample {
+impl Collector for Metrics {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut families = Families(encoder);
         let version = labels(&[("version", &env!("CARGO_PKG_VERSION"))]);
         families.gauge(
             "kminion_exporter_up",
             "1 if the cluster, its consumer groups and the registry were all read completely.",
-            [(version, u32::from(self.is_whole()))],
+            [(version, u32::from(self.is_complete()))],
         )?;
-        let answers =
+        let responds =
             |broker: &BrokerLiveness| (labels(&[("broker_id", &broker.id)]), u32::from(broker.problem.is_none()));
-        families.gauge("topology_broker_up", "1 if the broker responds.", self.pulse.brokers.iter().map(answers))?;
+        families.gauge(
+            "topology_broker_up",
+            "1 if the broker responds.",
+            self.liveness.brokers.iter().map(responds),
+        )?;
         if let Ok(layout) = &*self.layout {
             brokers(&mut families, layout)?;
             topics(&mut families, layout, self.comparison.as_deref())?;
         }
-        if let Ok(groups) = &self.now.groups {
+        if let Ok(groups) = &self.sample.groups {
             self::groups(&mut families, groups)?;
             verdicts(&mut families, groups, &self.verdicts)?;
         }
         if let Some(comparison) = &self.comparison {
             compared(&mut families, comparison)?;
         }
-        processes(&mut families, &self.now)
+        processes(&mut families, &self.sample)
     }
 }
 
 fn compared(families: &mut Families<'_>, comparison: &Comparison) -> fmt::Result {
     let steps = [(Labels::new(), comparison.plan.steps.len())];
     families.gauge("topology_manifest_differences", "Number of changes that `topology apply` would make.", steps)?;
-    let answers = comparison.observed.registry.is_some();
-    let is_asked = answers || comparison.registry_problem.is_some();
-    let registry = is_asked.then(|| (Labels::new(), u32::from(answers)));
+    let responds = comparison.observed.registry.is_some();
+    let is_configured = responds || comparison.registry_problem.is_some();
+    let registry = is_configured.then(|| (Labels::new(), u32::from(responds)));
     families.gauge("topology_registry_up", "1 if the schema registry responds.", registry)
 }
 
@@ -228,19 +233,23 @@ fn groups(families: &mut Families<'_>, groups: &[GroupStatus]) -> fmt::Result {
 }
 
 fn verdicts(families: &mut Families<'_>, groups: &[GroupStatus], verdicts: &[(Verdict, u64)]) -> fmt::Result {
-    let told = groups.iter().zip(verdicts).filter(|(_, (verdict, _))| *verdict != Verdict::Unknown);
-    let told =
-        told.map(|(status, (verdict, _))| (labels(&[("group_id", &status.group), ("verdict", &verdict.as_str())]), 1));
-    families.gauge("topology_consumer_group_verdict", "Status of the consumer group, in the label `verdict`.", told)?;
+    let samples = groups.iter().zip(verdicts).filter(|(_, (verdict, _))| *verdict != Verdict::Unknown);
+    let samples = samples
+        .map(|(status, (verdict, _))| (labels(&[("group_id", &status.group), ("verdict", &verdict.as_str())]), 1));
+    families.gauge(
+        "topology_consumer_group_verdict",
+        "Status of the consumer group, in the label `verdict`.",
+        samples,
+    )?;
     let ages = groups.iter().zip(verdicts).map(|(status, (_, age))| (labels(&[("group_id", &status.group)]), *age));
     let help = "How long the oldest uncommitted record has waited for the group, in seconds.";
     families.gauge("topology_consumer_group_oldest_seconds", help, ages)
 }
 
-fn processes(families: &mut Families<'_>, now: &Now) -> fmt::Result {
+fn processes(families: &mut Families<'_>, sample: &Sample) -> fmt::Result {
     let by_name = |name: &str| labels(&[("process", &name)]);
     let records = || {
-        let processes = now.processes.iter().flat_map(|status| &status.processes);
+        let processes = sample.processes.iter().flat_map(|status| &status.processes);
         processes.map(|process| &process.record)
     };
     let is_well = |record: &ProcessRecord| record.phase == Phase::Ready || record.has_finished();

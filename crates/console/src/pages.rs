@@ -23,19 +23,3 @@ pub(crate) mod services;
 mod sparkline;
 pub(crate) mod topic;
 pub(crate) mod topics;
-
-use topology::Topology;
-use topology::ir::Service;
-
-/// The names of the topics that a service reads, and of those that it writes.
-fn topics_of<'a>(topology: &'a Topology, service: &Service) -> (Vec<&'a str>, Vec<&'a str>) {
-    let (mut reads, mut writes): (Vec<&str>, Vec<&str>) = (
-        service.reads().map(|id| topology[id.value].name.as_str()).collect(),
-        service.writes().map(|id| topology[id.value].name.as_str()).collect(),
-    );
-    for names in [&mut reads, &mut writes] {
-        names.sort_unstable();
-        names.dedup();
-    }
-    (reads, writes)
-}

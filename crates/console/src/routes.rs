@@ -28,13 +28,13 @@ use serde::Serialize;
 use tokio::sync::Semaphore;
 
 use crate::confirmations::Confirmations;
+use crate::diagram_cache::DiagramCache;
 use crate::layouts::Layouts;
-use crate::picture::Picture;
+use crate::poller::{Poller, run_detached};
 use crate::scans::Scans;
 use crate::system::System;
 use crate::tail::Tails;
 use crate::ui::{self, Alerts, Site, View};
-use crate::watch::{Watch, apart};
 use crate::{attention, document};
 
 /// The number of requests that may query the system at once.
@@ -42,7 +42,7 @@ const READERS: usize = 4;
 
 /// The state of a running console.
 struct Console {
-    watch: Arc<Watch>,
+    poller: Arc<Poller>,
     site: Arc<Site>,
     /// The CSRF token of this console's forms.
     token: String,
@@ -51,16 +51,16 @@ struct Console {
     tails: Tails,
     scans: Scans,
     layouts: Arc<Layouts>,
-    small_picture: Picture,
-    whole_picture: Picture,
+    overview_diagram_cache: DiagramCache,
+    full_diagram_cache: DiagramCache,
 }
 
 type Shared = State<Arc<Console>>;
 type Routes = Router<Arc<Console>>;
 
 /// Every route that requires access. `token` protects its forms against cross-site requests.
-pub(crate) fn router(watch: Arc<Watch>, token: String) -> Router {
-    let site = Arc::new(Site { name: watch.system.place(), allows_writes: watch.system.actor().is_some() });
+pub(crate) fn router(poller: Arc<Poller>, token: String) -> Router {
+    let site = Arc::new(Site { name: poller.system.place(), allows_writes: poller.system.actor().is_some() });
     let routes = Routes::new()
         .merge(acls::router())
         .merge(actions::router(&site))
@@ -81,23 +81,23 @@ pub(crate) fn router(watch: Arc<Watch>, token: String) -> Router {
     routes.with_state(Arc::new(Console {
         site,
         token,
-        layouts: Layouts::start(&watch),
-        watch,
+        layouts: Layouts::start(&poller),
+        poller,
         confirmations: Confirmations::default(),
         readers: Semaphore::new(READERS),
         tails: Tails::default(),
         scans: Scans::default(),
-        small_picture: Picture::default(),
-        whole_picture: Picture::default(),
+        overview_diagram_cache: DiagramCache::default(),
+        full_diagram_cache: DiagramCache::default(),
     }))
 }
 
 impl Console {
     /// Runs a blocking query on its own thread.
-    async fn ask<T: Send + 'static>(&self, query: impl FnOnce(&(dyn System + 'static)) -> T + Send + 'static) -> T {
+    async fn query<T: Send + 'static>(&self, query: impl FnOnce(&(dyn System + 'static)) -> T + Send + 'static) -> T {
         let _permit = self.readers.acquire().await.expect("the semaphore is never closed");
-        let watch = Arc::clone(&self.watch);
-        apart(move || query(&*watch.system)).await
+        let poller = Arc::clone(&self.poller);
+        run_detached(move || query(&*poller.system)).await
     }
 }
 
@@ -106,11 +106,11 @@ impl FromRequestParts<Arc<Console>> for View {
 
     async fn from_request_parts(parts: &mut Parts, console: &Arc<Console>) -> Result<Self, Self::Rejection> {
         let Query(query) = Query::try_from_uri(&parts.uri)?;
-        let seen = console.watch.seen();
+        let polled = console.poller.polled();
         let alerts = Alerts {
-            problems: attention::reasons(&seen).len(),
-            dead_letters: seen.dead_letters.unwrap_or(0),
-            is_manifest_stale: seen.comparison.as_ref().is_ok_and(|found| found.manifest_problem.is_some()),
+            problems: attention::reasons(&polled).len(),
+            dead_letters: polled.dead_letters.unwrap_or(0),
+            is_manifest_stale: polled.comparison.as_ref().is_ok_and(|found| found.manifest_problem.is_some()),
         };
         // Links start with this path, and two leading slashes would make it a host name.
         let path = format!("/{}", parts.uri.path().trim_start_matches(['/', '\\']));
@@ -123,14 +123,14 @@ fn not_found(view: &View) -> Response {
 }
 
 /// A JSON document with the result as its member, or with the error.
-fn answer(member: &str, answer: Result<impl Serialize, String>) -> Response {
-    match answer {
-        Ok(answer) => json(StatusCode::OK, &document::answer(member, answer)),
+fn json_result(member: &str, result: Result<impl Serialize, String>) -> Response {
+    match result {
+        Ok(result) => json(StatusCode::OK, &document::envelope(member, result)),
         Err(why) => json(StatusCode::BAD_GATEWAY, &document::error(&why)),
     }
 }
 
 fn json(status: StatusCode, document: &impl Serialize) -> Response {
-    let document = serde_json::to_string(document).expect("documents have texts as keys");
+    let document = serde_json::to_string(document).expect("documents have string keys");
     (status, [(header::CONTENT_TYPE, "application/json")], document + "\n").into_response()
 }

@@ -4,7 +4,7 @@
 //! running; an unknown id starts a new one. A scan that no page asks about any more stops by itself.
 
 use std::ops::ControlFlow;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,7 @@ use monitoring::messages::{DETAILS, ScanReport, ScanRequest};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::watch::Watch;
+use crate::poller::{Poller, lock};
 
 /// How many scans run at once. Each has its own consumers.
 const MAX_RUNNING: usize = 8;
@@ -75,16 +75,16 @@ impl Scans {
         lock(&self.0).iter().find(|scan| scan.request == *request && lock(&scan.state).snapshot.id == id).cloned()
     }
 
-    pub(crate) fn start(&self, watch: &Arc<Watch>, request: ScanRequest) -> Result<Arc<Scan>, String> {
+    pub(crate) fn start(&self, poller: &Arc<Poller>, request: ScanRequest) -> Result<Arc<Scan>, String> {
         let mut scans = lock(&self.0);
-        make_room(&mut scans)?;
+        merge_if_full(&mut scans)?;
         let id = RunId::new().map_err(|error| error.to_string())?.as_str().to_owned();
         let (started, report) = (Instant::now(), ScanReport::default());
         let snapshot = Snapshot { id, started, status: ScanStatus::Running, report, error: None };
         let scan = Arc::new(Scan { request, state: Mutex::new(ScanState { snapshot, requested: started }) });
         scans.push(Arc::clone(&scan));
-        let (watch, running) = (Arc::clone(watch), Arc::clone(&scan));
-        let worker = thread::spawn(move || watch.system.scan(&running.request, &mut |report| running.update(report)));
+        let (poller, running) = (Arc::clone(poller), Arc::clone(&scan));
+        let worker = thread::spawn(move || poller.system.scan(&running.request, &mut |report| running.update(report)));
         let ending = Arc::clone(&scan);
         // A panic must not leave the page waiting forever.
         thread::spawn(move || ending.end(worker.join().unwrap_or_else(|_| Err("the scan crashed".to_owned()))));
@@ -93,7 +93,7 @@ impl Scans {
 }
 
 /// Drops old results, and ensures that another scan may run.
-fn make_room(scans: &mut Vec<Arc<Scan>>) -> Result<(), String> {
+fn merge_if_full(scans: &mut Vec<Arc<Scan>>) -> Result<(), String> {
     let (mut count, mut bytes) = (0, 0);
     scans.reverse();
     scans.retain(|scan| {
@@ -179,8 +179,4 @@ impl Snapshot {
         self.status == ScanStatus::Finished
             && topics.all(|topic| topic.is_finished && topic.next.is_none() && topic.undecodable == 0)
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

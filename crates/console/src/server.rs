@@ -12,9 +12,9 @@ use launch::proc::identity::RunId;
 use serde::Deserialize;
 use tokio::net::TcpListener;
 
-use crate::access::{Access, Encrypted};
+use crate::access::{Access, TlsListener};
+use crate::poller::{Poller, run_detached};
 use crate::system::System;
-use crate::watch::{Watch, apart};
 use crate::{assets, routes, ui};
 
 /// What a page may load: its own style, script and data, and nothing from elsewhere.
@@ -31,25 +31,25 @@ pub async fn serve<S: System>(listener: TcpListener, access: Access, system: S) 
 }
 
 async fn run(listener: TcpListener, access: Access, system: Box<dyn System>) -> io::Result<()> {
-    let watch = apart(move || Watch::begin(system)).await;
+    let poller = run_detached(move || Poller::start(system)).await;
     let token = RunId::new().map_err(io::Error::other)?.as_str().to_owned();
-    let router = routes::router(watch, token)
+    let router = routes::router(poller, token)
         .layer(middleware::from_fn_with_state(access.clone(), check_access))
         .route("/login", post(login).with_state(access.clone()))
         .merge(assets::router())
         .layer(middleware::from_fn(add_security_headers));
     match access.tls {
-        Some(tls) => axum::serve(Encrypted::begin(listener, tls)?, router).await,
+        Some(tls) => axum::serve(TlsListener::start(listener, tls)?, router).await,
         None => axum::serve(listener, router).await,
     }
 }
 
 async fn check_access(State(access): State<Access>, request: Request, next: Next) -> Response {
-    if access.admits(request.headers()) {
+    if access.is_authorized(request.headers()) {
         next.run(request).await
     } else if access.token.is_some() {
-        let asks = [(header::WWW_AUTHENTICATE, "Bearer")];
-        (StatusCode::UNAUTHORIZED, asks, ui::login()).into_response()
+        let challenge = [(header::WWW_AUTHENTICATE, "Bearer")];
+        (StatusCode::UNAUTHORIZED, challenge, ui::login()).into_response()
     } else {
         let why = "The console accepts only host names of this machine, such as http://127.0.0.1 with its port.\n";
         (StatusCode::FORBIDDEN, why).into_response()

@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use monitoring::messages::{DlqErrors, DlqQuery, ScanReport, ScanRequest};
+use monitoring::{DlqSummary, ProcessDetails, RecordQuery, Sample, SearchResult, StateRequest, TailEvent};
 use provision::observed::{Controllers, ObservedTopic};
 use provision::{ClusterLiveness, Desired, Layout, Observed, Plan};
 use serde_json::Value;
@@ -31,7 +32,7 @@ pub trait System: Send + Sync + 'static {
     }
 
     /// Samples the processes and the consumer groups.
-    fn now(&self) -> Now;
+    fn now(&self) -> Sample;
 
     /// Which brokers respond. It is called every second, so it should be quick.
     fn pulse(&self) -> ClusterLiveness {
@@ -73,18 +74,18 @@ pub trait System: Send + Sync + 'static {
     }
 
     /// Searches the records of a topic.
-    fn records(&self, topic: &str, wanted: &Wanted) -> Result<Records, String>;
+    fn records(&self, topic: &str, query: &RecordQuery) -> Result<SearchResult, String>;
 
     /// Tails a topic until `each` breaks. It is called at least every second.
     fn follow(
         &self,
         topic: &str,
-        wanted: &Wanted,
-        each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
+        query: &RecordQuery,
+        each: &mut dyn FnMut(TailEvent) -> ControlFlow<()>,
     ) -> Result<(), String>;
 
     /// The dead letters of every service that has a dead-letter topic.
-    fn dead_letters(&self) -> Result<Vec<Letters>, String>;
+    fn dead_letters(&self) -> Result<Vec<DlqSummary>, String>;
 
     /// The dead letters of one service or of all, grouped by error. Default: an error.
     fn dead_letters_by_error(&self, _query: &DlqQuery) -> Result<Vec<DlqErrors>, String> {
@@ -105,7 +106,7 @@ pub trait System: Send + Sync + 'static {
     /// The subjects of the schema registry.
     fn subjects(&self) -> Result<Vec<Subject>, String>;
 
-    /// The versions of a subject, and how `new` differs from `old`; without them, the last one from the one before.
+    /// The versions of a subject, and how `new` differs from `old`. Default: the latest version and its predecessor.
     fn versions(&self, subject: &str, old: Option<u32>, new: Option<u32>) -> Result<Versions, String>;
 
     /// The fields of one version of a subject. Default: an error that says that they are not available.
@@ -122,10 +123,10 @@ pub trait System: Send + Sync + 'static {
     fn layout(&self) -> Result<Layout, String>;
 
     /// The log and the metrics of a process that `topology up` runs.
-    fn told(&self, process: &str) -> Told;
+    fn told(&self, process: &str) -> ProcessDetails;
 
     /// Runs an interactive query on a processor's `/state`.
-    fn kept(&self, service: &str, question: &Question) -> Result<Value, String>;
+    fn kept(&self, service: &str, request: &StateRequest) -> Result<Value, String>;
 
     /// The last lines of the log of a process that `topology up` runs, oldest first.
     fn log(&self, process: &str) -> Result<Vec<String>, String> {

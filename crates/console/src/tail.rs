@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -13,8 +13,8 @@ use monitoring::messages::{DETAILS, ScanRequest, is_key};
 use monitoring::{RecordQuery, SearchResult, TailEvent};
 use serde_json::Value;
 
+use crate::poller::{Poller, lock, now};
 use crate::ui::units;
-use crate::watch::{Watch, now};
 
 /// The maximum size of a buffer, unless it has a single record.
 const MAX_BYTES: usize = 16_000_000;
@@ -61,8 +61,8 @@ struct Tail {
 
 impl Tails {
     /// The newest records of the request's topic. The first call starts the tail.
-    pub(crate) async fn records(&self, watch: &Arc<Watch>, request: ScanRequest) -> Result<TailSnapshot, String> {
-        let tail = self.find_or_start(watch, request)?;
+    pub(crate) async fn records(&self, poller: &Arc<Poller>, request: ScanRequest) -> Result<TailSnapshot, String> {
+        let tail = self.find_or_start(poller, request)?;
         let start = Instant::now();
         while !lock(&tail).is_started && start.elapsed() < STARTUP_TIMEOUT {
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -72,7 +72,7 @@ impl Tails {
         tail.snapshot()
     }
 
-    fn find_or_start(&self, watch: &Arc<Watch>, request: ScanRequest) -> Result<Arc<Mutex<Tail>>, String> {
+    fn find_or_start(&self, poller: &Arc<Poller>, request: ScanRequest) -> Result<Arc<Mutex<Tail>>, String> {
         let mut tails = lock(&self.0);
         tails.retain(|tail| !lock(tail).is_expired());
         if let Some(tail) = tails.iter().find(|tail| lock(tail).request == request) {
@@ -85,9 +85,9 @@ impl Tails {
         let query = RecordQuery { from: request.from.clone(), filter: request.filter.clone() };
         let tail = Arc::new(Mutex::new(Tail::new(request)));
         tails.push(Arc::clone(&tail));
-        let (watch, running) = (Arc::clone(watch), Arc::clone(&tail));
+        let (poller, running) = (Arc::clone(poller), Arc::clone(&tail));
         thread::spawn(move || {
-            let result = watch.system.follow(&topic, &query, &mut |event| lock(&running).handle(event));
+            let result = poller.system.follow(&topic, &query, &mut |event| lock(&running).handle(event));
             let mut tail = lock(&running);
             (tail.result, tail.is_started) = (Some(result), true);
         });
@@ -169,8 +169,4 @@ impl Tail {
         let records = self.records.iter().map(|(_, record)| Arc::clone(record)).collect();
         Ok(TailSnapshot { result: SearchResult { records, note: Some(note) }, started_at: self.started_at })
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

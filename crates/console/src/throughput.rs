@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
+use monitoring::Sample;
 use provision::observed::Partition;
 use provision::{Layout, Observed};
 
 use crate::series::{Key, Metric, Store};
-use crate::system::Now;
 use crate::ui::units::float;
 
 /// A rate is measured over at least this many milliseconds.
@@ -57,7 +57,7 @@ impl Throughput {
     }
 
     /// Takes the end offsets that the group poll has read. A topic is skipped unless all its partitions are among them.
-    pub(crate) fn see_offsets(&mut self, store: &mut Store, at: u64, sample: &Now, observed: &Observed) {
+    pub(crate) fn record_offsets(&mut self, store: &mut Store, at: u64, sample: &Sample, observed: &Observed) {
         let partitions = sample.groups.iter().flatten().flat_map(|group| &group.partitions);
         let mut ends: Vec<(&str, i32, i64)> =
             partitions.filter_map(|found| Some((found.topic.as_str(), found.partition, found.end?))).collect();
@@ -78,7 +78,7 @@ impl Throughput {
     }
 
     /// Takes the sizes of all topics, and the end offsets of those that the group poll does not cover.
-    pub(crate) fn see_layout(&mut self, store: &mut Store, at: u64, layout: &Layout) {
+    pub(crate) fn record_layout(&mut self, store: &mut Store, at: u64, layout: &Layout) {
         self.0.retain(|name, topic| layout.topics.contains_key(&**name) || topic.polled_at + POLL_TIMEOUT_MS > at);
         // The sizes of a broker that does not respond are missing from the sums.
         let has_all_sizes = layout.brokers.iter().all(|broker| broker.problem.is_none());
@@ -192,7 +192,7 @@ mod tests {
             (layout(0, [Some(1); 2], 100), None),
         ];
         for ((layout, expected), at) in steps.into_iter().zip((START..).step_by(10_000)) {
-            throughput.see_layout(&mut store, at, &layout);
+            throughput.record_layout(&mut store, at, &layout);
             let bytes = store.latest(&Key::new(Metric::BytesIn, "orders"), at);
             assert_eq!(throughput.rate("orders", at).zip(bytes), expected, "{layout:?}");
         }
@@ -203,7 +203,7 @@ mod tests {
         let (mut throughput, mut store) = (Throughput::default(), Store::default());
         let rates = (0..9).map(|step| {
             let at = START + step * 10_000;
-            throughput.see_layout(&mut store, at, &layout(0, [Some(if step == 0 { 0 } else { 300 }); 2], 100));
+            throughput.record_layout(&mut store, at, &layout(0, [Some(if step == 0 { 0 } else { 300 }); 2], 100));
             throughput.rate("orders", at).unwrap_or(-1.0)
         });
         assert_eq!(rates.collect::<Vec<_>>(), [-1.0, 60.0, 30.0, 20.0, 15.0, 12.0, 0.0, 0.0, 0.0]);

@@ -8,13 +8,18 @@ use topology::graph::{Health, Mark, NodeOverlay};
 use topology::ir::Service;
 
 use crate::history::Verdict;
+use crate::poller::PolledState;
 use crate::ui::{self, units};
-use crate::watch::Seen;
 
 /// A topic gets an icon only if it has a problem, so that the icons of services stand out.
-pub(super) fn topic(entry: &mut NodeOverlay, name: &str, seen: &Seen, layout: Option<&Layout>) -> Option<Mark> {
+pub(super) fn topic(
+    entry: &mut NodeOverlay,
+    name: &str,
+    polled: &PolledState,
+    layout: Option<&Layout>,
+) -> Option<Mark> {
     entry.link = Some(ui::path("/topics", name));
-    let observed = &seen.comparison.as_ref().ok()?.observed;
+    let observed = &polled.comparison.as_ref().ok()?.observed;
     let Some(topic) = observed.topics.get(name) else {
         if observed.hidden_topics.contains(name) || observed.hidden_external_topics.contains(name) {
             report(entry, Health::Unknown, "not authorised");
@@ -37,11 +42,11 @@ pub(super) fn topic(entry: &mut NodeOverlay, name: &str, seen: &Seen, layout: Op
     None
 }
 
-pub(super) fn service(entry: &mut NodeOverlay, service: &Service, seen: &Seen) -> Option<Mark> {
+pub(super) fn service(entry: &mut NodeOverlay, service: &Service, polled: &PolledState) -> Option<Mark> {
     entry.link = Some(ui::path("/services", service.name.as_str()));
-    let group = service.group().and_then(|group| seen.status(group.as_str()));
+    let group = service.group().and_then(|group| polled.status(group.as_str()));
     // An external service has no local process; only its group shows whether it runs.
-    let is_down = if let Some(status) = seen.now.processes.as_ref().filter(|_| !service.is_external()) {
+    let is_down = if let Some(status) = polled.sample.processes.as_ref().filter(|_| !service.is_external()) {
         let records = status.processes.iter().map(|process| &process.record);
         let own: Vec<_> = records.filter(|record| record.service.as_deref() == Some(service.name.as_str())).collect();
         processes(entry, service, &own);
@@ -56,18 +61,18 @@ pub(super) fn service(entry: &mut NodeOverlay, service: &Service, seen: &Seen) -
         false
     };
     if let Some(group) = group {
-        lag(entry, group, seen);
-    } else if service.group().is_some() && seen.now.groups.is_err() && entry.health <= Health::Healthy {
+        lag(entry, group, polled);
+    } else if service.group().is_some() && polled.sample.groups.is_err() && entry.health <= Health::Healthy {
         report(entry, Health::Unknown, "lag unknown");
     }
     is_down.then_some(Mark::Absent)
 }
 
 /// A consumer group that belongs to no service.
-pub(super) fn group(entry: &mut NodeOverlay, status: &GroupStatus, seen: &Seen) {
+pub(super) fn group(entry: &mut NodeOverlay, status: &GroupStatus, polled: &PolledState) {
     entry.link = Some(ui::path("/groups", &status.group));
     entry.detail = Some(format!("group · {}", units::plural(status.members, "member")));
-    lag(entry, status, seen);
+    lag(entry, status, polled);
 }
 
 /// A broker or the registry.
@@ -104,15 +109,15 @@ fn processes(entry: &mut NodeOverlay, service: &Service, records: &[&ProcessReco
 }
 
 /// Reports the status of a group, unless the node already has a problem that is at least as severe.
-fn lag(entry: &mut NodeOverlay, status: &GroupStatus, seen: &Seen) {
-    let verdict = seen.verdict(&status.group);
+fn lag(entry: &mut NodeOverlay, status: &GroupStatus, polled: &PolledState) {
+    let verdict = polled.verdict(&status.group);
     let health = of_verdict(verdict);
     if status.problem.is_some() && entry.health <= Health::Healthy {
         report(entry, Health::Unknown, "lag unknown");
     } else if health > entry.health.max(Health::Healthy) {
-        report(entry, health, verdict.words());
-        if let Some(age) = seen.history(&status.group).age() {
-            let bound = if age.is_at_least { "over " } else { "" };
+        report(entry, health, verdict.label());
+        if let Some(age) = polled.history(&status.group).age() {
+            let bound = if age.is_lower_bound { "over " } else { "" };
             entry.footnote = format!("time lag {bound}{}", units::duration(age.milliseconds / 1000 * 1000));
         }
     } else {

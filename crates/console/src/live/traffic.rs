@@ -5,14 +5,14 @@
 use topology::graph::EdgeOverlay;
 
 use super::health;
+use crate::poller::PolledState;
 use crate::ui::units;
-use crate::watch::Seen;
 
 /// An edge into a topic. Kafka does not track rates by producer, so several producers share their total.
-pub(super) fn produced(entry: &mut EdgeOverlay, seen: &Seen, topic: &str, producers: usize) -> String {
-    let mut groups = seen.now.groups.iter().flatten();
-    let rate = groups.find_map(|status| seen.history(&status.group).rates(topic)).map(|rates| rates.written);
-    let Some(rate) = rate.or_else(|| seen.unread_rate(topic)) else { return String::new() };
+pub(super) fn produced(entry: &mut EdgeOverlay, polled: &PolledState, topic: &str, producers: usize) -> String {
+    let mut groups = polled.sample.groups.iter().flatten();
+    let rate = groups.find_map(|status| polled.history(&status.group).rates(topic)).map(|rates| rates.written);
+    let Some(rate) = rate.or_else(|| polled.unread_rate(topic)) else { return String::new() };
     entry.amount = readable_rate(&rate);
     if producers == 1 {
         return rate;
@@ -22,16 +22,16 @@ pub(super) fn produced(entry: &mut EdgeOverlay, seen: &Seen, topic: &str, produc
 }
 
 /// An edge from a topic to a consumer group.
-pub(super) fn consumed(entry: &mut EdgeOverlay, seen: &Seen, topic: &str, group: &str) -> String {
-    let Some(status) = seen.status(group) else { return String::new() };
-    let rate = seen.history(group).rates(topic).map(|rates| rates.handled);
+pub(super) fn consumed(entry: &mut EdgeOverlay, polled: &PolledState, topic: &str, group: &str) -> String {
+    let Some(status) = polled.status(group) else { return String::new() };
+    let rate = polled.history(group).rates(topic).map(|rates| rates.handled);
     let partitions = status.partitions.iter().filter(|partition| partition.topic == topic);
     // A transaction marker takes an offset that no group commits.
     let lag: u64 = partitions.filter_map(|partition| partition.lag).filter(|lag| *lag > 1).sum();
     entry.amount = rate.as_deref().map(readable_rate).unwrap_or_default();
     if lag > 0 {
         entry.footnote = format!("lag {}", abbreviated(lag));
-        entry.health = health::of_verdict(seen.verdict(group));
+        entry.health = health::of_verdict(polled.verdict(group));
     }
     [rate, (lag > 0).then(|| format!("lag {lag}"))].into_iter().flatten().collect::<Vec<_>>().join(", ")
 }

@@ -124,7 +124,7 @@ fn source_badge(report: &AclReport) -> Markup {
     }
 }
 
-/// Says so if the cluster's ACLs are unknown, or do not restrict clients.
+/// A notice if the cluster's ACLs are unknown, or do not restrict clients.
 fn source_notice(report: &AclReport) -> Markup {
     let fallback = html! {
         @if report.declared.as_ref().is_some_and(|declared| !declared.is_empty()) {
@@ -156,7 +156,7 @@ fn source_notice(report: &AclReport) -> Markup {
     }
 }
 
-/// What the ACLs do not tell.
+/// Footnotes on the access that ACLs do not describe.
 fn scope(topology: Option<&Topology>, report: &AclReport) -> Markup {
     html! {
         ul .footnotes {

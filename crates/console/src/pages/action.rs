@@ -3,7 +3,7 @@
 use axum::response::Html;
 use maud::{Markup, html};
 
-use crate::action::{Action, Asked};
+use crate::action::{Action, ActionForm};
 use crate::ui::{self, Page, Section, Tone, View};
 
 /// What an action would do, or why it is refused, with the equivalent command.
@@ -13,11 +13,11 @@ pub(crate) struct Proposal {
 }
 
 /// Asks for the parameters of an action, and then for confirmation.
-pub(crate) fn proposed(view: &View, action: &Action, asked: &Asked, proposal: Option<&Proposal>) -> Html<String> {
+pub(crate) fn proposed(view: &View, action: &Action, form: &ActionForm, proposal: Option<&Proposal>) -> Html<String> {
     Page::new(view, section(action), title(action)).render(html! {
         @match action {
-            Action::Move { to, .. } => div .card { (destination(asked, to)) },
-            Action::Reassign { .. } => div .card { (brokers(asked)) },
+            Action::Move { to, .. } => div .card { (destination(form, to)) },
+            Action::Reassign { .. } => div .card { (brokers(form)) },
             _ => {},
         }
         @match proposal {
@@ -28,8 +28,8 @@ pub(crate) fn proposed(view: &View, action: &Action, asked: &Asked, proposal: Op
                 p { "Equivalent command: " code { (command) } }
                 form method="post" action=[matches!(action, Action::Replay { .. }).then_some("/actions/replay")] {
                     @for (name, value) in [
-                        ("name", &asked.name), ("to", &asked.to), ("letter", &asked.letter), ("brokers", &asked.brokers),
-                        ("throttle", &asked.throttle), ("token", &asked.token), ("preview", &asked.preview),
+                        ("name", &form.name), ("to", &form.to), ("letter", &form.letter), ("brokers", &form.brokers),
+                        ("throttle", &form.throttle), ("token", &form.token), ("preview", &form.preview),
                     ] {
                         input type="hidden" name=(name) value=(value);
                     }
@@ -74,10 +74,10 @@ fn title(action: &Action) -> String {
     }
 }
 
-fn destination(asked: &Asked, to: &str) -> Markup {
+fn destination(form: &ActionForm, to: &str) -> Markup {
     html! {
         form .toolbar {
-            input type="hidden" name="name" value=(asked.name);
+            input type="hidden" name="name" value=(form.name);
             label { "To " input name="to" value=(to) placeholder="earliest" autocomplete="off" required; }
             " " button { "Preview" }
         }
@@ -88,12 +88,12 @@ fn destination(asked: &Asked, to: &str) -> Markup {
     }
 }
 
-fn brokers(asked: &Asked) -> Markup {
+fn brokers(form: &ActionForm) -> Markup {
     html! {
         form .toolbar {
-            input type="hidden" name="name" value=(asked.name);
-            label { "Brokers " input name="brokers" value=(asked.brokers) placeholder="all" autocomplete="off"; }
-            " " label { "Throttle " input name="throttle" value=(asked.throttle) placeholder="50MB" size="8" autocomplete="off"; " per second" }
+            input type="hidden" name="name" value=(form.name);
+            label { "Brokers " input name="brokers" value=(form.brokers) placeholder="all" autocomplete="off"; }
+            " " label { "Throttle " input name="throttle" value=(form.throttle) placeholder="50MB" size="8" autocomplete="off"; " per second" }
             " " button { "Preview" }
         }
         p .muted {

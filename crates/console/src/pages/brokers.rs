@@ -30,7 +30,7 @@ struct Row<'a> {
 
 pub(crate) fn brokers(view: &View, liveness: &ClusterLiveness, layout: &Result<Layout, String>) -> Html<String> {
     Page::new(view, Section::Brokers, "Brokers").live().render(html! {
-        // The cluster itself takes longer to notice.
+        // The liveness check detects a failed broker sooner than the cluster metadata does.
         @for BrokerLiveness { id, address, problem, silent_ms } in &liveness.brokers {
             @if let Some(why) = problem {
                 @let silence = units::duration(silent_ms / 1000 * 1000);

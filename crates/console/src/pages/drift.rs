@@ -26,15 +26,15 @@ pub(crate) struct Changes {
     pub(crate) runs: Result<Runs, String>,
 }
 
-/// `polled` is the last periodic comparison. Its partial plan is shown if the full plan fails.
-pub(crate) fn drift(view: &View, changes: &Changes, polled: Option<&Comparison>) -> Html<String> {
+/// The partial plan of `last_comparison` is shown if the full plan fails.
+pub(crate) fn drift(view: &View, changes: &Changes, last_comparison: Option<&Comparison>) -> Html<String> {
     let Changes { plan, drift, runs } = changes;
     let plan_card = html! {
         @match plan {
             Ok(plan) => (pending(view, plan)),
             Err(why) => {
                 (ui::unavailable("The plan", why))
-                @if let Some(Comparison { plan, .. }) = polled.filter(|polled| !polled.plan.is_empty()) {
+                @if let Some(Comparison { plan, .. }) = last_comparison.filter(|last_comparison| !last_comparison.plan.is_empty()) {
                     p { "The last poll found these differences. It does not compare ACLs, users or quotas, nor schemas while the registry is down." }
                     (pending(view, plan))
                 }

@@ -7,8 +7,8 @@ use maud::{Markup, PreEscaped, html};
 use topology::graph::{Edge, Health, Mark, Node, NodeKind, NodeOverlay};
 
 use crate::live::LiveGraph;
+use crate::poller::PolledState;
 use crate::ui::{self, Page, Section, Table, Tone, View};
-use crate::watch::Seen;
 
 const TITLE: &str = "Data flow";
 
@@ -20,17 +20,17 @@ pub(crate) fn without_manifest(view: &View) -> Html<String> {
     Page::new(view, Section::Graph, TITLE).render(ui::empty("The graph needs a manifest.", hint))
 }
 
-pub(crate) fn graph(view: &View, seen: &Seen, live: &LiveGraph, diagram: &str) -> Html<String> {
+pub(crate) fn graph(view: &View, polled: &PolledState, live: &LiveGraph, diagram: &str) -> Html<String> {
     let mut page = Page::new(view, Section::Graph, TITLE).live();
-    for (health, words) in [(Health::Critical, "failing"), (Health::Warning, "degraded")] {
+    for (health, label) in [(Health::Critical, "failing"), (Health::Warning, "degraded")] {
         let count = live.graph.nodes().filter(|node| live.overlay.of_node(node).health == health).count();
         if count > 0 {
-            page = page.badge(ui::badge(tone(health), format!("{count} {words}")));
+            page = page.badge(ui::badge(tone(health), format!("{count} {label}")));
         }
     }
     page.render(html! {
-        @if let Err(why) = &seen.comparison { (ui::unavailable("Topic status", why)) }
-        @if let Err(why) = &seen.now.groups { (ui::unavailable("Rates and lag", why)) }
+        @if let Err(why) = &polled.comparison { (ui::unavailable("Topic status", why)) }
+        @if let Err(why) = &polled.sample.groups { (ui::unavailable("Rates and lag", why)) }
         @for (what, href) in &live.omitted {
             (ui::notice(Tone::Info, html! { "The diagram omits " a href=(href) { (what) } "." }))
         }
@@ -87,11 +87,11 @@ fn table(view: &View, live: &LiveGraph) -> Markup {
 
 fn status(entry: &NodeOverlay) -> Markup {
     let fallback = if entry.health == Health::Healthy { "healthy" } else { "unknown" };
-    let mut words = if entry.status.is_empty() { fallback } else { &entry.status }.to_owned();
-    if let Some(initial) = words.get_mut(..1) {
+    let mut label = if entry.status.is_empty() { fallback } else { &entry.status }.to_owned();
+    if let Some(initial) = label.get_mut(..1) {
         initial.make_ascii_uppercase();
     }
-    html! { (ui::badge(tone(entry.health), words)) " " small { (entry.footnote) } }
+    html! { (ui::badge(tone(entry.health), label)) " " small { (entry.footnote) } }
 }
 
 fn tone(health: Health) -> Tone {

@@ -9,17 +9,17 @@ use provision::observed::{GroupMember, PartitionLag};
 use topology::Topology;
 
 use super::groups;
+use crate::poller::PolledState;
 use crate::series::{Key, Metric};
 use crate::ui::chart::{self, Chart, Unit};
 use crate::ui::{self, Page, Section, Table, Tile, View, units};
-use crate::watch::Seen;
 
 /// The error for a group that the cluster does not have.
 pub(crate) const NOT_FOUND: &str = "consumer group not found";
 
-pub(crate) fn group(view: &View, topology: Option<&Topology>, seen: &Seen, name: &str) -> Html<String> {
+pub(crate) fn group(view: &View, topology: Option<&Topology>, polled: &PolledState, name: &str) -> Html<String> {
     let page = Page::new(view, Section::Groups, name).live();
-    let status = match (&seen.now.groups, seen.status(name)) {
+    let status = match (&polled.sample.groups, polled.status(name)) {
         (Err(why), _) => return page.render(ui::unavailable("Consumer groups", why)),
         (_, None) => {
             return page.render(ui::empty("Consumer group not found.", "It may have been deleted, or have expired."));
@@ -29,7 +29,7 @@ pub(crate) fn group(view: &View, topology: Option<&Topology>, seen: &Seen, name:
     let service = groups::owner(topology, name).map(|service| service.name.as_str());
     let subjects = [name, service.unwrap_or(name)];
     let chart = |title, unit, metric| Chart::new(title, unit).series(name, Key::new(metric, name)).events_of(&subjects);
-    page.badge(groups::status(seen, name))
+    page.badge(groups::status(polled, name))
         .description(
             html! { @if let Some(service) = service { "The group of the service " (ui::service_link(service)) "." } },
         )
@@ -39,16 +39,16 @@ pub(crate) fn group(view: &View, topology: Option<&Topology>, seen: &Seen, name:
             @if let Some(why) = &status.problem { (ui::unavailable("Lag", why)) }
             (ui::tiles([
                 Tile::optional("Lag", status.lag.map(units::count)),
-                Tile::new("Time lag", groups::time_lag(seen, name)),
+                Tile::new("Time lag", groups::time_lag(polled, name)),
                 Tile::new("Members", units::count(status.members)),
                 Tile::new("Partitions", units::count(status.partitions.len())),
                 Tile::new("State", &status.state),
             ]))
             div .columns {
-                (chart("Lag, records", Unit::Count, Metric::Lag).render(view, seen))
-                (chart("Time lag", Unit::Seconds, Metric::TimeLag).render(view, seen))
+                (chart("Lag, records", Unit::Count, Metric::Lag).render(view, polled))
+                (chart("Time lag", Unit::Seconds, Metric::TimeLag).render(view, polled))
             }
-            (chart::event_list(view, seen, Some(&subjects)))
+            (chart::event_list(view, polled, Some(&subjects)))
             (ui::card("Offsets", offsets(view, status)))
             (ui::card("Members", members(view, status)))
         })

@@ -11,39 +11,42 @@ use topology::name::GroupId;
 
 use super::sparkline;
 use crate::history::Verdict;
+use crate::poller::PolledState;
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
-use crate::watch::Seen;
 
 /// The most topics that a row names.
 const MAX_TOPICS: usize = 3;
 
-pub(crate) fn groups(view: &View, topology: Option<&Topology>, seen: &Seen) -> Html<String> {
-    let content = match &seen.now.groups {
+pub(crate) fn groups(view: &View, topology: Option<&Topology>, polled: &PolledState) -> Html<String> {
+    let content = match &polled.sample.groups {
         Err(why) => ui::unavailable("Consumer groups", why),
         Ok(groups) if groups.is_empty() => {
             ui::empty("There are no consumer groups.", "A group appears when a consumer joins it or commits an offset.")
         }
-        Ok(groups) => html! { div .card { (table(view, topology, seen, groups)) } },
+        Ok(groups) => html! { div .card { (table(view, topology, polled, groups)) } },
     };
     Page::new(view, Section::Groups, "Consumer groups").live().render(content)
 }
 
 /// The groups, with those that need attention first.
-fn table(view: &View, topology: Option<&Topology>, seen: &Seen, groups: &[GroupStatus]) -> Markup {
+fn table(view: &View, topology: Option<&Topology>, polled: &PolledState, groups: &[GroupStatus]) -> Markup {
     let mut rows: Vec<&GroupStatus> = groups.iter().collect();
-    rows.sort_by_cached_key(|group| !seen.verdict(&group.group).needs_attention());
+    rows.sort_by_cached_key(|group| !polled.verdict(&group.group).needs_attention());
     let mut table = Table::<&GroupStatus>::new("Consumer groups", "group")
         .searchable(|group| group.group.as_str())
         .text("Group", |group| ui::group_link(&group.group))
         .sorted_by(|group| group.group.as_str())
-        .text("Status", |group| html! { (status(seen, &group.group)) @if let Some(why) = &group.problem { " " (why) } })
-        .sorted_by(|group| seen.verdict(&group.group).as_str())
+        .text(
+            "Status",
+            |group| html! { (status(polled, &group.group)) @if let Some(why) = &group.problem { " " (why) } },
+        )
+        .sorted_by(|group| polled.verdict(&group.group).as_str())
         .text("State", |group| html! { (group.state) })
         .value("Members", |group| Some(group.members), units::count)
         .value("Lag", |group| group.lag, units::count)
-        .number("Time lag", |group| html! { (time_lag(seen, &group.group)) })
-        .sorted_by(|group| seen.history(&group.group).age())
-        .text("Last 10 minutes", |group| sparkline::recent(seen.history(&group.group)))
+        .number("Time lag", |group| html! { (time_lag(polled, &group.group)) })
+        .sorted_by(|group| polled.history(&group.group).age())
+        .text("Last 10 minutes", |group| sparkline::recent(polled.history(&group.group)))
         .text("Topics", |group| topics(group));
     if view.site.allows_writes {
         table = table.text("Actions", |group| reset_link(view, topology, &group.group));
@@ -60,8 +63,8 @@ fn topics(group: &GroupStatus) -> Markup {
 }
 
 /// The badge that says whether a group keeps up.
-pub(super) fn status(seen: &Seen, group: &str) -> Markup {
-    match seen.verdict(group) {
+pub(super) fn status(polled: &PolledState, group: &str) -> Markup {
+    match polled.verdict(group) {
         Verdict::KeepsUp => ui::badge(Tone::Good, "Healthy"),
         Verdict::FallsBehind => ui::badge(Tone::Warning, "Falling behind"),
         Verdict::Rewound => ui::badge(Tone::Warning, "Rewound"),
@@ -72,13 +75,13 @@ pub(super) fn status(seen: &Seen, group: &str) -> Markup {
 }
 
 /// The age of a group's oldest unconsumed record.
-pub(super) fn time_lag(seen: &Seen, group: &str) -> String {
-    match seen.history(group).age() {
-        _ if seen.verdict(group) == Verdict::Unknown => units::UNKNOWN.to_owned(),
+pub(super) fn time_lag(polled: &PolledState, group: &str) -> String {
+    match polled.history(group).age() {
+        _ if polled.verdict(group) == Verdict::Unknown => units::UNKNOWN.to_owned(),
         None => units::duration(0),
         Some(age) => {
             let whole_seconds = units::duration(age.milliseconds / 1000 * 1000);
-            if age.is_at_least { format!("over {whole_seconds}") } else { whole_seconds }
+            if age.is_lower_bound { format!("over {whole_seconds}") } else { whole_seconds }
         }
     }
 }

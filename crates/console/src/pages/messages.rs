@@ -8,12 +8,12 @@ pub(crate) mod follow;
 pub(crate) mod produce;
 
 use maud::{Markup, html};
+use monitoring::SearchResult;
 use monitoring::messages::TopicReport;
 
 use self::progress::scan_error;
 use self::record::Fold;
 use crate::scans::{ScanStatus, Snapshot};
-use crate::system::Records;
 use crate::tail::TailSnapshot;
 use crate::ui::{self, Tone, View, badge, empty, notice, units};
 
@@ -45,7 +45,7 @@ pub(crate) fn live(view: &View, topic: &str, tail: &Result<TailSnapshot, String>
         div #scan {
             @match tail {
                 Err(why) => (scan_error(why)),
-                Ok(TailSnapshot { result: Records { records, note }, started_at }) => section #scan-results .card .records-card
+                Ok(TailSnapshot { result: SearchResult { records, note }, started_at }) => section #scan-results .card .records-card
                     aria-label="Live tail" data-tail-start=(started_at) {
                     div #scan-summary .records-bar {
                         p {

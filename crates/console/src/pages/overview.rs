@@ -11,11 +11,11 @@ use topology::Topology;
 use super::topics::Origin;
 use super::{groups, services};
 use crate::attention::{Reason, reasons};
+use crate::poller::{PolledState, now};
 use crate::series::{Key, Metric};
 use crate::system::Comparison;
 use crate::ui::chart::{self, Chart, MAX_SERIES, Unit};
 use crate::ui::{self, Page, Section, Tile, Tone, View, units};
-use crate::watch::{Seen, now};
 
 /// A system with more topics and services has its diagram and its services only on their own pages.
 const MAX_NODES: usize = 60;
@@ -27,29 +27,34 @@ const MAX_REASONS: usize = 10;
 const REGISTRY: &str = "schema_registry";
 
 /// Whether the overview includes the diagram of a system.
-pub(crate) fn has_room_for(topology: &Topology) -> bool {
+pub(crate) fn fits_on_overview(topology: &Topology) -> bool {
     topology.topics.len() + topology.services.len() <= MAX_NODES
 }
 
-pub(crate) fn overview(view: &View, topology: Option<&Topology>, seen: &Seen, diagram: Option<&str>) -> Html<String> {
-    let reasons = reasons(seen);
+pub(crate) fn overview(
+    view: &View,
+    topology: Option<&Topology>,
+    polled: &PolledState,
+    diagram: Option<&str>,
+) -> Html<String> {
+    let reasons = reasons(polled);
     let badge = match reasons.len() {
         0 => ui::badge(Tone::Good, "No problems"),
         1 => ui::badge(Tone::Bad, "1 problem needs attention"),
         count => ui::badge(Tone::Bad, format!("{} problems need attention", units::count(count))),
     };
-    let rates = rates(topology, seen);
+    let rates = rates(topology, polled);
     Page::new(view, Section::Overview, "Overview").badge(badge).with_charts().live().render(html! {
         @if !reasons.is_empty() { (ui::notice(Tone::Bad, problems(topology, &reasons))) }
-        (tiles(topology, seen, &rates))
+        (tiles(topology, polled, &rates))
         @if let Some(diagram) = diagram {
             (ui::card_with("Data flow", html! { a href="/graph" { "Open full size" } }, PreEscaped(diagram)))
         }
-        div .columns { (throughput(&rates).render(view, seen)) (lag(seen).render(view, seen)) }
-        @if let Some(topology) = topology.filter(|topology| has_room_for(topology)) {
-            (ui::card("Services", services::table(view, topology, seen)))
+        div .columns { (throughput(&rates).render(view, polled)) (lag(polled).render(view, polled)) }
+        @if let Some(topology) = topology.filter(|topology| fits_on_overview(topology)) {
+            (ui::card("Services", services::table(view, topology, polled)))
         }
-        div .columns { (ui::card("Cluster", cluster(seen))) (chart::event_list(view, seen, None)) }
+        div .columns { (ui::card("Cluster", cluster(polled))) (chart::event_list(view, polled, None)) }
     })
 }
 
@@ -77,8 +82,8 @@ fn problems(topology: Option<&Topology>, reasons: &[Reason]) -> Markup {
 }
 
 /// The produce rates, highest first, without the internal topics of Kafka and of services.
-fn rates<'a>(topology: Option<&Topology>, seen: &'a Seen) -> Vec<(&'a str, f64)> {
-    let Ok(comparison) = &seen.comparison else { return Vec::new() };
+fn rates<'a>(topology: Option<&Topology>, polled: &'a PolledState) -> Vec<(&'a str, f64)> {
+    let Ok(comparison) = &polled.comparison else { return Vec::new() };
     let declared: std::collections::BTreeSet<&str> = topology
         .iter()
         .flat_map(|topology| topology.topics().map(|(_, topic)| topic))
@@ -86,17 +91,19 @@ fn rates<'a>(topology: Option<&Topology>, seen: &'a Seen) -> Vec<(&'a str, f64)>
         .collect();
     let is_listed = |name: &str| Origin::of(comparison, name, |name| declared.contains(name)) < Origin::Service;
     let (names, now_ms) = (comparison.observed.topics.keys().map(String::as_str), now());
-    let rates = names.filter_map(|name| Some((name, seen.throughput.rate(name, now_ms)?)));
+    let rates = names.filter_map(|name| Some((name, polled.throughput.rate(name, now_ms)?)));
     let mut rates: Vec<(&str, f64)> = rates.filter(|(name, _)| is_listed(name)).collect();
     rates.sort_by(|one, other| other.1.total_cmp(&one.1));
     rates
 }
 
-fn tiles(topology: Option<&Topology>, seen: &Seen, rates: &[(&str, f64)]) -> Markup {
-    let comparison = seen.comparison.as_deref().ok();
+fn tiles(topology: Option<&Topology>, polled: &PolledState, rates: &[(&str, f64)]) -> Markup {
+    let comparison = polled.comparison.as_deref().ok();
     let alarm = |tile: Tile, tone, is_raised: bool| if is_raised { tile.tone(tone) } else { tile };
-    let (known, up) =
-        (seen.pulse.brokers.len(), seen.pulse.brokers.iter().filter(|broker| broker.problem.is_none()).count());
+    let (known, up) = (
+        polled.liveness.brokers.len(),
+        polled.liveness.brokers.iter().filter(|broker| broker.problem.is_none()).count(),
+    );
     let brokers = if known > 0 {
         Some(format!("{up} / {known}"))
     } else {
@@ -113,14 +120,14 @@ fn tiles(topology: Option<&Topology>, seen: &Seen, rates: &[(&str, f64)]) -> Mar
         )
         .link("/brokers"),
         Tile::optional("Records in", rate).link("/topics?sort=-records-in"),
-        total_lag(seen).link("/groups?sort=-lag"),
+        total_lag(polled).link("/groups?sort=-lag"),
     ];
     if topology.is_some() {
         let changes = comparison.map(|found| found.plan.steps.len());
         let drift = changes.map(|count| if count == 0 { "None".to_owned() } else { units::plural(count, "change") });
-        let dead_letters = Tile::optional("Dead letters", seen.dead_letters.map(units::count));
-        let dead_letters = if seen.has_more_dead_letters { dead_letters.detail("or more") } else { dead_letters };
-        tiles.push(alarm(dead_letters, Tone::Bad, seen.dead_letters > Some(0)).link("/dead-letters"));
+        let dead_letters = Tile::optional("Dead letters", polled.dead_letters.map(units::count));
+        let dead_letters = if polled.has_more_dead_letters { dead_letters.detail("or more") } else { dead_letters };
+        tiles.push(alarm(dead_letters, Tone::Bad, polled.dead_letters > Some(0)).link("/dead-letters"));
         let drift = alarm(Tile::optional("Drift", drift), Tone::Warning, changes > Some(0)).link("/drift");
         let is_partial = comparison.is_some_and(|found| found.registry_problem.is_some());
         tiles.push(if is_partial { drift.detail("without schemas") } else { drift });
@@ -128,8 +135,8 @@ fn tiles(topology: Option<&Topology>, seen: &Seen, rates: &[(&str, f64)]) -> Mar
     ui::tiles(tiles)
 }
 
-fn total_lag(seen: &Seen) -> Tile {
-    let Ok(groups) = &seen.now.groups else { return Tile::optional("Total lag", None) };
+fn total_lag(polled: &PolledState) -> Tile {
+    let Ok(groups) = &polled.sample.groups else { return Tile::optional("Total lag", None) };
     let tile = Tile::new("Total lag", units::count(groups.iter().filter_map(|group| group.lag).sum::<u64>()));
     let is_partial =
         groups.iter().any(|group| group.problem.is_some() || group.partitions.iter().any(|found| found.end.is_none()));
@@ -147,8 +154,8 @@ fn throughput(rates: &[(&str, f64)]) -> Chart<'static> {
 }
 
 /// The groups with the highest lag, by name.
-fn lag(seen: &Seen) -> Chart<'static> {
-    let mut groups: Vec<_> = seen.now.groups.iter().flatten().collect();
+fn lag(polled: &PolledState) -> Chart<'static> {
+    let mut groups: Vec<_> = polled.sample.groups.iter().flatten().collect();
     let title = if groups.len() > MAX_SERIES { "Consumer lag of the groups furthest behind" } else { "Consumer lag" };
     groups.sort_by_key(|group| std::cmp::Reverse(group.lag));
     groups.truncate(MAX_SERIES);
@@ -157,18 +164,18 @@ fn lag(seen: &Seen) -> Chart<'static> {
     names.fold(Chart::new(title, Unit::Count), |chart, name| chart.series(name, Key::new(Metric::Lag, name)))
 }
 
-fn cluster(seen: &Seen) -> Markup {
-    let endpoints = seen.now.processes.iter().flat_map(|status| &status.endpoints);
+fn cluster(polled: &PolledState) -> Markup {
+    let endpoints = polled.sample.processes.iter().flat_map(|status| &status.endpoints);
     html! {
         dl .facts {
-            @if let Ok(comparison) = &seen.comparison {
+            @if let Ok(comparison) = &polled.comparison {
                 dt { "Controller" } dd { (controller(comparison.controllers.as_ref())) }
-                (zookeeper(seen))
+                (zookeeper(polled))
                 (registry(comparison))
                 dt { "Topics" } dd { (units::count(comparison.observed.topics.len())) }
             }
             dt { "Consumer groups" }
-            dd { @match &seen.now.groups { Ok(groups) => (units::count(groups.len())), Err(_) => (units::UNKNOWN) } }
+            dd { @match &polled.sample.groups { Ok(groups) => (units::count(groups.len())), Err(_) => (units::UNKNOWN) } }
             @for (name, endpoint) in endpoints.filter(|(name, _)| *name != REGISTRY) {
                 dt .capitalized { (name.replace('_', " ")) } dd { (endpoint) }
             }
@@ -196,8 +203,8 @@ fn registry(comparison: &Comparison) -> Markup {
 }
 
 /// The ZooKeeper nodes, if `topology up` runs any.
-fn zookeeper(seen: &Seen) -> Markup {
-    let all = seen.now.processes.iter().flat_map(|status| &status.processes);
+fn zookeeper(polled: &PolledState) -> Markup {
+    let all = polled.sample.processes.iter().flat_map(|status| &status.processes);
     let nodes: Vec<_> = all.filter(|process| process.record.kind == Kind::Coordination).collect();
     let ready = nodes.iter().filter(|process| process.record.phase == Phase::Ready).count();
     html! {

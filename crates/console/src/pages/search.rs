@@ -6,8 +6,8 @@ use axum::response::Html;
 use maud::html;
 use topology::Topology;
 
+use crate::poller::PolledState;
 use crate::ui::{self, Page, Section, View, units};
-use crate::watch::Seen;
 
 const MAX_RESULTS: usize = 20;
 
@@ -35,7 +35,7 @@ impl Kind {
     }
 }
 
-pub(crate) fn search(view: &View, topology: Option<&Topology>, seen: &Seen) -> Html<String> {
+pub(crate) fn search(view: &View, topology: Option<&Topology>, polled: &PolledState) -> Html<String> {
     let query = view.get("q").trim();
     let page = Page::new(view, None, "Search");
     if query.is_empty() {
@@ -43,7 +43,7 @@ pub(crate) fn search(view: &View, topology: Option<&Topology>, seen: &Seen) -> H
             html! { "Press " kbd { "/" } " and type the name of a topic, service, group or subject, or a record key." };
         return page.render(ui::empty("Nothing to search for.", hint));
     }
-    let found = matches(names(topology, seen), query);
+    let found = matches(names(topology, polled), query);
     let (best_topic, encoded) = (found.iter().find(|(kind, _)| *kind == Kind::Topic), ui::encode(query));
     page.render(ui::card(format!("Results for “{query}”"), html! {
         ul .results {
@@ -65,9 +65,9 @@ pub(crate) fn search(view: &View, topology: Option<&Topology>, seen: &Seen) -> H
     }))
 }
 
-fn names<'a>(topology: Option<&'a Topology>, seen: &'a Seen) -> impl Iterator<Item = (Kind, &'a str)> {
+fn names<'a>(topology: Option<&'a Topology>, polled: &'a PolledState) -> impl Iterator<Item = (Kind, &'a str)> {
     let services = topology.into_iter().flat_map(|topology| &topology.services);
-    let cluster = seen.comparison.iter().flat_map(|comparison| {
+    let cluster = polled.comparison.iter().flat_map(|comparison| {
         let declared = comparison.desired.topics.keys().map(topology::name::TopicName::as_str);
         let topics = comparison.observed.topics.keys().map(String::as_str).chain(declared);
         let subjects = comparison.desired.subjects.keys().map(|subject| (Kind::Subject, subject.as_str()));
@@ -77,7 +77,7 @@ fn names<'a>(topology: Option<&'a Topology>, seen: &'a Seen) -> impl Iterator<It
     services
         .map(|service| (Kind::Service, service.name.as_str()))
         .chain(cluster)
-        .chain(seen.now.groups.iter().flatten().map(|status| (Kind::Group, status.group.as_str())))
+        .chain(polled.sample.groups.iter().flatten().map(|status| (Kind::Group, status.group.as_str())))
         .chain(pages.map(|(path, title, _)| (Kind::Page(path), title)))
 }
 

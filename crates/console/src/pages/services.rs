@@ -7,29 +7,29 @@ use maud::{Markup, html};
 use topology::Topology;
 
 use super::service::Snapshot;
+use crate::poller::PolledState;
 use crate::scrape::{StageSummary, topics};
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
-use crate::watch::Seen;
 
-pub(crate) fn services(view: &View, topology: Option<&Topology>, seen: &Seen) -> Html<String> {
+pub(crate) fn services(view: &View, topology: Option<&Topology>, polled: &PolledState) -> Html<String> {
     let content = html! {
         @match topology {
             Some(topology) => {
                 @let table = columns().searchable(|row| row.name().to_owned());
-                (ui::card("Services", table.render(view, snapshots(topology, seen))))
-                @if seen.now.processes.is_none() && seen.instances.is_empty() { (no_addresses("NAME")) }
+                (ui::card("Services", table.render(view, snapshots(topology, polled))))
+                @if polled.sample.processes.is_none() && polled.instances.is_empty() { (no_addresses("NAME")) }
             }
             None => (no_manifest()),
         }
-        @if let Some(status) = &seen.now.processes {
+        @if let Some(status) = &polled.sample.processes {
             (ui::card("Processes of topology up", processes(view, &status.processes)))
         }
     };
     Page::new(view, Section::Services, "Services").live().render(content)
 }
 
-pub(crate) fn processors(view: &View, topology: Option<&Topology>, seen: &Seen) -> Html<String> {
-    let mut rows = topology.map(|topology| snapshots(topology, seen)).unwrap_or_default();
+pub(crate) fn processors(view: &View, topology: Option<&Topology>, polled: &PolledState) -> Html<String> {
+    let mut rows = topology.map(|topology| snapshots(topology, polled)).unwrap_or_default();
     rows.retain(|row| row.service.processor().is_some());
     let over_stages = |row: &Snapshot<'_>, of: fn(&StageSummary) -> Option<f64>, combine: fn(f64, f64) -> f64| {
         row.summary.stages.iter().filter_map(of).reduce(combine)
@@ -60,12 +60,12 @@ pub(crate) fn processors(view: &View, topology: Option<&Topology>, seen: &Seen) 
 }
 
 /// Every service with its status and figures, those with problems first.
-pub(crate) fn table(view: &View, topology: &Topology, seen: &Seen) -> Markup {
-    columns().render(view, snapshots(topology, seen))
+pub(crate) fn table(view: &View, topology: &Topology, polled: &PolledState) -> Markup {
+    columns().render(view, snapshots(topology, polled))
 }
 
-fn snapshots<'a>(topology: &'a Topology, seen: &'a Seen) -> Vec<Snapshot<'a>> {
-    let mut rows: Vec<_> = topology.services.iter().map(|service| Snapshot::new(topology, service, seen)).collect();
+fn snapshots<'a>(topology: &'a Topology, polled: &'a PolledState) -> Vec<Snapshot<'a>> {
+    let mut rows: Vec<_> = topology.services.iter().map(|service| Snapshot::new(topology, service, polled)).collect();
     rows.sort_by_cached_key(|row| std::cmp::Reverse(row.status().0.max(Tone::Good)));
     rows
 }

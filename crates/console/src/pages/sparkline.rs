@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 
-use crate::course::{Course, Point};
 use crate::history::{History, WINDOW_MS};
+use crate::offset_history::{OffsetHistory, Point};
 use crate::ui::units::duration;
 
 const WIDTH: u64 = 160;
@@ -15,20 +15,20 @@ pub(super) fn recent(history: &History) -> Markup {
 }
 
 /// A line from the oldest point to the newest, scaled to the highest lag. Points more than `gap_ms` apart are not joined.
-fn lag(course: &Course, gap_ms: u64) -> Markup {
-    let Some((first, last)) = course.first().zip(course.last()) else { return html! {} };
-    let most = course.points().map(Point::lag).max().unwrap_or_default();
+fn lag(offsets: &OffsetHistory, gap_ms: u64) -> Markup {
+    let Some((first, last)) = offsets.first().zip(offsets.last()) else { return html! {} };
+    let most = offsets.points().map(Point::lag).max().unwrap_or_default();
     let height = u64::try_from(most).unwrap_or_default().max(1);
     let time = (last.at - first.at).max(1);
     let place = |point: &Point| {
         let lag = u64::try_from(point.lag()).unwrap_or_default();
         ((point.at - first.at) * WIDTH / time, HEIGHT - lag * (HEIGHT - 2) / height - 1)
     };
-    let points: Vec<Point> = course.points().collect();
-    let words = format!("lag {}, maximum {most} in the last {}", last.lag(), duration(last.at - first.at));
+    let points: Vec<Point> = offsets.points().collect();
+    let label = format!("lag {}, maximum {most} in the last {}", last.lag(), duration(last.at - first.at));
     html! {
-        svg .sparkline role="img" aria-label=(words) width=(WIDTH) height=(HEIGHT) viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } {
-            title { (words) }
+        svg .sparkline role="img" aria-label=(label) width=(WIDTH) height=(HEIGHT) viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } {
+            title { (label) }
             @for known in points.chunk_by(|one, next| next.at <= one.at + gap_ms) {
                 polyline points=(line(known.iter().map(place))) {}
             }
@@ -43,7 +43,7 @@ fn line(places: impl Iterator<Item = (u64, u64)>) -> String {
         match &mut line[..] {
             // Of the points in one pixel column, the highest lag is drawn.
             [.., last] if last.0 == x => last.1 = last.1.min(y),
-            // A level line has two ends, and nothing between them.
+            // A horizontal line needs only its two end points.
             [.., before, last] if before.1 == y && last.1 == y => last.0 = x,
             _ => line.push((x, y)),
         }
@@ -60,11 +60,11 @@ mod tests {
 
     #[test]
     fn a_time_without_samples_is_a_gap() {
-        let mut course = Course::default();
+        let mut offsets = OffsetHistory::default();
         for at in [0, 10, 150, 160] {
-            course.add(Point { at, committed: 0, end: 0 });
+            offsets.add(Point { at, committed: 0, end: 0 });
         }
-        let chart = lag(&course, 20).into_string();
+        let chart = lag(&offsets, 20).into_string();
         assert!(chart.contains(r#""0,27 10,27""#) && chart.contains(r#""150,27 160,27""#), "{chart}");
     }
 }

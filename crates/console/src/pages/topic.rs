@@ -8,10 +8,10 @@ use topology::ir::Side;
 use super::size::Size;
 use super::topics::{self, Origin};
 use super::{config, groups};
+use crate::poller::{PolledState, now};
 use crate::series::{Key, Metric};
 use crate::ui::chart::{Chart, Unit};
 use crate::ui::{self, Page, Section, Table, Tile, View, units};
-use crate::watch::{Seen, now};
 
 /// A tab of a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +35,13 @@ impl Tab {
 }
 
 /// The page of a topic, ready for the content of one tab.
-pub(crate) fn page<'a>(view: &'a View, topology: Option<&Topology>, seen: &Seen, name: &str, tab: Tab) -> Page<'a> {
+pub(crate) fn page<'a>(
+    view: &'a View,
+    topology: Option<&Topology>,
+    polled: &PolledState,
+    name: &str,
+    tab: Tab,
+) -> Page<'a> {
     let declared = topology.and_then(|topology| topology.topics.iter().find(|topic| topic.name.as_str() == name));
     let tabs = [Tab::Messages, Tab::Overview, Tab::Partitions, Tab::Configuration].map(Tab::entry);
     let tabs = tabs.map(|(title, below)| (title, ui::path("/topics", name) + below));
@@ -43,7 +49,7 @@ pub(crate) fn page<'a>(view: &'a View, topology: Option<&Topology>, seen: &Seen,
     let page = Page::new(view, Section::Topics, name)
         .description(declared.and_then(|topic| topic.doc.as_deref()).unwrap_or_default())
         .tabs(tabs.into_iter().chain([access]), tab.entry().0);
-    match seen.comparison.as_ref().ok().filter(|_| topology.is_some()) {
+    match polled.comparison.as_ref().ok().filter(|_| topology.is_some()) {
         Some(comparison) => page.badge(Origin::of(comparison, name, |_| declared.is_some()).badge()),
         None => page,
     }
@@ -52,7 +58,7 @@ pub(crate) fn page<'a>(view: &'a View, topology: Option<&Topology>, seen: &Seen,
 pub(crate) fn overview(
     view: &View,
     topology: Option<&Topology>,
-    seen: &Seen,
+    polled: &PolledState,
     layout: Option<&Layout>,
     name: &str,
     described: &config::Described,
@@ -61,12 +67,12 @@ pub(crate) fn overview(
     let users = topology.map(topics::users).unwrap_or_default().remove(name).unwrap_or_default();
     let chart = |title, unit, metric| {
         let chart = Chart::new(title, unit).series(name, Key::new(metric, name)).events_of(&users.writers);
-        chart.when_empty("The console has seen no new records in this time range.").render(view, seen)
+        chart.when_empty("The console has seen no new records in this time range.").render(view, polled)
     };
     html! {
         @if let Err(why) = described { (ui::unavailable("The topic's configuration", why)) }
         (ui::tiles([
-            Tile::optional("Records in", seen.throughput.rate(name, now()).map(units::rate)),
+            Tile::optional("Records in", polled.throughput.rate(name, now()).map(units::rate)),
             Tile::optional("Size", layout.and_then(|layout| Size::of_topic(layout, name)).map(|size| size.to_string())).detail("with all replicas"),
             Tile::optional("Partitions", topic.map(|topic| units::count(topic.partitions))),
             Tile::optional("Replication factor", topic.map(|topic| units::count(topic.replication_factor))),
@@ -76,7 +82,7 @@ pub(crate) fn overview(
             (chart("Throughput, records", Unit::PerSecond, Metric::RecordsIn))
             (chart("Throughput, bytes (estimated from the log size)", Unit::BytesPerSecond, Metric::BytesIn))
         }
-        (ui::card("Consumer groups", consumer_groups(view, seen, name)))
+        (ui::card("Consumer groups", consumer_groups(view, polled, name)))
         @let subjects = topology.map(|topology| subjects(topology, name)).unwrap_or_default();
         @if !(users.writers.is_empty() && users.readers.is_empty() && subjects.is_empty()) {
             (ui::card("In the manifest", html! {
@@ -104,8 +110,8 @@ fn subjects(topology: &Topology, name: &str) -> Vec<String> {
     subjects
 }
 
-fn consumer_groups(view: &View, seen: &Seen, topic: &str) -> Markup {
-    let all = match &seen.now.groups {
+fn consumer_groups(view: &View, polled: &PolledState, topic: &str) -> Markup {
+    let all = match &polled.sample.groups {
         Ok(all) => all,
         Err(why) => return ui::unavailable("Consumer groups", why),
     };
@@ -116,7 +122,7 @@ fn consumer_groups(view: &View, seen: &Seen, topic: &str) -> Markup {
     Table::<&GroupStatus>::new("Consumer groups", "consumer group")
         .text("Group", |group| ui::group_link(&group.group))
         .sorted_by(|group| group.group.as_str())
-        .text("Status", |group| groups::status(seen, &group.group))
+        .text("Status", |group| groups::status(polled, &group.group))
         .value("Members", |group| Some(group.members), units::count)
         .value("Lag on this topic", lag, units::count)
         .render(view, all.iter().filter(|group| group.partitions.iter().any(|partition| partition.topic == topic)))

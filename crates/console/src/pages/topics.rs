@@ -9,11 +9,12 @@ use provision::observed::ObservedTopic;
 use topology::Topology;
 use topology::name::TopicName;
 
+use super::config;
 use super::size::Size;
-use super::{config, topics_of};
+use crate::poller::{PolledState, now};
+use crate::scrape;
 use crate::system::Comparison;
 use crate::ui::{self, Page, Section, Table, Tone, View, units};
-use crate::watch::{Seen, now};
 
 /// The services that write and read a topic.
 #[derive(Debug, Default)]
@@ -73,15 +74,20 @@ struct Row<'a> {
     topic: Option<&'a ObservedTopic>,
 }
 
-pub(crate) fn topics(view: &View, topology: Option<&Topology>, seen: &Seen, layout: Option<&Layout>) -> Html<String> {
-    let content = match &seen.comparison {
+pub(crate) fn topics(
+    view: &View,
+    topology: Option<&Topology>,
+    polled: &PolledState,
+    layout: Option<&Layout>,
+) -> Html<String> {
+    let content = match &polled.comparison {
         Err(why) => ui::unavailable("Topics", why),
         Ok(comparison) => html! {
             @if !comparison.plan.steps.is_empty() {
                 @let changes = units::plural(comparison.plan.steps.len(), "change");
                 (ui::notice(Tone::Warning, html! { "The cluster differs from the manifest by " a href="/drift" { (changes) } "." }))
             }
-            div .card { (table(view, topology, seen, layout, rows(topology, comparison))) }
+            div .card { (table(view, topology, polled, layout, rows(topology, comparison))) }
         },
     };
     Page::new(view, Section::Topics, "Topics").live().render(content)
@@ -103,7 +109,13 @@ fn rows<'a>(topology: Option<&Topology>, comparison: &'a Comparison) -> Vec<Row<
     rows
 }
 
-fn table(view: &View, topology: Option<&Topology>, seen: &Seen, layout: Option<&Layout>, rows: Vec<Row<'_>>) -> Markup {
+fn table(
+    view: &View,
+    topology: Option<&Topology>,
+    polled: &PolledState,
+    layout: Option<&Layout>,
+    rows: Vec<Row<'_>>,
+) -> Markup {
     let (users, now_ms) = (topology.map(users).unwrap_or_default(), now());
     let services = |row: &Row<'_>, side: for<'u> fn(&'u Users<'u>) -> &'u [&'u str]| {
         ui::service_links(users.get(row.name).map(side).unwrap_or_default().iter().copied())
@@ -114,7 +126,7 @@ fn table(view: &View, topology: Option<&Topology>, seen: &Seen, layout: Option<&
         .sorted_by(|row| row.name)
         .value("Partitions", |row| Some(row.topic?.partitions), units::count)
         .value("Replicas", |row| Some(row.topic?.replication_factor), units::count)
-        .value("Records in", move |row| seen.throughput.rate(row.name, now_ms), units::rate)
+        .value("Records in", move |row| polled.throughput.rate(row.name, now_ms), units::rate)
         .value("Size", |row| Size::of_topic(layout?, row.name), |size| size.to_string());
     // The poll reads the configuration only of the topics of a manifest.
     if topology.is_some() {
@@ -134,7 +146,7 @@ fn table(view: &View, topology: Option<&Topology>, seen: &Seen, layout: Option<&
 pub(super) fn users(topology: &Topology) -> BTreeMap<&str, Users<'_>> {
     let mut users: BTreeMap<&str, Users<'_>> = BTreeMap::new();
     for service in &topology.services {
-        let (reads, writes) = topics_of(topology, service);
+        let (reads, writes) = scrape::topics(topology, service);
         for topic in reads {
             users.entry(topic).or_default().readers.push(service.name.as_str());
         }

@@ -5,7 +5,7 @@ use axum::response::{Html, Response};
 use axum::routing::get;
 use serde::Serialize;
 
-use super::{Routes, Shared, answer};
+use super::{Routes, Shared, json_result};
 use crate::acls::decision::{self, PrincipalAccess};
 use crate::acls::{AclEntry, ClusterAcls};
 use crate::pages;
@@ -31,11 +31,11 @@ struct AclDocument<'a> {
 }
 
 async fn acls(State(console): Shared, view: View) -> Html<String> {
-    console.ask(move |system| pages::acls::acls(&view, system.topology().as_deref(), &system.acls())).await
+    console.query(move |system| pages::acls::acls(&view, system.topology().as_deref(), &system.acls())).await
 }
 
 async fn acls_document(State(console): Shared, view: View) -> Response {
-    let report = console.ask(<dyn System>::acls).await;
+    let report = console.query(<dyn System>::acls).await;
     let entries = report.entries();
     let (cluster, cluster_problem, may_allow_everyone) = match &report.cluster {
         ClusterAcls::Listed { may_allow_everyone, .. } => ("listed", None, Some(*may_allow_everyone)),
@@ -44,7 +44,7 @@ async fn acls_document(State(console): Shared, view: View) -> Response {
     };
     let principals = pages::acls::requested(&view).map(|(resource, name)| decision::access(&entries, resource, name));
     let bindings = principals.is_none().then_some(entries.as_slice());
-    answer(
+    json_result(
         "acls",
         Ok(AclDocument {
             cluster,

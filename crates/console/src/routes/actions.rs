@@ -9,11 +9,11 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 
 use super::{Console, Routes, Shared, not_found};
-use crate::access::{Access, is_same};
-use crate::action::{Action, Actor, Asked};
+use crate::access::{Access, constant_time_eq};
+use crate::action::{Action, ActionForm, Actor};
 use crate::pages::action::Proposal;
+use crate::poller::run_detached;
 use crate::ui::{Site, View};
-use crate::watch::apart;
 use crate::{confirmations, pages};
 
 /// The response to an action in a read-only console.
@@ -31,24 +31,24 @@ async fn proposed(
     State(console): Shared,
     view: View,
     Path(what): Path<String>,
-    Query(asked): Query<Asked>,
+    Query(form): Query<ActionForm>,
 ) -> Response {
-    preview(&console, &view, &what, asked).await
+    preview(&console, &view, &what, form).await
 }
 
 /// The preview of the action `/actions/{what}`, with the form that confirms it.
-pub(super) async fn preview(console: &Console, view: &View, what: &str, mut asked: Asked) -> Response {
-    let Some(action) = asked.action(what) else { return not_found(view) };
-    asked.token.clone_from(&console.token);
-    asked.preview = confirmations::new_id();
-    let is_whole = !matches!(&action, Action::Move { to, .. } if to.is_empty());
-    let proposal = if is_whole {
+pub(super) async fn preview(console: &Console, view: &View, what: &str, mut form: ActionForm) -> Response {
+    let Some(action) = form.action(what) else { return not_found(view) };
+    form.token.clone_from(&console.token);
+    form.preview = confirmations::new_id();
+    let is_complete = !matches!(&action, Action::Move { to, .. } if to.is_empty());
+    let proposal = if is_complete {
         let action = action.clone();
         Some(console.act(move |actor| Proposal { command: actor.command(&action), plan: actor.plan(&action) }).await)
     } else {
         None
     };
-    pages::action::proposed(view, &action, &asked, proposal.as_ref()).into_response()
+    pages::action::proposed(view, &action, &form, proposal.as_ref()).into_response()
 }
 
 /// Performs a confirmed action.
@@ -57,12 +57,12 @@ async fn done(
     view: View,
     Path(what): Path<String>,
     headers: HeaderMap,
-    Form(asked): Form<Asked>,
+    Form(form): Form<ActionForm>,
 ) -> Response {
-    if let Some(refusal) = refusal(&console, &headers, &asked.token) {
+    if let Some(refusal) = refusal(&console, &headers, &form.token) {
         return refusal;
     }
-    let Some(action) = asked.action(&what) else { return not_found(&view) };
+    let Some(action) = form.action(&what) else { return not_found(&view) };
     let writer = Arc::clone(&console);
     let write = async move {
         let confirmed = action.clone();
@@ -70,21 +70,21 @@ async fn done(
         let status = if done.is_ok() { StatusCode::OK } else { StatusCode::CONFLICT };
         (status, pages::action::done(&view, &action, &done))
     };
-    console.confirmations.once(&asked.preview, write).await.into_response()
+    console.confirmations.once(&form.preview, write).await.into_response()
 }
 
 /// The response to a POST that does not come from a form of this console.
 pub(super) fn refusal(console: &Console, headers: &HeaderMap, token: &str) -> Option<Response> {
     let why = "Nothing was done: the request did not come from a page of this console, or the page was opened before \
                the console restarted. Reload the page and confirm again.\n";
-    let is_own = Access::is_from_own_page(headers) && is_same(token, &console.token);
+    let is_own = Access::is_same_origin(headers) && constant_time_eq(token, &console.token);
     (!is_own).then(|| (StatusCode::FORBIDDEN, why).into_response())
 }
 
 impl Console {
     /// Runs a blocking action on its own thread.
     pub(crate) async fn act<T: Send + 'static>(&self, work: impl FnOnce(&dyn Actor) -> T + Send + 'static) -> T {
-        let watch = Arc::clone(&self.watch);
-        apart(move || work(watch.system.actor().expect("there is one where actions are routed"))).await
+        let poller = Arc::clone(&self.poller);
+        run_detached(move || work(poller.system.actor().expect("actions are routed only if there is an actor"))).await
     }
 }

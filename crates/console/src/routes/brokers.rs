@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::response::{Html, Response};
 use axum::routing::get;
 
-use super::{Routes, Shared, answer};
+use super::{Routes, Shared, json_result};
 use crate::pages;
 use crate::ui::View;
 
@@ -14,10 +14,10 @@ pub(super) fn router() -> Routes {
 
 async fn brokers(State(console): Shared, view: View) -> Html<String> {
     let layout = console.layouts.fresh().await;
-    let pulse = console.watch.seen().pulse.clone();
-    pages::brokers::brokers(&view, &pulse, &layout)
+    let liveness = console.poller.polled().liveness.clone();
+    pages::brokers::brokers(&view, &liveness, &layout)
 }
 
 async fn brokers_document(State(console): Shared) -> Response {
-    answer("cluster", console.layouts.fresh().await.as_ref().as_ref().map_err(String::clone))
+    json_result("cluster", console.layouts.fresh().await.as_ref().as_ref().map_err(String::clone))
 }

@@ -9,7 +9,7 @@ use axum::routing::get;
 use serde_json::{Map, Value, json};
 use topology::cost::{Amount, Estimate, Prices};
 
-use super::{Routes, Shared, answer};
+use super::{Routes, Shared, json_result};
 use crate::cost::{CostReport, PARTS, ScenarioForm};
 use crate::ui::View;
 use crate::{document, pages};
@@ -21,7 +21,7 @@ pub(super) fn router() -> Routes {
 }
 
 async fn cost(State(console): Shared, view: View, Query(form): Query<ScenarioForm>) -> Html<String> {
-    console.ask(move |system| pages::cost::cost(&view, system.topology().as_deref(), &form, &PRICES)).await
+    console.query(move |system| pages::cost::cost(&view, system.topology().as_deref(), &form, &PRICES)).await
 }
 
 async fn cost_document(State(console): Shared, Query(form): Query<ScenarioForm>) -> Response {
@@ -30,11 +30,11 @@ async fn cost_document(State(console): Shared, Query(form): Query<ScenarioForm>)
         Ok(scenario) => scenario,
         Err(why) => return error(StatusCode::BAD_REQUEST, &why),
     };
-    match console.ask(move |system| scenario.estimate(&*system.topology()?, &PRICES)).await {
+    match console.query(move |system| scenario.estimate(&*system.topology()?, &PRICES)).await {
         None => error(StatusCode::NOT_FOUND, "the estimate needs a manifest in which a topic declares `traffic`"),
         Some(CostReport { scenario, estimates, .. }) => {
             let estimates: Vec<Value> = estimates.iter().map(estimate).collect();
-            answer("cost", Ok(json!({ "currency": "USD", "scenario": scenario, "estimates": estimates })))
+            json_result("cost", Ok(json!({ "currency": "USD", "scenario": scenario, "estimates": estimates })))
         }
     }
 }

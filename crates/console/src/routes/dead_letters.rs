@@ -6,8 +6,8 @@ use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use monitoring::messages::{DlqErrors, DlqQuery};
 
-use super::{Console, Routes, Shared, actions, answer};
-use crate::action::{Action, Asked};
+use super::{Console, Routes, Shared, actions, json_result};
+use crate::action::{Action, ActionForm};
 use crate::pages::dead_letters;
 use crate::system::System;
 use crate::ui::View;
@@ -22,7 +22,7 @@ pub(super) fn router() -> Routes {
 
 async fn page(State(console): Shared, view: View) -> Html<String> {
     let queues = console.dead_letters(&view).await;
-    dead_letters::page(&view, console.watch.system.topology().as_deref(), &queues)
+    dead_letters::page(&view, console.poller.system.topology().as_deref(), &queues)
 }
 
 /// The preview of a replay, or its command if the console is read-only.
@@ -33,10 +33,10 @@ async fn replay(State(console): Shared, view: View) -> Response {
         Err(why) => return (StatusCode::BAD_REQUEST, dead_letters::no_selection(&view, &why)).into_response(),
     };
     if view.site.allows_writes {
-        let asked = Asked { name: service, letter: letter.unwrap_or_default(), ..Asked::default() };
-        return actions::preview(&console, &view, "replay", asked).await;
+        let form = ActionForm { name: service, letter: letter.unwrap_or_default(), ..ActionForm::default() };
+        return actions::preview(&console, &view, "replay", form).await;
     }
-    let command = console.watch.system.command_line(&Action::Replay { service: service.clone(), letter });
+    let command = console.poller.system.command_line(&Action::Replay { service: service.clone(), letter });
     dead_letters::command(&view, &service, &command.unwrap_or_default()).into_response()
 }
 
@@ -69,17 +69,17 @@ async fn selection(console: &Console, view: &View) -> Result<Option<String>, Str
 }
 
 async fn summary_document(State(console): Shared) -> Response {
-    answer("services", console.ask(System::dead_letters).await)
+    json_result("services", console.query(System::dead_letters).await)
 }
 
 async fn errors_document(State(console): Shared, view: View) -> Response {
-    answer("services", console.dead_letters(&view).await)
+    json_result("services", console.dead_letters(&view).await)
 }
 
 impl Console {
     async fn dead_letters(&self, view: &View) -> Result<Vec<DlqErrors>, String> {
         self.require_brokers()?;
         let query = DlqQuery { service: view.get("service").to_owned(), error: view.get("error").to_owned() };
-        self.ask(move |system| system.dead_letters_by_error(&query)).await
+        self.query(move |system| system.dead_letters_by_error(&query)).await
     }
 }

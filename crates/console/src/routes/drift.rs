@@ -6,7 +6,7 @@ use axum::response::Html;
 use axum::routing::get;
 use provision::{Drift, Plan};
 
-use super::{Console, Routes, Shared, answer};
+use super::{Console, Routes, Shared, json_result};
 use crate::pages;
 use crate::system::System;
 use crate::ui::View;
@@ -15,22 +15,22 @@ pub(super) fn router() -> Routes {
     Routes::new()
         .route("/drift", get(drift))
         .route("/drift/runs/{id}", get(run))
-        .route("/api/plan", get(async |State(console): Shared| answer("plan", plan(&console).await)))
-        .route("/api/drift", get(async |State(console): Shared| answer("drift", changes(&console).await)))
+        .route("/api/plan", get(async |State(console): Shared| json_result("plan", plan(&console).await)))
+        .route("/api/drift", get(async |State(console): Shared| json_result("drift", changes(&console).await)))
         .route(
             "/api/runs",
-            get(async |State(console): Shared| answer("history", query(&console, <dyn System>::runs).await)),
+            get(async |State(console): Shared| json_result("history", query(&console, <dyn System>::runs).await)),
         )
 }
 
 async fn drift(State(console): Shared, view: View) -> Html<String> {
     let runs = query(&console, <dyn System>::runs);
-    if console.watch.system.topology().is_none() {
+    if console.poller.system.topology().is_none() {
         return pages::drift::without_manifest(&view, &runs.await);
     }
     let (plan, drift, runs) = tokio::join!(plan(&console), changes(&console), runs);
-    let polled = console.watch.seen().comparison.clone().ok();
-    pages::drift::drift(&view, &pages::drift::Changes { plan, drift, runs }, polled.as_deref())
+    let last_comparison = console.poller.polled().comparison.clone().ok();
+    pages::drift::drift(&view, &pages::drift::Changes { plan, drift, runs }, last_comparison.as_deref())
 }
 
 async fn run(State(console): Shared, view: View, Path(id): Path<String>) -> (StatusCode, Html<String>) {
@@ -50,8 +50,8 @@ async fn query<T: Send + 'static>(
     console: &Console,
     read: impl FnOnce(&(dyn System + 'static)) -> Result<T, String> + Send + 'static,
 ) -> Result<T, String> {
-    if console.watch.seen().is_silent() {
+    if console.poller.polled().is_cluster_down() {
         return Err("no broker responds".to_owned());
     }
-    console.ask(read).await
+    console.query(read).await
 }

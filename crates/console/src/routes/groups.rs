@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use axum::response::{Html, Response};
 use axum::routing::get;
 
-use super::{Routes, Shared, answer, json};
+use super::{Routes, Shared, json, json_result};
 use crate::ui::View;
 use crate::{document, pages};
 
@@ -18,22 +18,22 @@ pub(super) fn router() -> Routes {
 }
 
 async fn groups(State(console): Shared, view: View) -> Html<String> {
-    pages::groups::groups(&view, console.watch.system.topology().as_deref(), &console.watch.seen())
+    pages::groups::groups(&view, console.poller.system.topology().as_deref(), &console.poller.polled())
 }
 
 async fn group(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
-    pages::group::group(&view, console.watch.system.topology().as_deref(), &console.watch.seen(), &name)
+    pages::group::group(&view, console.poller.system.topology().as_deref(), &console.poller.polled(), &name)
 }
 
 async fn groups_document(State(console): Shared) -> Response {
-    answer("groups", document::groups(&console.watch.seen()))
+    json_result("groups", document::groups(&console.poller.polled()))
 }
 
 async fn group_document(State(console): Shared, Path(name): Path<String>) -> Response {
-    let seen = console.watch.seen();
-    match (&seen.now.groups, seen.status(&name)) {
+    let polled = console.poller.polled();
+    match (&polled.sample.groups, polled.status(&name)) {
         (Err(why), _) => json(StatusCode::BAD_GATEWAY, &document::error(why)),
         (_, None) => json(StatusCode::NOT_FOUND, &document::error(pages::group::NOT_FOUND)),
-        (_, Some(status)) => answer("group", Ok(document::group_with_history(&seen, status))),
+        (_, Some(status)) => json_result("group", Ok(document::group_with_history(&polled, status))),
     }
 }

@@ -6,6 +6,7 @@ use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
+use monitoring::RecordQuery;
 use monitoring::messages::{ScanReport, ScanRequest};
 use serde::Serialize;
 use serde_json::Value;
@@ -15,13 +16,12 @@ use crate::lineage::{LineageTopic, lineage};
 use crate::pages::messages::{self, LIMITS};
 use crate::pages::topic::{self, Tab};
 use crate::scans::{ScanStatus, Snapshot};
-use crate::system::Wanted;
 use crate::tail::TailSnapshot;
 use crate::ui::View;
 use crate::{csv, document};
 
 /// How long a request waits for a new scan before it responds with the progress.
-const FIRST_WAIT: Duration = Duration::from_millis(1_500);
+const INITIAL_WAIT: Duration = Duration::from_millis(1_500);
 
 /// The maximum number of records of a key from each topic.
 const FOLLOW_LIMIT: usize = 100;
@@ -39,28 +39,28 @@ pub(super) fn router() -> Routes {
 
 async fn browse(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
     let (content, is_live) = if view.get("live").is_empty() {
-        let scan = console.scan(&view, topic_request(&view, &name), FIRST_WAIT).await;
+        let scan = console.scan(&view, topic_request(&view, &name), INITIAL_WAIT).await;
         (messages::scanned(&view, &name, &scan), scan.is_ok_and(|scan| scan.status == ScanStatus::Running))
     } else {
         (messages::live(&view, &name, &console.tail(&view, &name).await), true)
     };
-    let topology = console.watch.system.topology();
-    let page = topic::page(&view, topology.as_deref(), &console.watch.seen(), &name, Tab::Messages);
+    let topology = console.poller.system.topology();
+    let page = topic::page(&view, topology.as_deref(), &console.poller.polled(), &name, Tab::Messages);
     if is_live { page.live() } else { page }.render(content)
 }
 
 async fn follow(State(console): Shared, view: View) -> Html<String> {
-    let topology = console.watch.system.topology();
+    let topology = console.poller.system.topology();
     let lineage = lineage(topology.as_deref(), view.get("topic"));
     let scan = match follow_request(&view, &lineage) {
-        Ok(request) => Some(console.scan(&view, Ok(request), FIRST_WAIT).await),
+        Ok(request) => Some(console.scan(&view, Ok(request), INITIAL_WAIT).await),
         Err(_) => None,
     };
     messages::follow::page(&view, topology.as_deref(), &lineage, scan.as_ref())
 }
 
 async fn scan_document(State(console): Shared, view: View, Path(name): Path<String>) -> Response {
-    let scan = console.scan(&view, topic_request(&view, &name), FIRST_WAIT).await;
+    let scan = console.scan(&view, topic_request(&view, &name), INITIAL_WAIT).await;
     respond(&scan, None, |document| json(StatusCode::OK, document))
 }
 
@@ -70,13 +70,13 @@ async fn download(State(console): Shared, view: View, Path(name): Path<String>) 
 }
 
 async fn follow_document(State(console): Shared, view: View) -> Response {
-    let lineage = lineage(console.watch.system.topology().as_deref(), view.get("topic"));
-    let scan = console.scan(&view, follow_request(&view, &lineage), FIRST_WAIT).await;
+    let lineage = lineage(console.poller.system.topology().as_deref(), view.get("topic"));
+    let scan = console.scan(&view, follow_request(&view, &lineage), INITIAL_WAIT).await;
     respond(&scan, Some(&lineage), |document| json(StatusCode::OK, document))
 }
 
 async fn follow_download(State(console): Shared, view: View) -> Response {
-    let lineage = lineage(console.watch.system.topology().as_deref(), view.get("topic"));
+    let lineage = lineage(console.poller.system.topology().as_deref(), view.get("topic"));
     let scan = console.scan(&view, follow_request(&view, &lineage), Duration::MAX).await;
     respond(&scan, Some(&lineage), |document| attachment(&view, "timeline", document))
 }
@@ -87,8 +87,8 @@ async fn records_document(State(console): Shared, view: View, Path(name): Path<S
     } else if let Err(why) = console.require_brokers() {
         Err(why)
     } else {
-        let query = Wanted { from: view.get("from").to_owned(), filter: view.get("filter").to_owned() };
-        console.ask(move |system| system.records(&name, &query)).await
+        let query = RecordQuery { from: view.get("from").to_owned(), filter: view.get("filter").to_owned() };
+        console.query(move |system| system.records(&name, &query)).await
     };
     match records {
         Ok(records) => json(StatusCode::OK, &document::records(&records)),
@@ -198,7 +198,7 @@ impl Console {
         let request = request?;
         let Some(scan) = self.scans.find(view.get("scan"), &request) else {
             self.require_brokers()?;
-            return Ok(self.scans.start(&self.watch, request)?.wait(wait).await);
+            return Ok(self.scans.start(&self.poller, request)?.wait(wait).await);
         };
         if !view.get("cancel").is_empty() {
             scan.cancel();
@@ -208,11 +208,11 @@ impl Console {
 
     async fn tail(&self, view: &View, topic: &str) -> Result<TailSnapshot, String> {
         self.require_brokers()?;
-        self.tails.records(&self.watch, topic_request(view, topic)?).await
+        self.tails.records(&self.poller, topic_request(view, topic)?).await
     }
 
-    /// Fails at once where a consumer would look for a broker until its timeout.
+    /// Fails at once if no broker responds, because a consumer would retry until its timeout.
     pub(super) fn require_brokers(&self) -> Result<(), String> {
-        if self.watch.seen().is_silent() { Err("no broker responds".to_owned()) } else { Ok(()) }
+        if self.poller.polled().is_cluster_down() { Err("no broker responds".to_owned()) } else { Ok(()) }
     }
 }

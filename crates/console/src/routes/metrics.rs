@@ -12,10 +12,10 @@ use futures_util::stream;
 use tokio::sync::mpsc;
 
 use super::{Routes, Shared};
-use crate::metrics::Sample;
+use crate::metrics::Metrics;
 
 /// The number of chunks of a response that wait for a slow client.
-const PIECES: usize = 16;
+const MAX_PENDING_CHUNKS: usize = 16;
 
 pub(super) fn router() -> Routes {
     Routes::new().route("/metrics", get(metrics))
@@ -23,11 +23,11 @@ pub(super) fn router() -> Routes {
 
 async fn metrics(State(console): Shared, headers: HeaderMap) -> Response {
     let layout = console.layouts.fresh().await;
-    let sample = Sample::of(layout, &console.watch.seen());
+    let metrics = Metrics::of(layout, &console.poller.polled());
     // A large cluster has megabytes of metrics, so they are streamed.
-    let (pieces, mut written) = mpsc::channel(PIECES);
+    let (chunks, mut written) = mpsc::channel(MAX_PENDING_CHUNKS);
     thread::spawn(move || {
-        sample.write(|piece| pieces.blocking_send(Ok::<_, Infallible>(piece)).map_err(|_| std::fmt::Error))
+        metrics.write(|piece| chunks.blocking_send(Ok::<_, Infallible>(piece)).map_err(|_| std::fmt::Error))
     });
     let text = Body::from_stream(stream::poll_fn(move |context| written.poll_recv(context)));
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();

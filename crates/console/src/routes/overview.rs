@@ -14,16 +14,16 @@ pub(super) fn router() -> Routes {
 }
 
 async fn overview(State(console): Shared, view: View) -> Html<String> {
-    let topology = console.watch.system.topology();
-    let is_small = topology.as_deref().is_some_and(pages::overview::has_room_for);
+    let topology = console.poller.system.topology();
+    let is_small = topology.as_deref().is_some_and(pages::overview::fits_on_overview);
     let diagram = is_small.then(|| console.overview_diagram()).flatten();
-    pages::overview::overview(&view, topology.as_deref(), &console.watch.seen(), diagram.as_deref())
+    pages::overview::overview(&view, topology.as_deref(), &console.poller.polled(), diagram.as_deref())
 }
 
 async fn search(State(console): Shared, view: View) -> Html<String> {
-    pages::search::search(&view, console.watch.system.topology().as_deref(), &console.watch.seen())
+    pages::search::search(&view, console.poller.system.topology().as_deref(), &console.poller.polled())
 }
 
 async fn system_document(State(console): Shared) -> Response {
-    json(StatusCode::OK, &document::system(&console.site.name, &console.watch.seen()))
+    json(StatusCode::OK, &document::system(&console.site.name, &console.poller.polled()))
 }

@@ -6,7 +6,7 @@ use axum::routing::get;
 use monitoring::SchemaFields;
 use serde::Deserialize;
 
-use super::{Console, Routes, Shared, answer};
+use super::{Console, Routes, Shared, json_result};
 use crate::pages::schemas::{self, Tab};
 use crate::system::{System, Versions};
 use crate::ui::View;
@@ -29,9 +29,9 @@ pub(super) fn router() -> Routes {
 }
 
 async fn subjects(State(console): Shared, view: View) -> Html<String> {
-    let subjects = console.ask(System::subjects).await;
-    let topology = console.watch.system.topology();
-    let comparison = console.watch.seen().comparison.clone().ok();
+    let subjects = console.query(System::subjects).await;
+    let topology = console.poller.system.topology();
+    let comparison = console.poller.polled().comparison.clone().ok();
     schemas::subjects(&view, topology.as_deref(), comparison.as_deref(), &subjects)
 }
 
@@ -47,7 +47,7 @@ async fn subject(State(console): Shared, view: View, Path(name): Path<String>) -
         (Ok(versions), Tab::Diff) => schemas::diff(versions),
         (Ok(versions), Tab::Source) => schemas::source(&versions.new),
     };
-    schemas::subject(&view, console.watch.system.topology().as_deref(), (&name, versions.as_ref().ok()), &content)
+    schemas::subject(&view, console.poller.system.topology().as_deref(), (&name, versions.as_ref().ok()), &content)
 }
 
 fn selection(view: &View, tab: Tab) -> Result<Selection, String> {
@@ -59,7 +59,7 @@ fn selection(view: &View, tab: Tab) -> Result<Selection, String> {
 }
 
 async fn subjects_document(State(console): Shared) -> Response {
-    answer("subjects", console.ask(System::subjects).await)
+    json_result("subjects", console.query(System::subjects).await)
 }
 
 async fn subject_document(
@@ -67,7 +67,7 @@ async fn subject_document(
     Path(name): Path<String>,
     Query(selection): Query<Selection>,
 ) -> Response {
-    answer("subject", console.versions(&name, selection).await)
+    json_result("subject", console.versions(&name, selection).await)
 }
 
 async fn fields_document(
@@ -79,17 +79,17 @@ async fn fields_document(
         Ok(versions) => console.fields(&name, &versions).await,
         Err(why) => Err(why),
     };
-    answer("schema", fields)
+    json_result("schema", fields)
 }
 
 impl Console {
     async fn versions(&self, subject: &str, Selection { old, new }: Selection) -> Result<Versions, String> {
         let subject = subject.to_owned();
-        self.ask(move |system| system.versions(&subject, old, new)).await
+        self.query(move |system| system.versions(&subject, old, new)).await
     }
 
     async fn fields(&self, subject: &str, versions: &Versions) -> Result<SchemaFields, String> {
         let (subject, version) = (subject.to_owned(), versions.new.version);
-        self.ask(move |system| system.schema_fields(&subject, version)).await
+        self.query(move |system| system.schema_fields(&subject, version)).await
     }
 }

@@ -20,37 +20,37 @@ pub(super) fn router() -> Routes {
 }
 
 async fn topics(State(console): Shared, view: View) -> Html<String> {
-    let (topology, layout) = (console.watch.system.topology(), console.layouts.at_hand().await);
+    let (topology, layout) = (console.poller.system.topology(), console.layouts.latest().await);
     let layout = layout.as_deref().and_then(|layout| layout.as_ref().ok());
-    pages::topics::topics(&view, topology.as_deref(), &console.watch.seen(), layout)
+    pages::topics::topics(&view, topology.as_deref(), &console.poller.polled(), layout)
 }
 
 async fn overview(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
-    let (topology, layout) = (console.watch.system.topology(), console.layouts.at_hand().await);
+    let (topology, layout) = (console.poller.system.topology(), console.layouts.latest().await);
     let described = described(&console, &name).await;
-    let (layout, seen) = (layout.as_deref().and_then(|layout| layout.as_ref().ok()), console.watch.seen());
-    let page = topic::page(&view, topology.as_deref(), &seen, &name, Tab::Overview);
-    page.with_charts().live().render(topic::overview(&view, topology.as_deref(), &seen, layout, &name, &described))
+    let (layout, polled) = (layout.as_deref().and_then(|layout| layout.as_ref().ok()), console.poller.polled());
+    let page = topic::page(&view, topology.as_deref(), &polled, &name, Tab::Overview);
+    page.with_charts().live().render(topic::overview(&view, topology.as_deref(), &polled, layout, &name, &described))
 }
 
 async fn partitions(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
-    let (topology, layout) = (console.watch.system.topology(), console.layouts.fresh().await);
-    let page = topic::page(&view, topology.as_deref(), &console.watch.seen(), &name, Tab::Partitions);
+    let (topology, layout) = (console.poller.system.topology(), console.layouts.fresh().await);
+    let page = topic::page(&view, topology.as_deref(), &console.poller.polled(), &name, Tab::Partitions);
     page.render(pages::partitions::partitions(&view, &layout, &name))
 }
 
 async fn config(State(console): Shared, view: View, Path(name): Path<String>) -> Html<String> {
     let described = described(&console, &name).await;
-    let (topology, seen) = (console.watch.system.topology(), console.watch.seen());
-    let declared = seen.comparison.as_ref().ok().zip(name.parse::<TopicName>().ok());
+    let (topology, polled) = (console.poller.system.topology(), console.poller.polled());
+    let declared = polled.comparison.as_ref().ok().zip(name.parse::<TopicName>().ok());
     let declared = declared.and_then(|(comparison, name)| comparison.desired.topics.get(&name));
-    let page = topic::page(&view, topology.as_deref(), &seen, &name, Tab::Configuration);
+    let page = topic::page(&view, topology.as_deref(), &polled, &name, Tab::Configuration);
     page.live().render(pages::config::config(&view, &described, declared))
 }
 
 /// A topic with its configuration. The poll reads that only for the topics of the manifest.
 async fn described(console: &Console, name: &str) -> Described {
-    let comparison = console.watch.seen().comparison.clone()?;
+    let comparison = console.poller.polled().comparison.clone()?;
     let Some(topic) = comparison.observed.topics.get(name).cloned() else { return Ok(None) };
     let desired = &comparison.desired;
     if desired.external.has_topic(name) || name.parse().is_ok_and(|name: TopicName| desired.topics.contains_key(&name))
@@ -58,5 +58,5 @@ async fn described(console: &Console, name: &str) -> Described {
         return Ok(Some(topic));
     }
     let name = name.to_owned();
-    console.ask(move |system| system.describe_topic(&name, topic)).await.map(Some)
+    console.query(move |system| system.describe_topic(&name, topic)).await.map(Some)
 }

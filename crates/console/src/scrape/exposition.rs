@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::prometheus::SampleLine;
+
 /// A counter of the runtime. Each is labelled with a topic or a stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Counter {
@@ -128,22 +130,17 @@ impl Exposition {
     }
 
     fn add(&mut self, line: &str) -> Option<()> {
-        let (series, value) = line.strip_prefix("topology_")?.rsplit_once(' ')?;
-        let value = value.parse::<f64>().ok().filter(|value| value.is_finite())?;
-        let (name, labels) = series.split_once('{').unwrap_or((series, ""));
-        // The names of topics and stages contain neither commas nor quotes.
-        let label = |wanted: &str| {
-            let mut labels = labels.trim_end_matches('}').split(',');
-            labels.find_map(|label| label.strip_prefix(wanted)?.strip_prefix("=\"")?.strip_suffix('"'))
-        };
-        let place = |subject| Some((label(subject)?.to_owned(), label("partition")?.parse().ok()?));
+        let sample = SampleLine::parse(line).filter(|sample| sample.value.is_finite())?;
+        let (name, value) = (sample.name.strip_prefix("topology_")?, sample.value);
+        let label = |name: &str| sample.label(name);
+        let key = |subject| Some((label(subject)?.to_owned(), label("partition")?.parse().ok()?));
         match name {
             "service_ready" => self.is_ready = value > 0.0,
-            "consumer_lag" => self.lag.extend([(place("topic")?, value)]),
-            "watermark_seconds" => self.watermarks.extend([(place("stage")?, value)]),
-            "state_keys" => self.keys.extend([(place("changelog")?, value)]),
+            "consumer_lag" => self.lag.extend([(key("topic")?, value)]),
+            "watermark_seconds" => self.watermarks.extend([(key("stage")?, value)]),
+            "state_keys" => self.keys.extend([(key("changelog")?, value)]),
             "watermark_held_by" => {
-                self.held_by.insert(place("stage")?, format!("{}[{}]", label("topic")?, label("topic_partition")?));
+                self.held_by.insert(key("stage")?, format!("{}[{}]", label("topic")?, label("topic_partition")?));
             }
             "handler_seconds_bucket" => {
                 let bound = label("le")?.parse::<f64>().ok().filter(|bound| *bound > 0.0)?;

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::{View, card, units};
 use crate::events::Event;
+use crate::poller::{PolledState, now};
 use crate::series::{self, Key, Metric, Point};
-use crate::watch::{Seen, now};
 
 /// The number of line colours in the style sheet. Further series are omitted.
 pub(crate) const MAX_SERIES: usize = 6;
@@ -79,17 +79,17 @@ impl<'a> Chart<'a> {
     }
 
     /// The chart in a card.
-    pub(crate) fn render(self, view: &View, seen: &Seen) -> Markup {
+    pub(crate) fn render(self, view: &View, polled: &PolledState) -> Markup {
         let (range, now_ms) = (view.range(), now());
         let (end, start) = (series::seconds(now_ms), series::seconds(now_ms).saturating_sub(range.seconds()));
-        let lines = self.series.iter().map(|(label, key)| (label, key, seen.series.points(key, range, now_ms)));
+        let lines = self.series.iter().map(|(label, key)| (label, key, polled.series.points(key, range, now_ms)));
         let mut lines: Vec<(&String, &Key, Vec<Point>)> = lines.filter(|(.., points)| !points.is_empty()).collect();
         if lines.is_empty() {
             return card(&self.title, html! { p .empty .chart-empty { (self.empty) } });
         }
         let omitted = lines.len().saturating_sub(MAX_SERIES);
         lines.truncate(MAX_SERIES);
-        let markers = events(view, seen, self.subjects).take(MAX_MARKERS);
+        let markers = events(view, polled, self.subjects).take(MAX_MARKERS);
         let markers: Vec<Value> = markers.map(|event| json!([event.at_ms / 1000, event.kind, event.text])).collect();
         let series: Vec<Value> = lines.iter().map(|(label, _, points)| json!([label, encode(points, start)])).collect();
         let data =
@@ -102,7 +102,7 @@ impl<'a> Chart<'a> {
                     @let peak = visible.map(|(_, value)| f64::from(*value)).fold(0.0, f64::max);
                     li class={ "series-" (index) } {
                         (label) " "
-                        b { @match seen.series.latest(key, now_ms) { Some(value) => (self.unit.format(value)), None => (units::UNKNOWN) } }
+                        b { @match polled.series.latest(key, now_ms) { Some(value) => (self.unit.format(value)), None => (units::UNKNOWN) } }
                         span .muted { " max " (self.unit.format(peak)) }
                     }
                 }
@@ -132,18 +132,18 @@ fn encode(points: &[Point], start: u32) -> String {
 /// The events in the time range, newest first.
 fn events<'a>(
     view: &View,
-    seen: &'a Seen,
+    polled: &'a PolledState,
     subjects: Option<&'a [&'a str]>,
 ) -> impl Iterator<Item = &'a Event> + use<'a> {
     let start = now().saturating_sub(u64::from(view.range().seconds()) * 1000);
-    seen.events.since(start).rev().filter(move |event| {
+    polled.events.since(start).rev().filter(move |event| {
         event.subject.is_empty() || subjects.is_none_or(|subjects| subjects.contains(&event.subject.as_str()))
     })
 }
 
 /// A card that lists the events that the charts mark; empty if there are none.
-pub(crate) fn event_list(view: &View, seen: &Seen, subjects: Option<&[&str]>) -> Markup {
-    let events: Vec<&Event> = events(view, seen, subjects).collect();
+pub(crate) fn event_list(view: &View, polled: &PolledState, subjects: Option<&[&str]>) -> Markup {
+    let events: Vec<&Event> = events(view, polled, subjects).collect();
     let list = html! {
         ul .events {
             @for event in events.iter().take(MAX_LISTED) {

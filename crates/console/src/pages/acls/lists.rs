@@ -128,7 +128,7 @@ pub(super) fn bindings<'a>(view: &View, entries: &[AclEntry<'a>]) -> Markup {
         .render(view, entries.iter().copied().filter(|entry| selected.is_empty() || name(entry.status) == selected))
 }
 
-/// Says so if other ACLs change what an ALLOW, or its absence, suggests.
+/// A remark if other ACLs override an ALLOW, or make up for a missing one.
 fn effect(entry: &AclEntry<'_>, entries: &[AclEntry<'_>]) -> Markup {
     if entry.acl.is_denial {
         return html! {};

@@ -134,10 +134,10 @@ fn preview(record: &Value, side: &str) -> Markup {
 fn bounded_json(value: &Value, limit: usize) -> Result<String, String> {
     let mut buffer = vec![0; limit];
     let mut rest = buffer.as_mut_slice();
-    let is_whole = serde_json::to_writer(&mut rest, value).is_ok();
+    let is_complete = serde_json::to_writer(&mut rest, value).is_ok();
     let length = limit - rest.len();
     let text = String::from_utf8_lossy(&buffer[..length]).into_owned();
-    if is_whole { Ok(text) } else { Err(text) }
+    if is_complete { Ok(text) } else { Err(text) }
 }
 
 fn is_omitted(record: &Value) -> bool {

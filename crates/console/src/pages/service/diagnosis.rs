@@ -9,14 +9,14 @@ use super::output::{Log, is_error};
 use super::{Snapshot, Tab};
 use crate::events::EventKind;
 use crate::history::Verdict;
+use crate::poller::now;
 use crate::scrape::Counter;
 use crate::ui::{self, Tone, json, units};
-use crate::watch::now;
 
 /// How far back restarts and rebalances count, in milliseconds.
 const RECENT_MS: u64 = 600_000;
 
-/// So many rebalances in that time are more than a start or a deployment explains.
+/// This many rebalances in that time are more than a start or a deployment explains.
 const MANY_REBALANCES: usize = 4;
 
 /// The most instances that one kind of finding names, and the most log lines that are quoted.
@@ -122,7 +122,7 @@ fn disruptions(snapshot: &Snapshot<'_>) -> impl Iterator<Item = String> {
     let kinds =
         [(EventKind::Restart, 1, "It restarted"), (EventKind::Rebalance, MANY_REBALANCES, "Its group rebalanced")];
     let findings = kinds.map(|(kind, least, phrase)| {
-        let recent = snapshot.seen.events.since(now().saturating_sub(RECENT_MS));
+        let recent = snapshot.polled.events.since(now().saturating_sub(RECENT_MS));
         let own: Vec<_> = recent.filter(|event| event.kind == kind && subjects.contains(&&*event.subject)).collect();
         let last = units::clock(own.last().filter(|_| own.len() >= least)?.at_ms);
         Some(format!("{phrase} {} in the last 10 minutes, last at {last} UTC.", units::plural(own.len(), "time")))
@@ -133,14 +133,14 @@ fn disruptions(snapshot: &Snapshot<'_>) -> impl Iterator<Item = String> {
 /// Where the lag is, and how the produce rate of that topic compares with the consume rate.
 fn backlog(snapshot: &Snapshot<'_>) -> Vec<String> {
     let Some(group) = snapshot.group else { return Vec::new() };
-    let due = || group.partitions.iter().filter(|partition| !snapshot.seen.now.delayed.contains(&partition.topic));
+    let due = || group.partitions.iter().filter(|partition| !snapshot.polled.sample.delayed.contains(&partition.topic));
     let mut lags: BTreeMap<&str, u64> = BTreeMap::new();
     for partition in due() {
         *lags.entry(&partition.topic).or_default() += partition.lag.unwrap_or_default();
     }
     let Some((topic, total)) = lags.into_iter().max_by_key(|(_, lag)| *lag) else { return Vec::new() };
     let mut findings =
-        Vec::from_iter(snapshot.seen.history(&group.group).rates(topic).map(|rates| {
+        Vec::from_iter(snapshot.polled.history(&group.group).rates(topic).map(|rates| {
             format!("{topic} receives {}, and the service consumes {} of it.", rates.written, rates.handled)
         }));
     let partitions: Vec<_> = due().filter(|partition| partition.topic == topic).collect();

@@ -8,9 +8,9 @@ use topology::ir::{Processor, Stage, StageId};
 
 use super::{Snapshot, Tab};
 use crate::history::DAY_MS;
+use crate::poller::now;
 use crate::scrape::StageSummary;
 use crate::ui::{self, units};
-use crate::watch::now;
 
 /// The diagram in a card; empty unless the service is a processor.
 pub(super) fn diagram(snapshot: &Snapshot<'_>) -> Markup {

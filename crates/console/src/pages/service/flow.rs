@@ -33,7 +33,7 @@ pub(super) fn charts(snapshot: &Snapshot<'_>) -> Vec<Chart<'static>> {
         // A chart has room for few lines, and the stateful stages matter most.
         stages.sort_by_key(|stage| stage.keys.is_none());
         let lines = stages.iter().map(|stage| (&stage.stage, Key::stage(metric, snapshot.name(), &stage.stage)));
-        let lines: Vec<_> = lines.filter(|(_, key)| snapshot.seen.series.contains(key)).collect();
+        let lines: Vec<_> = lines.filter(|(_, key)| snapshot.polled.series.contains(key)).collect();
         let chart = (!lines.is_empty()).then(|| Chart::new(title, unit))?;
         Some(lines.into_iter().fold(chart, |chart, (stage, key)| chart.series(stage, key)))
     };

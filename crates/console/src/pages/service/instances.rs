@@ -18,7 +18,7 @@ pub(super) fn instances(view: &View, snapshot: &Snapshot<'_>) -> Markup {
         @if !snapshot.processes.is_empty() {
             (ui::card("Processes of topology up", processes(view, snapshot.processes.iter().copied())))
         }
-        @match (snapshot.group, &snapshot.seen.now.groups) {
+        @match (snapshot.group, &snapshot.polled.sample.groups) {
             (Some(group), _) => (ui::card("Partitions", partitions(view, snapshot, &group.partitions))),
             (None, Err(why)) if snapshot.service.group().is_some() => (ui::unavailable("Partitions", why)),
             (None, _) => {}

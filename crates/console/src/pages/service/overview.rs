@@ -19,18 +19,18 @@ pub(super) fn overview(view: &View, snapshot: &Snapshot<'_>, logs: &[Log]) -> Ma
         (coverage(snapshot))
         (ui::tiles(tiles(snapshot)))
         (diagram(snapshot))
-        div .columns { @for chart in charts { (chart.events_of(&subjects).render(view, snapshot.seen)) } }
+        div .columns { @for chart in charts { (chart.events_of(&subjects).render(view, snapshot.polled)) } }
         (flow::stages(view, snapshot))
-        (event_list(view, snapshot.seen, Some(&subjects)))
+        (event_list(view, snapshot.polled, Some(&subjects)))
     }
 }
 
-/// Says which figures are missing, and why.
+/// A notice that explains which figures are missing.
 fn coverage(snapshot: &Snapshot<'_>) -> Markup {
     let (all, missing) = (snapshot.instances.len(), snapshot.instances.len() - snapshot.reachable().count());
     let is_generated = snapshot.service.command().is_none() && !snapshot.service.is_external();
     html! {
-        @if let (Some(_), Err(why)) = (snapshot.service.group(), &snapshot.seen.now.groups) {
+        @if let (Some(_), Err(why)) = (snapshot.service.group(), &snapshot.polled.sample.groups) {
             (ui::unavailable("Consumer lag", why))
         }
         @if all == 0 && !is_generated {

@@ -9,16 +9,16 @@ use topology::Topology;
 use topology::ir::{Service, Then};
 
 use crate::history::Verdict;
+use crate::poller::PolledState;
 use crate::scrape::{Exposition, Instance, Period, Summary};
 use crate::ui::{self, Tone, units};
-use crate::watch::Seen;
 
 /// Everything that is known about a service now. Rates are averages over the last minute.
 #[derive(Debug)]
 pub(crate) struct Snapshot<'a> {
     pub(crate) topology: &'a Topology,
     pub(crate) service: &'a Service,
-    pub(crate) seen: &'a Seen,
+    pub(crate) polled: &'a PolledState,
     pub(crate) group: Option<&'a GroupStatus>,
     /// Its processes under `topology up`, whether they run or not.
     pub(crate) processes: Vec<&'a ProcessStatus>,
@@ -28,14 +28,15 @@ pub(crate) struct Snapshot<'a> {
 }
 
 impl<'a> Snapshot<'a> {
-    pub(crate) fn new(topology: &'a Topology, service: &'a Service, seen: &'a Seen) -> Self {
+    pub(crate) fn new(topology: &'a Topology, service: &'a Service, polled: &'a PolledState) -> Self {
         let name = service.name.as_str();
-        let (instances, processes) = (seen.instances.of(name), seen.now.processes.iter().flat_map(|it| &it.processes));
+        let (instances, processes) =
+            (polled.instances.of(name), polled.sample.processes.iter().flat_map(|it| &it.processes));
         Self {
             topology,
             service,
-            seen,
-            group: service.group().and_then(|group| seen.status(group.as_str())),
+            polled,
+            group: service.group().and_then(|group| polled.status(group.as_str())),
             processes: processes.filter(|process| process.record.service.as_deref() == Some(name)).collect(),
             instances,
             summary: Summary::of(topology, service, instances, Period::LastMinute),
@@ -47,10 +48,10 @@ impl<'a> Snapshot<'a> {
     }
 
     pub(super) fn verdict(&self) -> Verdict {
-        self.group.map_or(Verdict::Unknown, |group| self.seen.verdict(&group.group))
+        self.group.map_or(Verdict::Unknown, |group| self.polled.verdict(&group.group))
     }
 
-    /// The most serious thing that is true of the service.
+    /// The most severe status that applies to the service.
     pub(crate) fn status(&self) -> (Tone, &'static str) {
         let records = || self.processes.iter().map(|process| &process.record);
         let is_down = !self.processes.is_empty() && records().all(|record| record.phase.is_over());
@@ -66,7 +67,7 @@ impl<'a> Snapshot<'a> {
             _ if counts.is_some_and(|(ready, all)| ready < all) => (Tone::Warning, "Not ready"),
             _ if self.summary.error_rate.is_some_and(|rate| rate > 0.0) => (Tone::Warning, "Errors"),
             Verdict::Rewound => (Tone::Info, "Reprocessing"),
-            _ if self.service.group().is_some() && self.seen.now.groups.is_err() => (Tone::Neutral, "Unknown"),
+            _ if self.service.group().is_some() && self.polled.sample.groups.is_err() => (Tone::Neutral, "Unknown"),
             _ if counts.is_some() => (Tone::Good, "Healthy"),
             _ if self.group.is_some_and(|group| group.members == 0 && group.problem.is_none()) => {
                 (Tone::Neutral, "No members")
@@ -107,13 +108,13 @@ impl<'a> Snapshot<'a> {
 
     pub(crate) fn time_lag_ms(&self) -> Option<u64> {
         self.lag()?;
-        Some(self.seen.history(&self.group?.group).age().map_or(0, |age| age.milliseconds))
+        Some(self.polled.history(&self.group?.group).age().map_or(0, |age| age.milliseconds))
     }
 
     pub(crate) fn time_lag(&self) -> Option<String> {
-        let is_at_least = self.seen.history(&self.group?.group).age().is_some_and(|age| age.is_at_least);
+        let is_lower_bound = self.polled.history(&self.group?.group).age().is_some_and(|age| age.is_lower_bound);
         let time = units::duration(self.time_lag_ms()? / 1000 * 1000);
-        Some(if is_at_least { format!("over {time}") } else { time })
+        Some(if is_lower_bound { format!("over {time}") } else { time })
     }
 
     /// Formats a sum or a maximum over the instances, as a lower bound if one of them is missing.

@@ -3,18 +3,20 @@
 //! Layout is the slowest part of a page, and every open page requests it each second, but its input changes only with
 //! a poll.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use topology::graph::{Graph, Overlay};
 
+use crate::poller::lock;
+
 /// The last diagram, with the input that it was rendered from.
 #[derive(Debug, Default)]
-pub(crate) struct Picture(Mutex<Option<(Graph, Overlay, Arc<str>)>>);
+pub(crate) struct DiagramCache(Mutex<Option<(Graph, Overlay, Arc<str>)>>);
 
-impl Picture {
+impl DiagramCache {
     /// The markup of [`Graph::diagram`].
     pub(crate) fn of(&self, graph: &Graph, overlay: &Overlay) -> Arc<str> {
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = lock(&self.0);
         if let Some((_, _, markup)) = last.as_ref().filter(|last| last.0 == *graph && last.1 == *overlay) {
             return Arc::clone(markup);
         }

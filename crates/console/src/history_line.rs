@@ -12,7 +12,7 @@ const VERSION: u32 = 1;
 
 /// The offsets of every group at one time, with the samples and events since the previous line.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Moment<'a> {
+pub(crate) struct HistoryLine<'a> {
     version: u32,
     /// In milliseconds since 1970.
     pub(crate) at: u64,
@@ -27,7 +27,7 @@ pub(crate) struct Moment<'a> {
     pub(crate) events: Vec<Event>,
 }
 
-impl<'a> Moment<'a> {
+impl<'a> HistoryLine<'a> {
     pub(crate) fn new(at: u64, groups: impl Iterator<Item = (&'a str, (i64, i64))>) -> Self {
         let groups = groups.map(|(name, point)| (name.into(), point)).collect();
         Self { version: VERSION, at, groups, series: BTreeMap::new(), events: Vec::new() }
@@ -35,10 +35,10 @@ impl<'a> Moment<'a> {
 
     /// `None` for a truncated line, or one of a later format.
     pub(crate) fn read(text: &'a str) -> Option<Self> {
-        serde_json::from_str(text).ok().filter(|moment: &Self| moment.version == VERSION)
+        serde_json::from_str(text).ok().filter(|line: &Self| line.version == VERSION)
     }
 
     pub(crate) fn text(&self) -> String {
-        serde_json::to_string(self).expect("texts and numbers are JSON")
+        serde_json::to_string(self).expect("strings and numbers serialize to JSON")
     }
 }

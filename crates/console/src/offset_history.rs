@@ -1,0 +1,145 @@
+//! A group's offsets over time, delta-encoded in a few bytes per point.
+
+use std::collections::VecDeque;
+use std::iter;
+
+/// Three varints of at most ten bytes.
+const MAX_DELTA_BYTES: usize = 30;
+
+/// A group's offsets at one time, for one partition or summed over all partitions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Point {
+    /// In milliseconds since 1970.
+    pub(crate) at: u64,
+    pub(crate) committed: i64,
+    pub(crate) end: i64,
+}
+
+impl Point {
+    pub(crate) fn lag(self) -> i64 {
+        (self.end - self.committed).max(0)
+    }
+
+    /// Whether there are unconsumed records. A lag of 1 does not count: a transaction marker takes an offset that no
+    /// group commits.
+    pub(crate) fn has_unconsumed(self) -> bool {
+        self.end - self.committed > 1
+    }
+
+    fn delta_to(self, next: Self) -> [i64; 3] {
+        let time = next.at.wrapping_sub(self.at).cast_signed();
+        [time, next.committed.wrapping_sub(self.committed), next.end.wrapping_sub(self.end)]
+    }
+
+    fn apply(self, [time, committed, end]: [i64; 3]) -> Self {
+        Self {
+            at: self.at.wrapping_add_signed(time),
+            committed: self.committed.wrapping_add(committed),
+            end: self.end.wrapping_add(end),
+        }
+    }
+}
+
+/// Points in chronological order.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OffsetHistory {
+    /// The first and the last point.
+    ends: Option<(Point, Point)>,
+    /// The encoded difference between each point and the next.
+    deltas: VecDeque<u8>,
+}
+
+impl OffsetHistory {
+    pub(crate) fn add(&mut self, point: Point) {
+        match &mut self.ends {
+            None => self.ends = Some((point, point)),
+            Some((_, last)) => {
+                if self.deltas.capacity() - self.deltas.len() < MAX_DELTA_BYTES {
+                    // The history stops growing once it covers its time span, so doubling would waste up to half of it
+                    // permanently.
+                    self.deltas.reserve_exact(MAX_DELTA_BYTES + self.deltas.len() / 4);
+                }
+                last.delta_to(point).into_iter().for_each(|number| write_varint(&mut self.deltas, number));
+                *last = point;
+            }
+        }
+    }
+
+    /// Removes the points before `time`.
+    pub(crate) fn remove_before(&mut self, time: u64) {
+        while let Some((first, last)) = self.ends.filter(|(first, _)| first.at < time) {
+            let delta = read_delta(&mut iter::from_fn(|| self.deltas.pop_front()));
+            self.ends = delta.map(|delta| (first.apply(delta), last));
+        }
+    }
+
+    pub(crate) fn first(&self) -> Option<Point> {
+        self.ends.map(|(first, _)| first)
+    }
+
+    pub(crate) fn last(&self) -> Option<Point> {
+        self.ends.map(|(_, last)| last)
+    }
+
+    pub(crate) fn points(&self) -> impl Iterator<Item = Point> + Clone {
+        let mut deltas = self.deltas.iter().copied();
+        iter::successors(self.first(), move |point| Some(point.apply(read_delta(&mut deltas)?)))
+    }
+
+    #[cfg(test)]
+    pub(crate) fn heap_bytes(&self) -> usize {
+        self.deltas.capacity()
+    }
+}
+
+/// Writes a zigzag varint, so that a number near 0 takes one byte whatever its sign.
+fn write_varint(deltas: &mut VecDeque<u8>, number: i64) {
+    let mut rest = ((number << 1) ^ (number >> 63)).cast_unsigned();
+    loop {
+        let [low, ..] = rest.to_le_bytes();
+        rest >>= 7;
+        if rest == 0 {
+            return deltas.push_back(low);
+        }
+        deltas.push_back(low | 0x80);
+    }
+}
+
+fn read_delta(deltas: &mut impl Iterator<Item = u8>) -> Option<[i64; 3]> {
+    let mut number = || {
+        let (mut number, mut shift) = (0_u64, 0);
+        loop {
+            let byte = deltas.next()?;
+            number |= u64::from(byte & 0x7f) << shift;
+            if byte < 0x80 {
+                return Some((number >> 1).cast_signed() ^ -(number & 1).cast_signed());
+            }
+            shift += 7;
+        }
+    };
+    Some([number()?, number()?, number()?])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn points_round_trip() {
+        let offsets = [0, 1, -1, 63, 64, 5_000_000_000, i64::MAX, i64::MIN, 7];
+        let points: Vec<Point> = (0..)
+            .zip(offsets)
+            .map(|(at, offset)| Point { at: at * 2_000, committed: offset, end: -offset.max(-9) })
+            .collect();
+        let mut offsets = OffsetHistory::default();
+        for point in &points {
+            offsets.add(*point);
+        }
+        assert!(offsets.points().eq(points.iter().copied()));
+        offsets.remove_before(5_000);
+        assert!(offsets.points().eq(points[3..].iter().copied()));
+        assert_eq!((offsets.first(), offsets.last()), (Some(points[3]), Some(points[8])));
+        offsets.remove_before(u64::MAX);
+        assert_eq!((offsets.first(), offsets.points().count()), (None, 0));
+    }
+}

@@ -1,0 +1,404 @@
+//! Polls the system in the background, and holds the latest results.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use launch::status::ProcessStatus;
+use monitoring::Sample;
+use provision::{ClusterLiveness, GroupStatus, Layout};
+use tokio::sync::oneshot;
+
+use crate::events::{self, Event, EventKind, Events};
+use crate::history::{DAY_MS, History, SPARSE_MS, Verdict, WINDOW_MS, per_second};
+use crate::history_line::HistoryLine;
+use crate::offset_history::{OffsetHistory, Point};
+use crate::scrape::Instances;
+use crate::series::{Key, Metric, Store};
+use crate::system::{Comparison, System};
+use crate::throughput::Throughput;
+use crate::ui::units;
+
+/// The intervals of a poll.
+#[derive(Clone, Copy, Debug)]
+struct PollIntervals {
+    /// The minimum interval while a page is open.
+    active: Duration,
+    /// The minimum interval while no page is open.
+    idle: Duration,
+    /// The maximum interval after slow responses.
+    max: Duration,
+}
+
+/// Processes and consumer groups.
+const SAMPLE: PollIntervals =
+    PollIntervals { active: Duration::from_secs(2), idle: Duration::from_secs(10), max: Duration::from_secs(15) };
+
+/// The comparison with the manifest.
+const COMPARE: PollIntervals =
+    PollIntervals { active: Duration::from_secs(10), idle: Duration::from_mins(1), max: Duration::from_mins(5) };
+
+/// Broker liveness. A failed broker must show within three seconds.
+const LIVENESS: PollIntervals =
+    PollIntervals { active: Duration::from_secs(1), idle: Duration::from_secs(10), max: Duration::from_secs(1) };
+
+/// The metrics of service instances.
+const SCRAPE: PollIntervals =
+    PollIntervals { active: Duration::from_secs(5), idle: Duration::from_secs(15), max: Duration::from_secs(5) };
+
+/// The dead-letter count, which reads every dead-letter topic.
+const DEAD_LETTERS: PollIntervals =
+    PollIntervals { active: Duration::from_secs(5), idle: Duration::from_hours(1), max: Duration::from_mins(2) };
+
+/// The run history, for the markers in charts.
+const APPLIES: PollIntervals =
+    PollIntervals { active: Duration::from_secs(5), idle: Duration::from_mins(5), max: Duration::from_mins(5) };
+
+/// A page counts as open for this long after its last request.
+const PAGE_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A poll waits this many times as long as it took, so that it costs the brokers less than 1 % of their time.
+pub(crate) const BACKOFF_FACTOR: u32 = 100;
+
+/// The latest results. Large parts are shared, so that a long response can be written while polling continues.
+#[derive(Debug)]
+pub(crate) struct PolledState {
+    pub(crate) sample: Arc<Sample>,
+    pub(crate) comparison: Result<Arc<Comparison>, String>,
+    pub(crate) liveness: ClusterLiveness,
+    pub(crate) series: Store,
+    pub(crate) events: Events,
+    pub(crate) instances: Instances,
+    pub(crate) throughput: Throughput,
+    /// The number of dead letters that have not been replayed, if it is known.
+    pub(crate) dead_letters: Option<usize>,
+    /// Whether that number is too low, because a queue was not read to its end.
+    pub(crate) has_more_dead_letters: bool,
+    groups: BTreeMap<String, TrackedGroup>,
+    /// The end offsets of the topics that no group reads, in the last minute.
+    unread: BTreeMap<String, OffsetHistory>,
+    /// The history of an unknown group.
+    empty_history: History,
+    /// When the history was last saved.
+    saved_at: u64,
+}
+
+/// The history and the status of a group.
+#[derive(Debug, Default)]
+struct TrackedGroup {
+    history: History,
+    verdict: Verdict,
+    /// The group's index in the latest sample, if the sample has the group.
+    index: Option<usize>,
+}
+
+impl PolledState {
+    /// The state before the first sample.
+    pub(crate) fn new(comparison: Result<Comparison, String>) -> Self {
+        let (sample, comparison) = (Arc::new(Sample::of(Vec::new())), comparison.map(Arc::new));
+        let (groups, empty_history) = (BTreeMap::new(), History::default());
+        Self {
+            sample,
+            comparison,
+            liveness: ClusterLiveness::default(),
+            series: Store::default(),
+            events: Events::default(),
+            instances: Instances::default(),
+            throughput: Throughput::default(),
+            dead_letters: None,
+            has_more_dead_letters: false,
+            groups,
+            unread: BTreeMap::new(),
+            empty_history,
+            saved_at: 0,
+        }
+    }
+
+    /// The offsets and the members of a group.
+    pub(crate) fn status(&self, group: &str) -> Option<&GroupStatus> {
+        self.sample.groups.as_ref().ok()?.get(self.groups.get(group)?.index?)
+    }
+
+    /// The lag history of a group.
+    pub(crate) fn history(&self, group: &str) -> &History {
+        self.groups.get(group).map_or(&self.empty_history, |tracked| &tracked.history)
+    }
+
+    /// The status of a group; unknown if it is not in the latest sample.
+    pub(crate) fn verdict(&self, group: &str) -> Verdict {
+        let tracked = self.groups.get(group).filter(|tracked| tracked.index.is_some() && self.sample.groups.is_ok());
+        tracked.map_or(Verdict::Unknown, |tracked| tracked.verdict)
+    }
+
+    /// The formatted produce rate of a topic that no group reads; `None` before the second sample.
+    pub(crate) fn unread_rate(&self, topic: &str) -> Option<String> {
+        let offsets = self.unread.get(topic)?;
+        let (first, last) = offsets.first().zip(offsets.last()).filter(|(first, last)| first.at < last.at)?;
+        Some(per_second(u64::try_from(last.end - first.end).ok()?, last.at - first.at))
+    }
+
+    /// A process that `topology up` runs.
+    pub(crate) fn process(&self, name: &str) -> Option<&ProcessStatus> {
+        self.sample.processes.iter().flat_map(|status| &status.processes).find(|process| process.record.name == name)
+    }
+
+    /// Whether every known broker is unresponsive.
+    pub(crate) fn is_cluster_down(&self) -> bool {
+        let brokers = &self.liveness.brokers;
+        !brokers.is_empty() && brokers.iter().all(|broker| broker.problem.is_some())
+    }
+
+    /// Restores a saved line of history. Lines must come oldest first.
+    fn restore(&mut self, text: &str) {
+        let Some(HistoryLine { at, groups, series, events, .. }) =
+            HistoryLine::read(text).filter(|line| line.at + DAY_MS > now())
+        else {
+            return;
+        };
+        for (group, (committed, end)) in groups {
+            let point = Point { at, committed, end };
+            self.series.record_sparse(Key::new(Metric::Lag, &group), at, units::float(point.lag().unsigned_abs()));
+            self.groups.entry(group.into_owned()).or_default().history.restore(point);
+        }
+        for (metric, values) in series {
+            for (subject, value) in values {
+                self.series.record_sparse(Key::new(metric, &subject), at, value.into());
+            }
+        }
+        for event in events {
+            self.events.add(event);
+        }
+        self.saved_at = at;
+    }
+
+    /// Records a sample, and returns a line of history if one is due.
+    pub(crate) fn record_sample(&mut self, sample: Sample) -> Option<String> {
+        let at = now();
+        self.record_unread(at, &sample.written);
+        events::changes(at, &self.sample, &sample).for_each(|event| self.events.add(event));
+        if let Ok(comparison) = &self.comparison {
+            self.throughput.record_offsets(&mut self.series, at, &sample, &comparison.observed);
+        }
+        self.sample = Arc::new(sample);
+        let groups = self.sample.groups.as_ref().ok()?;
+        self.groups.values_mut().for_each(|tracked| tracked.index = None);
+        for (index, status) in groups.iter().enumerate() {
+            let tracked = match self.groups.get_mut(&status.group) {
+                Some(tracked) => tracked,
+                None => self.groups.entry(status.group.clone()).or_default(),
+            };
+            tracked.history.add(at, status, &self.sample.delayed);
+            tracked.verdict = tracked.history.verdict(status);
+            tracked.index = Some(index);
+            // The lag of only some partitions would look like a drop.
+            let is_complete = status.problem.is_none() && status.partitions.iter().all(|found| found.end.is_some());
+            if let Some(lag) = status.lag.filter(|_| is_complete) {
+                let age = tracked.history.age().map_or(0, |age| age.milliseconds);
+                self.series.record(Key::new(Metric::Lag, &status.group), at, units::float(lag));
+                self.series.record(Key::new(Metric::TimeLag, &status.group), at, units::float(age) / 1000.0);
+            }
+        }
+        // The groups of an unavailable coordinator reappear with it.
+        self.groups.retain(|_, tracked| tracked.index.is_some() || tracked.history.has_recent_points(at));
+        if at < self.saved_at + SPARSE_MS {
+            return None;
+        }
+        let points = self.groups.iter().filter_map(|(name, tracked)| Some((name, tracked.history.at(at)?)));
+        let mut line = HistoryLine::new(at, points.map(|(name, point)| (name.as_str(), (point.committed, point.end))));
+        let since = self.saved_at.max(at - 2 * SPARSE_MS);
+        // The lag follows from the offsets of the groups.
+        for (key, value) in self.series.summaries(since).filter(|(key, _)| key.metric != Metric::Lag) {
+            line.series.entry(key.metric).or_default().insert((*key.subject).into(), value);
+        }
+        line.events = self.events.since(self.saved_at).cloned().collect();
+        if line.groups.is_empty() && line.series.is_empty() {
+            return None;
+        }
+        let text = line.text();
+        self.series.expire(at);
+        self.saved_at = at;
+        Some(text)
+    }
+
+    /// Records the sizes and end offsets of all partitions.
+    pub(crate) fn record_layout(&mut self, layout: &Layout) {
+        self.throughput.record_layout(&mut self.series, now(), layout);
+    }
+
+    fn record_unread(&mut self, at: u64, written: &BTreeMap<String, i64>) {
+        self.unread.retain(|topic, _| written.contains_key(topic));
+        for (topic, end) in written {
+            let offsets = self.unread.entry(topic.clone()).or_default();
+            offsets.add(Point { at, committed: 0, end: *end });
+            offsets.remove_before(at.saturating_sub(WINDOW_MS));
+        }
+    }
+}
+
+/// In milliseconds since 1970.
+pub(crate) fn now() -> u64 {
+    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// A system and its latest poll results.
+pub(crate) struct Poller {
+    pub(crate) system: Box<dyn System>,
+    polled: Mutex<PolledState>,
+    /// The time of the last request.
+    last_request: Mutex<Instant>,
+}
+
+impl std::fmt::Debug for Poller {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Poller").finish_non_exhaustive()
+    }
+}
+
+impl Poller {
+    /// Polls once, and then in the background until the poller is dropped.
+    pub(crate) fn start(system: Box<dyn System>) -> Arc<Self> {
+        let mut polled = PolledState::new(system.compare());
+        system.recall(&mut |line| polled.restore(line));
+        let poller = Arc::new(Self { system, polled: Mutex::new(polled), last_request: Mutex::new(Instant::now()) });
+        poller.sample();
+        repeat(&poller, SAMPLE, Self::sample);
+        poller.scrape();
+        repeat(&poller, SCRAPE, Self::scrape);
+        repeat(&poller, LIVENESS, |poller| {
+            let liveness = poller.system.pulse();
+            poller.lock().liveness = liveness;
+            Duration::ZERO
+        });
+        repeat(&poller, COMPARE, |poller| {
+            let started = Instant::now();
+            let comparison = poller.system.compare().map(Arc::new);
+            poller.lock().comparison = comparison;
+            started.elapsed()
+        });
+        repeat(&poller, DEAD_LETTERS, |poller| {
+            let started = Instant::now();
+            let queues = poller.system.dead_letters().ok();
+            let mut polled = poller.lock();
+            polled.has_more_dead_letters = queues.iter().flatten().any(|queue| !queue.is_whole);
+            polled.dead_letters = queues.map(|queues| queues.iter().map(|queue| queue.waiting).sum());
+            started.elapsed()
+        });
+        repeat(&poller, APPLIES, Self::mark_applies);
+        poller
+    }
+
+    fn mark_applies(&self) -> Duration {
+        let started = Instant::now();
+        let applies = self.system.applies().unwrap_or_default();
+        let events = &mut self.lock().events;
+        for apply in applies.into_iter().filter(|apply| apply.at_ms + DAY_MS > now()) {
+            events.add(Event {
+                at_ms: apply.at_ms,
+                kind: EventKind::Apply,
+                subject: String::new(),
+                text: apply.summary,
+            });
+        }
+        started.elapsed()
+    }
+
+    fn scrape(&self) -> Duration {
+        let (topology, scrapes) = (self.system.topology(), self.system.scrape());
+        let PolledState { instances, events, series, .. } = &mut *self.lock();
+        instances.update(scrapes, events);
+        if let Some(topology) = topology {
+            instances.record(&topology, series, now());
+        }
+        Duration::ZERO
+    }
+
+    fn sample(&self) -> Duration {
+        let sample = self.system.now();
+        let took = sample.took;
+        let line = self.lock().record_sample(sample);
+        if let Some(line) = line {
+            self.system.remember(&line);
+        }
+        took
+    }
+
+    /// The polled state, for a request.
+    pub(crate) fn polled(&self) -> MutexGuard<'_, PolledState> {
+        *lock(&self.last_request) = Instant::now();
+        self.lock()
+    }
+
+    /// Whether a page was requested recently.
+    pub(crate) fn has_open_page(&self) -> bool {
+        lock(&self.last_request).elapsed() < PAGE_IDLE_TIMEOUT
+    }
+
+    /// The polled state, for a background task.
+    pub(crate) fn lock(&self) -> MutexGuard<'_, PolledState> {
+        lock(&self.polled)
+    }
+}
+
+/// Locks a mutex, ignoring poisoning.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Runs blocking work on a detached thread, so that it does not delay shutdown.
+pub(crate) async fn run_detached<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    let (done, finished) = oneshot::channel();
+    thread::spawn(move || drop(done.send(work())));
+    finished.await.expect("the thread sends its result unless it panics")
+}
+
+/// Repeats `poll`, which returns how long the cluster took. That duration determines the next interval.
+fn repeat(poller: &Arc<Poller>, intervals: PollIntervals, poll: fn(&Poller) -> Duration) {
+    let poller = Arc::downgrade(poller);
+    thread::spawn(move || {
+        let (mut pause, mut started) = (intervals.active, Instant::now());
+        loop {
+            thread::sleep(pause);
+            let Some(poller) = poller.upgrade() else { break };
+            if !poller.has_open_page() && started.elapsed() < intervals.idle {
+                continue;
+            }
+            started = Instant::now();
+            pause = intervals.active.max((poll(&poller) * BACKOFF_FACTOR).min(intervals.max));
+        }
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use provision::observed::PartitionLag;
+
+    use super::*;
+
+    #[test]
+    fn a_restarted_console_restores_its_history() {
+        let partition =
+            PartitionLag { topic: "orders".to_owned(), partition: 0, committed: Some(5), end: Some(9), lag: Some(4) };
+        let status = GroupStatus {
+            group: "shop \"billing\"".to_owned(),
+            state: "Empty".to_owned(),
+            members: 0,
+            consumers: Vec::new(),
+            partitions: vec![partition],
+            lag: Some(4),
+            problem: None,
+        };
+        let new_state = || PolledState::new(Err("not compared".to_owned()));
+        let mut before = new_state();
+        let saved = before.record_sample(Sample::of(vec![status.clone()])).expect("the first sample is saved");
+        assert_eq!(before.record_sample(Sample::of(vec![status.clone()])), None);
+        let mut after = new_state();
+        for line in ["{\"version\":1,\"at\":17", "{\"version\":2}", &saved] {
+            after.restore(line);
+        }
+        let points = |polled: &PolledState| polled.history(&status.group).day().points().collect::<Vec<_>>();
+        assert!(points(&after).len() == 1 && points(&after) == points(&before));
+        assert_eq!((after.verdict(&status.group), before.verdict(&status.group)), (Verdict::Unknown, Verdict::Stopped));
+    }
+}
