@@ -300,8 +300,8 @@ fn protobuf(topology: &Topology, file: FileId) -> String {
 
 /// The JSON Schema draft of a schema. Default: `draft-07`.
 fn draft(schema: &Value) -> String {
-    let said = schema.get("$schema").and_then(Value::as_str).unwrap_or_default();
-    let version = said.trim_end_matches('#').trim_end_matches("/schema").rsplit('/').next().unwrap_or_default();
+    let uri = schema.get("$schema").and_then(Value::as_str).unwrap_or_default();
+    let version = uri.trim_end_matches('#').trim_end_matches("/schema").rsplit('/').next().unwrap_or_default();
     if version.is_empty() { "draft-07".to_owned() } else { version.to_owned() }
 }
 

@@ -29,7 +29,7 @@ pub const FILE: &str = "compose.yaml";
 
 const KAFKA: &str = "apache/kafka:4.3.1";
 /// The host port of the first broker; the others use consecutive ports.
-const OUTSIDE: u32 = 19_092;
+const FIRST_BROKER_PORT: u32 = 19_092;
 const REGISTRY: u16 = 8081;
 /// The cluster id that the brokers require. It is not a secret.
 const CLUSTER_ID: &str = "dG9wb2xvZ3lfY29tcG9zZQ";
@@ -178,7 +178,7 @@ impl System<'_> {
             .map(|number| format!("{number}@{}:9093", self.broker(number)))
             .collect();
         for number in 1..=self.brokers {
-            let (name, outside) = (self.broker(number), OUTSIDE + number - 1);
+            let (name, outside) = (self.broker(number), FIRST_BROKER_PORT + number - 1);
             let broker = json!({
                 "image": KAFKA,
                 "environment": self.settings(number, &voters.join(",")),
@@ -206,7 +206,7 @@ impl System<'_> {
 
     /// The config of a broker. The first brokers are also controllers.
     fn settings(&self, number: u32, voters: &str) -> Json {
-        let (replicas, outside) = (self.brokers.min(3), OUTSIDE + number - 1);
+        let (replicas, outside) = (self.brokers.min(3), FIRST_BROKER_PORT + number - 1);
         let in_sync = replicas.saturating_sub(1).max(1);
         let (roles, listeners) = if number <= service::controllers(self.brokers) {
             ("broker,controller", "CONTROLLER://:9093,")

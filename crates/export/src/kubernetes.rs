@@ -152,7 +152,7 @@ impl System<'_> {
         Ok(rendered)
     }
 
-    /// The comment for an upgrade whose previous export is not at hand. Its selector matches no topic, user or volume.
+    /// The comment for an upgrade whose previous export is unavailable. Its selector matches no topic, user or volume.
     fn pruning(&self, upgrade: Upgrade<'_>) -> String {
         format!(
             "\n\nAn upgrade can need further steps, which `topology export` prints if it has the previous export. Otherwise, apply \

@@ -60,13 +60,13 @@ pub(crate) fn resource(name: &str) -> String {
     sanitize(name, RESOURCE, |character| character == '.')
 }
 
-fn sanitize(name: &str, longest: usize, is_also: fn(char) -> bool) -> String {
+fn sanitize(name: &str, max_length: usize, is_extra_allowed: fn(char) -> bool) -> String {
     let is_taken = |character: char| {
-        character.is_ascii_lowercase() || character.is_ascii_digit() || character == '-' || is_also(character)
+        character.is_ascii_lowercase() || character.is_ascii_digit() || character == '-' || is_extra_allowed(character)
     };
     let is_end = |character: char| character.is_ascii_lowercase() || character.is_ascii_digit();
     // Each dot-separated part must be valid too.
-    let fits = name.len() <= longest
+    let fits = name.len() <= max_length
         && name.split('.').all(|part| part.starts_with(is_end) && part.ends_with(is_end))
         && name.chars().all(is_taken);
     if fits {
@@ -74,9 +74,9 @@ fn sanitize(name: &str, longest: usize, is_also: fn(char) -> bool) -> String {
     }
     let taken =
         |character: char| if is_end(character.to_ascii_lowercase()) { character.to_ascii_lowercase() } else { '-' };
-    let kept: String = name.chars().map(taken).take(longest - 9).collect();
-    let kept = kept.trim_matches('-');
-    format!("{kept}{}{:08x}", if kept.is_empty() { "" } else { "-" }, hash(name))
+    let prefix: String = name.chars().map(taken).take(max_length - 9).collect();
+    let prefix = prefix.trim_matches('-');
+    format!("{prefix}{}{:08x}", if prefix.is_empty() { "" } else { "-" }, hash(name))
 }
 
 /// A hash that is stable across platforms and versions (FNV-1a).

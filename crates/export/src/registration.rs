@@ -15,11 +15,11 @@ pub(crate) const IMAGE: &str = "curlimages/curl:8.15.0";
 const PART_BYTES: usize = 200_000;
 
 /// The start of the script, which logs in.
-const HEAD: &str = include_str!("register.sh");
+const SCRIPT_START: &str = include_str!("register.sh");
 
-/// Shell functions that pin the current id of a key subject (`$2`) in a partitioning subject (`$1`), unless that exists. They run
-/// before any schema is registered. Any answer other than a version or 404 ends the script.
-const PIN: &str = r#"latest_id() {
+/// Shell functions that pin the current id of a key subject (`$2`) in a partitioning subject (`$1`), unless that
+/// exists. They run before any schema is registered. Any response other than a version or 404 ends the script.
+const PIN_FUNCTIONS: &str = r#"latest_id() {
   answer=$(request --write-out ' %{http_code}' "$REGISTRY/subjects/$1/versions/latest") || exit 1
   case "$answer" in
     *' 200') printf '%s\n' "$answer" | sed -n 's/.*"id" *: *\([0-9][0-9]*\).*/\1/p' ;;
@@ -42,10 +42,10 @@ pub(crate) struct Part {
 
 /// The request bodies, followed by the script that sends them to `$REGISTRY`. The script is idempotent.
 pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
-    let (mut script, mut commands) = (HEAD.to_owned(), String::new());
+    let (mut script, mut commands) = (SCRIPT_START.to_owned(), String::new());
     let mut parts = Vec::new();
     if !resources.pins.is_empty() {
-        script += PIN;
+        script += PIN_FUNCTIONS;
         let body = json!({ "schema": resources.pin_schema.replace("\"ID\"", "@ID@") });
         parts.push(Part { name: "pin.json".to_owned(), text: format!("{body}\n") });
     }
@@ -92,7 +92,7 @@ fn split(name: &str, text: &str, parts: &mut Vec<Part>) -> String {
             free = PART_BYTES;
         }
         free -= encoded_width(character);
-        parts.last_mut().expect("the first character has added one").text.push(character);
+        parts.last_mut().expect("the first character starts a part").text.push(character);
     }
     command
 }

@@ -2,7 +2,7 @@
 
 /// Quotes an argument unless it contains only characters that the shell does not interpret.
 pub fn quoted(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.:=/,+".contains(letter);
+    let is_plain = |character: char| character.is_ascii_alphanumeric() || "-_.:=/,+".contains(character);
     if !word.is_empty() && word.chars().all(is_plain) {
         word.to_owned()
     } else {

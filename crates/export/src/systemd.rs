@@ -35,7 +35,7 @@ struct System<'t> {
     /// The directory of the executables.
     programs: String,
     /// The directory of the environment files and certificates that the operator provides.
-    given: String,
+    config_dir: String,
 }
 
 /// Renders a unit for each service instance, and a target that groups them.
@@ -49,8 +49,8 @@ pub fn export_over(deployment: Deployment<'_>, upgrade: Upgrade<'_>) -> Result<E
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     text::check(Deployment { topology, ..deployment })?;
     let name = &topology.name.value;
-    let (programs, given) = (format!("/usr/local/lib/{name}"), format!("/etc/{name}"));
-    let system = System { topology, environment, credentials, programs, given };
+    let (programs, config_dir) = (format!("/usr/local/lib/{name}"), format!("/etc/{name}"));
+    let system = System { topology, environment, credentials, programs, config_dir };
     let mut files = vec![system.target(&Inventory::of(topology, environment, deployment.resources))];
     files[0].text += &outboxes::comment(topology);
     let listeners = listeners(topology, console);

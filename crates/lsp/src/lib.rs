@@ -1,10 +1,10 @@
 //! The language server for manifests: `topology lsp`.
 //!
-//! The answers come from [`topology::editor`]. This crate has the protocol and the state of the editor:
+//! The results come from [`topology::editor`]. This crate has the protocol and the state of the editor:
 //! * `protocol`: the parameters of the messages; [`uri`] and `lines`: file names and positions.
 //! * `workspace`: the open documents, and the projects that they belong to.
 //! * `diagnostics`: findings in the protocol's form.
-//! * `server`: the life cycle and notifications; `requests`: the answers to requests.
+//! * `server`: the life cycle and notifications; `requests`: the request handlers.
 //!
 //! One thread does all the work. A change only invalidates a project, which is loaded again when a request needs it or no message
 //! is waiting, so a burst of keystrokes causes one check.
@@ -60,7 +60,7 @@ pub fn serve(host: Host, mut input: impl BufRead + Send + 'static, mut output: i
         loop {
             match Message::read(&mut input) {
                 Ok(Some(message)) => drop(sender.send(message)),
-                // A message that is not valid has been consumed, and has no id to answer to.
+                // An invalid message has been consumed, and has no id to respond to.
                 Err(error) if error.kind() == io::ErrorKind::InvalidData => {}
                 Ok(None) | Err(_) => return,
             }

@@ -1,4 +1,4 @@
-//! Answers the requests about a position in a document.
+//! Handles the requests about a position in a document.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::workspace::{Analysis, Locator, Workspace};
 use crate::{diagnostics, uri};
 
 /// The error response to a request.
-pub(crate) struct Refusal {
+pub(crate) struct RequestError {
     pub(crate) code: i32,
     pub(crate) message: String,
 }
@@ -27,10 +27,10 @@ struct Request<'r> {
     query: Query,
 }
 
-type Answer = Result<Value, Refusal>;
+type RequestResult = Result<Value, RequestError>;
 
-pub(crate) fn answer(workspace: &mut Workspace, method: &str, params: Value) -> Answer {
-    let handler: fn(&Request<'_>) -> Answer = match method {
+pub(crate) fn handle(workspace: &mut Workspace, method: &str, params: Value) -> RequestResult {
+    let handler: fn(&Request<'_>) -> RequestResult = match method {
         "textDocument/completion" => completion,
         "textDocument/hover" => hover,
         "textDocument/definition" => definition,
@@ -42,10 +42,10 @@ pub(crate) fn answer(workspace: &mut Workspace, method: &str, params: Value) -> 
             workspace.invalidate_all();
             rename
         }
-        _ => return Err(Refusal::new(ErrorCode::MethodNotFound, format!("method `{method}` is not supported"))),
+        _ => return Err(RequestError::new(ErrorCode::MethodNotFound, format!("method `{method}` is not supported"))),
     };
-    let query: Query =
-        serde_json::from_value(params).map_err(|error| Refusal::new(ErrorCode::InvalidParams, error.to_string()))?;
+    let query: Query = serde_json::from_value(params)
+        .map_err(|error| RequestError::new(ErrorCode::InvalidParams, error.to_string()))?;
     let Some((analysis, file)) = uri::to_path(&query.text_document.uri).and_then(|path| workspace.project_of(&path))
     else {
         return Ok(Value::Null);
@@ -53,7 +53,7 @@ pub(crate) fn answer(workspace: &mut Workspace, method: &str, params: Value) -> 
     handler(&Request { workspace, analysis: &analysis, locator: workspace.locator(&analysis), file, query })
 }
 
-fn completion(request: &Request<'_>) -> Answer {
+fn completion(request: &Request<'_>) -> RequestResult {
     let Request { analysis, file, .. } = *request;
     let files = request.workspace.files(&analysis.root);
     let Some(completions) = analysis.project.complete(file, request.offset()?, &files) else { return Ok(json!([])) };
@@ -73,16 +73,16 @@ fn completion(request: &Request<'_>) -> Answer {
     Ok(items.collect())
 }
 
-fn hover(request: &Request<'_>) -> Answer {
+fn hover(request: &Request<'_>) -> RequestResult {
     let text = request.analysis.project.hover(request.file, request.offset()?);
     Ok(text.map_or(Value::Null, |text| json!({ "contents": markdown(&text) })))
 }
 
-fn definition(request: &Request<'_>) -> Answer {
+fn definition(request: &Request<'_>) -> RequestResult {
     Ok(request.locations(request.analysis.project.definitions(request.file, request.offset()?)))
 }
 
-fn references(request: &Request<'_>) -> Answer {
+fn references(request: &Request<'_>) -> RequestResult {
     let (project, offset) = (&request.analysis.project, request.offset()?);
     let has_declaration = request.query.context.as_ref().is_some_and(|context| context.include_declaration);
     let mut locations = if has_declaration { project.definitions(request.file, offset) } else { Vec::new() };
@@ -91,7 +91,7 @@ fn references(request: &Request<'_>) -> Answer {
 }
 
 /// The fixes of the findings on the lines of the range.
-fn quick_fixes(request: &Request<'_>) -> Answer {
+fn quick_fixes(request: &Request<'_>) -> RequestResult {
     let wanted = request.query.range.ok_or_else(|| missing("range"))?;
     let is_wanted = |location: Location| {
         let range = request.locator.range(location);
@@ -110,19 +110,19 @@ fn quick_fixes(request: &Request<'_>) -> Answer {
     Ok(actions.collect())
 }
 
-fn prepare_rename(request: &Request<'_>) -> Answer {
+fn prepare_rename(request: &Request<'_>) -> RequestResult {
     let (location, name) = request.analysis.project.prepare_rename(request.file, request.offset()?)?;
     Ok(json!({ "range": request.locator.range(location), "placeholder": name }))
 }
 
-fn rename(request: &Request<'_>) -> Answer {
+fn rename(request: &Request<'_>) -> RequestResult {
     let new = request.query.new_name.as_deref().ok_or_else(|| missing("newName"))?;
     let files = request.workspace.files(&request.analysis.root);
     Ok(request.edit(&request.analysis.project.rename((request.file, request.offset()?), new, &files)?))
 }
 
 impl Request<'_> {
-    fn offset(&self) -> Result<usize, Refusal> {
+    fn offset(&self) -> Result<usize, RequestError> {
         Ok(self.locator.offset(self.file, self.query.position.ok_or_else(|| missing("position"))?))
     }
 
@@ -140,20 +140,20 @@ impl Request<'_> {
     }
 }
 
-impl Refusal {
+impl RequestError {
     pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self { code: code as i32, message: message.into() }
     }
 }
 
-impl From<RenameError> for Refusal {
+impl From<RenameError> for RequestError {
     fn from(error: RenameError) -> Self {
         Self::new(ErrorCode::RequestFailed, error.to_string())
     }
 }
 
-fn missing(parameter: &str) -> Refusal {
-    Refusal::new(ErrorCode::InvalidParams, format!("missing field `{parameter}`"))
+fn missing(parameter: &str) -> RequestError {
+    RequestError::new(ErrorCode::InvalidParams, format!("missing field `{parameter}`"))
 }
 
 fn markdown(text: &str) -> Value {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::lines::{Encoding, Lines};
 use crate::protocol::{ContentChange, DocumentEvent};
-use crate::requests::{self, Refusal};
+use crate::requests::{self, RequestError};
 use crate::workspace::{Document, Workspace};
 use crate::{Ending, Host, diagnostics, uri};
 
@@ -53,12 +53,14 @@ impl Server {
     pub(crate) fn handle(&mut self, message: Message) -> Option<Message> {
         match message {
             Message::Request(Request { id, method, params }) => {
-                Some(Message::Response(match self.answer(&method, params) {
+                Some(Message::Response(match self.handle_request(&method, params) {
                     Ok(result) => Response::new_ok(id, result),
-                    Err(Refusal { code, message }) => Response::new_err(id, code, message),
+                    Err(RequestError { code, message }) => Response::new_err(id, code, message),
                 }))
             }
-            Message::Notification(notification) if self.phase == Phase::Running => self.notice(notification),
+            Message::Notification(notification) if self.phase == Phase::Running => {
+                self.handle_notification(notification)
+            }
             Message::Notification(_) | Message::Response(_) => None,
         }
     }
@@ -84,16 +86,16 @@ impl Server {
         paths.iter().map(notification).collect()
     }
 
-    fn answer(&mut self, method: &str, params: Value) -> Result<Value, Refusal> {
+    fn handle_request(&mut self, method: &str, params: Value) -> Result<Value, RequestError> {
         match (self.phase, method) {
             (Phase::Starting, "initialize") => Ok(self.initialize(&params["capabilities"])),
-            (Phase::Starting, _) => Err(Refusal::new(ErrorCode::ServerNotInitialized, "send `initialize` first")),
-            (Phase::ShutDown, _) => Err(Refusal::new(ErrorCode::InvalidRequest, "the server has shut down")),
+            (Phase::Starting, _) => Err(RequestError::new(ErrorCode::ServerNotInitialized, "send `initialize` first")),
+            (Phase::ShutDown, _) => Err(RequestError::new(ErrorCode::InvalidRequest, "the server has shut down")),
             (Phase::Running, "shutdown") => {
                 self.phase = Phase::ShutDown;
                 Ok(Value::Null)
             }
-            (Phase::Running, _) => requests::answer(&mut self.workspace, method, params),
+            (Phase::Running, _) => requests::handle(&mut self.workspace, method, params),
         }
     }
 
@@ -118,8 +120,8 @@ impl Server {
         })
     }
 
-    /// A notification that is unknown or malformed is ignored, because it cannot be answered.
-    fn notice(&mut self, Notification { method, params }: Notification) -> Option<Message> {
+    /// An unknown or malformed notification is ignored, because notifications have no response.
+    fn handle_notification(&mut self, Notification { method, params }: Notification) -> Option<Message> {
         match method.as_str() {
             "initialized" => return self.can_watch.then(watch_files),
             "textDocument/didSave" | WATCHED_FILES => self.workspace.invalidate_all(),

@@ -24,15 +24,15 @@ fn host() -> Host {
 
 fn started(capabilities: &Value) -> Server {
     let mut server = Server::new(host());
-    ask(&mut server, "initialize", json!({ "capabilities": capabilities }));
+    request(&mut server, "initialize", json!({ "capabilities": capabilities }));
     server
 }
 
-fn ask(server: &mut Server, method: &str, params: Value) -> Value {
+fn request(server: &mut Server, method: &str, params: Value) -> Value {
     json!(server.handle(Request { id: 1.into(), method: method.to_owned(), params }.into()))
 }
 
-fn tell(server: &mut Server, event: &str, uri: &str, text: &str) {
+fn notify(server: &mut Server, event: &str, uri: &str, text: &str) {
     let params =
         json!({ "textDocument": { "uri": uri, "version": 1, "text": text }, "contentChanges": [{ "text": text }] });
     server.handle(Notification { method: format!("textDocument/{event}"), params }.into());
@@ -55,7 +55,7 @@ fn columns_count_the_negotiated_units_even_after_a_secret() {
     let utf8 = json!({ "general": { "positionEncodings": ["utf-8"] } });
     for (capabilities, column) in [(json!({}), before.encode_utf16().count()), (utf8, before.len())] {
         let mut server = started(&capabilities);
-        tell(&mut server, "didOpen", ROOT, &format!("{HEAD}{line}\n").replace('\n', "\r\n"));
+        notify(&mut server, "didOpen", ROOT, &format!("{HEAD}{line}\n").replace('\n', "\r\n"));
         let published = errors(&mut server);
         let unknown = published[ROOT].as_array().unwrap().iter().find(|found| found["code"] == "manifest::unknown-key");
         assert_eq!(unknown.unwrap()["range"]["start"], json!({ "line": 2, "character": column }));
@@ -66,10 +66,10 @@ fn columns_count_the_negotiated_units_even_after_a_secret() {
 #[test]
 fn queued_changes_are_checked_once_and_fixed_findings_are_cleared() {
     let mut server = started(&json!({}));
-    tell(&mut server, "didOpen", ROOT, &format!("{HEAD}topics: {{ a: [ }}"));
+    notify(&mut server, "didOpen", ROOT, &format!("{HEAD}topics: {{ a: [ }}"));
     assert_eq!(errors(&mut server)[ROOT][0]["code"], "yaml::syntax");
-    tell(&mut server, "didChange", ROOT, "topology: {");
-    tell(&mut server, "didChange", ROOT, HEAD);
+    notify(&mut server, "didChange", ROOT, "topology: {");
+    notify(&mut server, "didChange", ROOT, HEAD);
     assert_eq!(errors(&mut server), json!({ ROOT: [] }));
     assert_eq!(errors(&mut server), json!({}));
 }
@@ -78,36 +78,36 @@ fn queued_changes_are_checked_once_and_fixed_findings_are_cleared() {
 fn unsaved_included_and_schema_files_find_their_project_among_several() {
     let (root, team, schema) = ("file:///disk/topology.yaml", "file:///disk/teams/a.yaml", "file:///disk/s.avsc");
     let mut server = started(&json!({}));
-    tell(&mut server, "didOpen", team, "schemas: { s: ../s.avsc }");
-    tell(&mut server, "didOpen", schema, "{ \"type\": ");
-    tell(&mut server, "didOpen", ROOT, HEAD);
+    notify(&mut server, "didOpen", team, "schemas: { s: ../s.avsc }");
+    notify(&mut server, "didOpen", schema, "{ \"type\": ");
+    notify(&mut server, "didOpen", ROOT, HEAD);
     let published = errors(&mut server);
     assert_eq!(published[team][0]["relatedInformation"][0]["location"]["uri"], root);
     assert_eq!(published[root][0]["range"]["start"], json!({ "line": 0, "character": 0 }));
     assert_eq!((&published[schema][0]["source"], &published[ROOT]), (&json!("topology"), &json!([])));
-    tell(&mut server, "didClose", team, "");
-    tell(&mut server, "didClose", schema, "");
+    notify(&mut server, "didClose", team, "");
+    notify(&mut server, "didClose", schema, "");
     assert_eq!(errors(&mut server), json!({ root: [], team: [], schema: [] }));
 }
 
 #[test]
-fn every_request_is_answered() {
+fn every_request_gets_a_response() {
     let mut server = started(&json!({}));
-    tell(&mut server, "didOpen", ROOT, "\u{feff}topology: 𝄞é\r\nversion: 1\r");
+    notify(&mut server, "didOpen", ROOT, "\u{feff}topology: 𝄞é\r\nversion: 1\r");
     for method in ["completion", "hover", "definition", "references", "codeAction", "prepareRename", "rename"] {
         let method = format!("textDocument/{method}");
         for (line, character) in [(0, 0), (0, 12), (0, 99), (1, 10), (2, 0), (u32::MAX, u32::MAX)] {
             let at = json!({ "line": line, "character": character });
             let range = json!({ "start": at, "end": at });
             let params = json!({ "textDocument": { "uri": ROOT }, "position": at, "range": range, "newName": "x" });
-            let answer = ask(&mut server, &method, params);
-            assert_eq!(answer.get("result").is_none(), method.ends_with("ename"), "{answer}");
+            let response = request(&mut server, &method, params);
+            assert_eq!(response.get("result").is_none(), method.ends_with("ename"), "{response}");
         }
-        assert_eq!(ask(&mut server, &method, json!({ "textDocument": 1 }))["error"]["code"], -32602);
-        let untitled = ask(&mut server, &method, json!({ "textDocument": { "uri": "untitled:1" } }));
+        assert_eq!(request(&mut server, &method, json!({ "textDocument": 1 }))["error"]["code"], -32602);
+        let untitled = request(&mut server, &method, json!({ "textDocument": { "uri": "untitled:1" } }));
         assert_eq!(untitled.get("result"), Some(&Value::Null));
     }
-    assert_eq!(ask(&mut server, "nonsense", Value::Null)["error"]["code"], -32601);
+    assert_eq!(request(&mut server, "nonsense", Value::Null)["error"]["code"], -32601);
 }
 
 #[test]

@@ -80,8 +80,8 @@ impl Workspace {
             manifest.parent().is_some_and(|root| path.starts_with(root)) && is_manifest(manifest, &document.text)
         });
         let open: Vec<PathBuf> = open.map(|(manifest, _)| manifest.clone()).collect();
-        let given = self.host.manifest.as_deref().map(normalized);
-        given.into_iter().chain(above).chain(open).find_map(|manifest| {
+        let configured = self.host.manifest.as_deref().map(normalized);
+        configured.into_iter().chain(above).chain(open).find_map(|manifest| {
             let analysis = self.analysis(&manifest)?;
             let file = analysis.file(path)?;
             Some((analysis, file))

@@ -49,7 +49,7 @@ impl ClientSettings<'_> {
         self.service.settings.iter().any(|setting| setting.name.as_str() == key && setting.default.is_none())
     }
 
-    /// What the manifest gives as an external value.
+    /// The values that the manifest takes from variables.
     fn source(&self, scope: SecretScope, key: &str) -> Option<&Template> {
         let (username, password) = match (scope, &self.environment.registry) {
             (SecretScope::Cluster, _) => {

@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use topology::ir::{Namespace, Service};
 use topology::yaml;
 
-use super::{FILE, KAFKA, OUTSIDE, REGISTRY};
+use super::{FILE, FIRST_BROKER_PORT, KAFKA, REGISTRY};
 use crate::service::{self, STATE};
 use crate::text::is_variable_name;
 use crate::upgrade::{Inventory, Steps, TopicChanges, listed, outboxes, rename_warning, unreadable, unrecognised};
@@ -45,7 +45,7 @@ pub(super) fn warnings(
         documents.iter().find_map(Project::of),
         Project { name: deployment.topology.name.value.as_str(), json: document },
     );
-    let addresses = (&*format!("localhost:{OUTSIDE}"), &*format!("http://localhost:{REGISTRY}"));
+    let addresses = (&*format!("localhost:{FIRST_BROKER_PORT}"), &*format!("http://localhost:{REGISTRY}"));
     // New brokers have no topics to change.
     let previous = old.filter(|old| new.brokers() == 0 || old.name == new.name && old.brokers() > 0).map(|old| {
         let mut previous = Inventory::read(upgrade.previous);

@@ -154,7 +154,7 @@ fn config_maps(parts: Vec<Part>, metadata: &Json) -> Vec<Json> {
             free = CONFIG_MAP_BYTES;
         }
         free = free.saturating_sub(size);
-        all.last_mut().expect("the first part has added one").insert(name, text.into());
+        all.last_mut().expect("the first file starts a ConfigMap").insert(name, text.into());
     }
     let map = |(data, number): (Map<String, Json>, usize)| {
         let mut metadata = metadata.clone();

@@ -150,7 +150,7 @@ impl System<'_> {
     fn trigger(&self, service: &Service, topic: &str) -> Json {
         let reading = service.reading();
         let is_latest = reading.is_some_and(|reading| reading.start == Start::Latest);
-        let (parameter, brokers) = self.brokers_for_keda().expect("nothing is autoscaled without them");
+        let (parameter, brokers) = self.brokers_for_keda().expect("autoscaling requires the broker address");
         let threshold = self.settings(Some(service)).lag_threshold.map_or(LAG_THRESHOLD, |threshold| threshold.value);
         let mut metadata = json!({
             parameter: brokers,

@@ -25,7 +25,7 @@ pub(super) struct Source {
 
 /// The Secrets and `ConfigMaps` that pods read, each with its keys and their arguments for `kubectl create`.
 type Objects = BTreeMap<(Provider, String), BTreeMap<String, String>>;
-/// The keys that exist already, each after the name of its object.
+/// The keys that exist already, as pairs of object name and key.
 type Existing<'a> = BTreeSet<(&'a str, &'a str)>;
 
 /// The kind of object that a [`Source`] names.

@@ -23,7 +23,7 @@ use crate::{Error, name, service};
 
 const API: &str = "kafka.strimzi.io/v1";
 /// The annotations with which Argo CD, Flux and Helm never delete a resource.
-const KEEP: [(&str, &str); 3] = [
+const NO_PRUNE_ANNOTATIONS: [(&str, &str); 3] = [
     ("argocd.argoproj.io/sync-options", "Prune=false,Delete=false"),
     ("kustomize.toolkit.fluxcd.io/prune", "disabled"),
     ("helm.sh/resource-policy", "keep"),
@@ -205,11 +205,11 @@ impl Kafka {
 
     /// A `KafkaTopic` for each topic, including internal topics.
     pub(super) fn topics(&self, topology: &Topology, topics: &[TopicSpec]) -> Vec<Document> {
-        let kept: BTreeSet<&str> =
+        let protected_topics: BTreeSet<&str> =
             topology.managed_topics().filter(|topic| topic.protected).map(|topic| topic.name.as_str()).collect();
         let document = |topic: &TopicSpec| {
             let resource = self.topic(topic);
-            if kept.contains(topic.name.as_str()) {
+            if protected_topics.contains(topic.name.as_str()) {
                 protected(resource, "The topic is protected")
             } else {
                 Document::new(resource)
@@ -349,7 +349,7 @@ fn shared_acls(topology: &Topology, host: &str) -> Vec<DeclaredAcl> {
 
 /// A resource that is not pruned when it is no longer exported.
 fn protected(mut resource: Value, why: &str) -> Document {
-    resource["metadata"]["annotations"] = KEEP.into_iter().collect();
+    resource["metadata"]["annotations"] = NO_PRUNE_ANNOTATIONS.into_iter().collect();
     Document::new(resource)
         .note("/metadata/annotations", format!("{why}, so Argo CD, Flux and Helm must not delete this resource."))
 }

@@ -87,10 +87,10 @@ impl Previous {
     /// More partitions would separate their keys from their state.
     pub(super) fn keep_partitions(&self, topology: &Topology, resources: &Resources) -> Resources {
         let internal = topology.services.iter().flat_map(|service| topology.flow_topics(service));
-        let kept: BTreeSet<String> =
+        let fixed: BTreeSet<String> =
             internal.filter(|topic| topic.keeps_partitions).map(|topic| topic.name.to_string()).collect();
         let (previous, mut resources) = (&self.inventory.partitions, resources.clone());
-        for topic in resources.topics.iter_mut().filter(|topic| kept.contains(&topic.name)) {
+        for topic in resources.topics.iter_mut().filter(|topic| fixed.contains(&topic.name)) {
             topic.partitions = previous.get(&topic.name).copied().unwrap_or(topic.partitions);
         }
         resources
@@ -280,7 +280,7 @@ impl<'a> Comparison<'a> {
             workloads.iter().flat_map(Object::delete),
         );
         for (old, new) in databases.iter().filter_map(|(old, new)| Some((*old, (*new)?))) {
-            volumes::hand_over(old, new, steps);
+            volumes::rebind(old, new, steps);
         }
     }
 

@@ -12,7 +12,7 @@ use crate::name;
 use crate::service::{SecretScope, Value, Variable, substituted};
 
 /// The standard directories that systemd's `ProtectHome` and `DynamicUser` hide from a unit, on any host.
-const HIDDEN: [&str; 5] = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
+const HIDDEN_DIRECTORIES: [&str; 5] = ["/home/", "/root/", "/run/user/", "/tmp/", "/var/tmp/"];
 
 impl System<'_> {
     /// The lines for the connection and settings of a client, and for its `own` variables.
@@ -22,15 +22,15 @@ impl System<'_> {
             Cluster::Embedded(_) | Cluster::Kafka(_) => BROKERS.to_owned(),
         };
         let variables = client.variables(self.topology, self.environment, (&brokers, REGISTRY));
-        let (mut lines, mut given, mut groups) = (Vec::new(), Vec::new(), BTreeSet::new());
+        let (mut lines, mut external, mut groups) = (Vec::new(), Vec::new(), BTreeSet::new());
         let assignment = |name, value| format!("Environment={}", quoted(&format!("{name}={value}").replace('%', "%%")));
         for Variable { name, value } in variables.into_iter().chain(own) {
             match value {
                 Value::Literal(text) => lines.push(assignment(name, text)),
                 Value::Template(template, _) => {
-                    given.push(format!("{name}={}", quoted(&substituted(&template, |name| format!("<{name}>")))));
+                    external.push(format!("{name}={}", quoted(&substituted(&template, |name| format!("<{name}>")))));
                 }
-                Value::External(..) => given.push(name),
+                Value::External(..) => external.push(name),
                 Value::File(file) => {
                     let (path, group) = self.place(client, &file);
                     let readers = group.as_ref().map_or("every user".to_owned(), |group| format!("the group {group}"));
@@ -40,7 +40,7 @@ impl System<'_> {
             }
         }
         lines.extend(groups.iter().map(|group| format!("# groupadd --system {group}\nSupplementaryGroups={group}")));
-        lines.extend(self.environment_file(client, &given));
+        lines.extend(self.environment_file(client, &external));
         lines
     }
 
@@ -59,7 +59,7 @@ impl System<'_> {
         }
         if !lines.is_empty() {
             let optional = if required.is_empty() { "-" } else { "" };
-            lines.push(format!("EnvironmentFile={optional}{}/{}.env", self.given, client.name));
+            lines.push(format!("EnvironmentFile={optional}{}/{}.env", self.config_dir, client.name));
         }
         lines
     }
@@ -69,10 +69,11 @@ impl System<'_> {
         let (system, is_secret) = (&self.topology.name.value, file.kind != FileKind::Ca);
         let owner =
             self.credentials.owner(self.topology, client).filter(|_| is_secret && file.scope == SecretScope::Cluster);
-        let is_visible = |path: &String| path.starts_with('/') && !HIDDEN.iter().any(|hidden| path.starts_with(hidden));
+        let is_visible =
+            |path: &String| path.starts_with('/') && !HIDDEN_DIRECTORIES.iter().any(|hidden| path.starts_with(hidden));
         let path = file.literal_source().filter(|path| owner.is_none() && is_visible(path));
         let volume = file.volume_for(owner);
-        let path = path.unwrap_or_else(|| format!("{}/{volume}/{}", self.given, file.name()));
+        let path = path.unwrap_or_else(|| format!("{}/{volume}/{}", self.config_dir, file.name()));
         (path, is_secret.then(|| name::user(&format!("{system}-{volume}"))))
     }
 }

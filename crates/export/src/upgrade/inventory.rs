@@ -13,7 +13,7 @@ use crate::{File, name};
 /// The start of each line, with the version of the format. Lines of another version are ignored.
 pub(super) const MARKER: &str = "# inventory.v1 ";
 
-/// What an export says about the cluster and the registry.
+/// The cluster and registry resources that an export records.
 #[derive(Debug, Default)]
 pub(crate) struct Inventory {
     /// The partition count of each topic; empty if the export lists no topics.

@@ -26,7 +26,7 @@ pub(crate) fn drain(topology: &Topology, previous: &[File]) -> Steps {
     steps
 }
 
-/// It names the topology, because a directory of units can have several.
+/// The line names the topology, because a directory of units can hold several topologies.
 fn line_start(topology: &Topology) -> String {
     format!("{MARKER}outbox {} ", topology.name.value)
 }

@@ -146,7 +146,7 @@ impl<'a> TopicChanges<'a> {
         self.renames().filter(move |rename| self.is_pending(rename))
     }
 
-    /// Copying again has no effect, so a rename is also pending if the previous export does not tell.
+    /// Copying is idempotent, so a rename also counts as pending if the previous export's topics are unknown.
     fn is_pending(&self, rename: &Rename<'_>) -> bool {
         self.are_unlisted() || self.partitions(rename.old).is_some() && self.partitions(rename.new).is_none()
     }

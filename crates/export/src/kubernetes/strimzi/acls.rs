@@ -22,7 +22,7 @@ pub(super) fn principals(topology: &Topology, others: &[DeclaredAcl]) -> BTreeMa
         }
     }
     for user in topology.access.iter().flat_map(|access| &access.users) {
-        let principal = format!("User:{}", user.name).parse().expect("the name of a user makes a principal");
+        let principal = format!("User:{}", user.name).parse().expect("a user name is a valid principal");
         users.entry(principal).or_default();
     }
     let of_all = |acl: &Acl| acl.is_denial && acl.principal == Acl::ANY_PRINCIPAL && is_supported(acl);

@@ -96,7 +96,7 @@ pub(super) fn abandon(old: &Object<'_>, steps: &mut Steps) {
 }
 
 /// The steps that bind the volume of a deleted workload to the claim of its successor. That claim is a copy of the old one.
-pub(super) fn hand_over(old: &Object<'_>, new: &Object<'_>, steps: &mut Steps) {
+pub(super) fn rebind(old: &Object<'_>, new: &Object<'_>, steps: &mut Steps) {
     let [from, to] = [old, new].map(|object| format!("state-{}-0", object.name));
     let metadata = json!({ "name": to, "labels": new.spec()["selector"]["matchLabels"] });
     let commands = [
