@@ -1,29 +1,30 @@
-//! One library crate for each service: typed producers, the trait of its handlers, its flow, and `run`.
+//! Generates one library crate for each service: typed producers, the trait of its handlers, its flow, and `run`.
 //!
-//! The crates are thin: run-time behaviour is in `topology-runtime`, and they only express the topology as types.
+//! The crates are thin. They only express the topology as types, and `topology-runtime` implements the behaviour.
 //!
 //! In reading order:
 //! * `names`: Rust identifiers.
 //! * `types`: the Rust types of payloads and fields.
 //! * `fields`: the fields of records of every format.
-//! * `made`: record construction from a subset of fields.
-//! * `head`: the preamble of every library.
+//! * `constructor`: record construction from a subset of fields.
+//! * `preamble`: the code that all libraries share.
 //! * `topics`: the module of topic constants that every service has.
 //! * `settings`: settings from environment variables.
 //! * `parameter`: keys and values as parameters.
 //! * `producer`, `consumer` with its `routes`, `processor`: one kind of service each.
-//! * `rules`: the trait that the user implements for an event-sourced aggregate.
+//! * `decider`: the trait that the user implements for an event-sourced aggregate.
 //! * `outbox`: a producer that inserts into a database.
 //! * `flow`: a processor's stage functions and state stores.
 //! * `aggregate`: the accumulators and results of aggregations.
 //! * `expressions`: the expressions of the manifest as functions.
+//! * `context`: the event time and the window as arguments of expressions.
 //! * `syntax`: how an expression is adapted to its function.
 
 pub(crate) mod names;
 pub(crate) mod types;
 pub(crate) mod fields;
-pub(crate) mod made;
-pub(crate) mod head;
+pub(crate) mod constructor;
+pub(crate) mod preamble;
 mod topics;
 pub(crate) mod settings;
 mod parameter;
@@ -33,7 +34,7 @@ mod consumer;
 mod context;
 mod routes;
 mod processor;
-mod rules;
+mod decider;
 pub(crate) mod flow;
 pub(crate) mod aggregate;
 pub(crate) mod expressions;
@@ -49,12 +50,12 @@ use topology::name::TopicName;
 
 use crate::crates::{ServiceCrates, events_package, service_crates};
 use crate::file::File;
-use crate::package::{Dependency, Package, part_of_runtime};
+use crate::package::{Dependency, Package, runtime_crate_path};
 use crate::render;
 
 use names::{Names, StageNames};
 
-/// A module of a service: its path in the crate, and what is in it.
+/// A module of a service: its path in the crate, and its content.
 type Module = (&'static str, syn::File);
 
 /// The files of every service, under `generated/`.
@@ -96,7 +97,7 @@ fn logs(service: &Service, modules: &[Module]) -> bool {
         || expressions.any(|(_, file)| flow::mentions(&file.to_token_stream(), "tracing"))
 }
 
-/// The runtime with the features that the topology needs: each costs build time, so none is on without need.
+/// The runtime dependency, with only the features that the topology needs, because each adds build time.
 fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     let topology = names.topology;
     let mut features = Vec::new();
@@ -104,10 +105,11 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     {
         features.push("streams");
     }
-    if matches!(&service.kind, ServiceKind::Producer(producer) if !producer::asked(names, producer).is_empty()) {
+    if matches!(&service.kind, ServiceKind::Producer(producer) if !producer::command_topics(names, producer).is_empty())
+    {
         features.push("streams");
     }
-    if matches!(&service.kind, ServiceKind::Processor(processor) if flow::state::keeps_messages(topology, processor)) {
+    if matches!(&service.kind, ServiceKind::Processor(processor) if flow::state::uses_protobuf(topology, processor)) {
         features.push("protobuf");
     }
     if topology.environments.iter().any(needs_tls) {
@@ -121,7 +123,7 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     if let ServiceKind::Producer(producer) = &service.kind {
         features.extend(producer.outbox.map(outbox::feature));
     }
-    let path = part_of_runtime(&topology.runtime, "runtime");
+    let path = runtime_crate_path(&topology.runtime, "runtime");
     Dependency { features, ..Dependency::path("topology-runtime", path) }
 }
 
@@ -137,11 +139,11 @@ pub struct Store<'t> {
     /// The fingerprint that prefixes each changelog value. A processor does not start with values that it [cannot
     /// read](Self::can_read).
     pub form: u32,
-    /// What it holds if that depends on a schema, and the id under which its changelog records their schemas.
+    /// The stored rows, if they depend on a schema, and the id under which the changelog records their schemas.
     pub rows: Option<(StoredRows, u64)>,
     /// Whether the stage is an aggregate that retracts the results of another stage.
     retracts_results: bool,
-    /// The fingerprint of release 0.1.0, if that did not cover the schema of its values.
+    /// The fingerprint in release 0.1.0, if it differs because it did not cover the schema of the values.
     unversioned: Option<u32>,
 }
 
@@ -151,7 +153,8 @@ impl Store<'_> {
         value.first_chunk().is_some_and(|fingerprint| are_equivalent(u32::from_be_bytes(*fingerprint), self.form))
     }
 
-    /// Whether values with a fingerprint have the initial schemas of their changelog, or else the current ones.
+    /// Whether values with this fingerprint are unversioned. They are read with the initial schemas of the changelog,
+    /// or with the current schemas if it records none.
     pub fn is_unversioned(&self, fingerprint: u32) -> bool {
         self.unversioned.is_some_and(|unversioned| are_equivalent(fingerprint, unversioned))
     }
@@ -180,7 +183,7 @@ pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
             let FlowRole::Changelog(id) = topic.role else { return None };
             let (form, retracts_results) = (flow.fingerprint(id)?, flow.retracts_results(id));
             let rows = topology.stored_rows(processor, id).zip(flow.schema_id(id));
-            let (stage, unversioned) = (processor.stage(id), flow.unversioned_form(id));
+            let (stage, unversioned) = (processor.stage(id), flow.unversioned_fingerprint(id));
             Some(Store { service, stage, changelog: topic.name, form, rows, retracts_results, unversioned })
         }));
     }
@@ -207,7 +210,7 @@ pub fn needs_tls(environment: &Environment) -> bool {
         || matches!(cluster, Cluster::External(external) if is_encrypted(&external.security))
 }
 
-/// Whether librdkafka needs OpenSSL: for TLS, and for SASL too, whose SCRAM hashes come from there.
+/// Whether librdkafka needs OpenSSL: for TLS, and also for SASL, which uses its SCRAM hashes.
 fn is_encrypted(security: &Security) -> bool {
     match security.protocol {
         SecurityProtocol::Plaintext => false,

@@ -1,4 +1,4 @@
-//! A record of a schema as a struct.
+//! Generates the struct of an Avro record.
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
@@ -60,7 +60,7 @@ fn codec(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
         scope.write(&field.rust_type, &Place::owned(&quote!(self.#name)))
     });
     let writes: Vec<TokenStream> = writes.filter(|write| !write.is_empty()).collect();
-    let reads = fields::reading(scope, id, fields, Target::Owned);
+    let reads = fields::decode_body(scope, id, fields, Target::Owned);
     let reads_bytes = rust_fields.iter().any(|field| field.rust_type != RustType::Unit);
     let inline = fields::inline(scope, id);
     let (out, cursor) = (unused_unless(!writes.is_empty(), "out"), unused_unless(reads_bytes, "cursor"));
@@ -84,7 +84,7 @@ fn codec(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
     }
 }
 
-/// The name of a parameter, or `_` for one that a record without bytes does not use.
+/// The name of a parameter, or `_` if it is unused because the record has a zero-length encoding.
 fn unused_unless(is_used: bool, name: &str) -> TokenStream {
     let name = ident(name);
     if is_used { quote!(#name) } else { quote!(_) }

@@ -8,14 +8,14 @@ use std::ops::Range;
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use similar::{Algorithm, DiffOp, capture_diff_slices};
 
-/// A token and its bytes.
+/// A token and its byte range.
 struct Token {
     text: String,
     range: Range<usize>,
 }
 
-/// The bytes of `written` whose tokens are those of `generated` in `range`. An empty range means the token that it
-/// touches.
+/// Maps `range` in `generated` to the range of the same tokens in `written`. An empty range selects the token at its
+/// position.
 pub(super) fn align(written: &str, generated: &str, range: Range<usize>) -> Option<Range<usize>> {
     let written = tokens(written)?;
     let generated = tokens(generated)?;
@@ -31,8 +31,8 @@ pub(super) fn align(written: &str, generated: &str, range: Range<usize>) -> Opti
         }
     }
     let (first, last) = (matched.first()?, matched.last()?);
-    // The two tokens of a pair are the same text, so a part of one, such as a name in a format string, is a part of
-    // the other.
+    // Matched tokens have the same text, so a range inside one token, such as a name in a format string, has the same
+    // offsets in the other.
     let start = first.1.range.start + range.start.saturating_sub(first.0.range.start);
     let end = last.1.range.end - last.0.range.end.saturating_sub(range.end.max(range.start + 1));
     Some(start..end)
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn finds_tokens_through_another_layout_and_added_punctuation() {
+    fn aligns_tokens_despite_reformatting_and_added_punctuation() {
         let written = "lines.iter().map( |l| l.price*2.0 ).sum::<f64>() > limit(a,b)";
         let generated =
             "lines.iter().map(|l| { l.price * 2.0 }).sum::<f64>()\n    > limit(\n        a,\n        b,\n    )";
@@ -82,17 +82,17 @@ mod tests {
     }
 
     #[test]
-    fn finds_a_part_of_a_token() {
+    fn aligns_part_of_a_token() {
         assert_eq!(aligned("f( \"{a} {b}\")", "f(\"{a} {b}\")", "b}"), Some("b}"));
     }
 
     #[test]
-    fn counts_bytes_beyond_ascii() {
+    fn handles_multi_byte_characters() {
         assert_eq!(aligned("\"größe\" == größe", "\"größe\"\n    == größe", "== größe"), Some("== größe"));
     }
 
     #[test]
-    fn has_no_place_for_a_token_that_the_printer_added() {
+    fn a_token_added_by_the_printer_has_no_location() {
         assert_eq!(aligned("f(a)", "f(a,)", ","), None);
     }
 }

@@ -6,15 +6,15 @@ use schema::avro::{NamedKind, Type};
 use topology::ir::{Aggregate, Function, Gives, Outcome, Payload, Processor, Results, SchemaId, Stage, StageId};
 use topology::rust::{RustType, record};
 
+use super::constructor::Value;
 use super::fields::{self, Field};
-use super::made::Value;
 use super::names::{Names, StageNames, ident};
 
 /// One output value of an aggregation.
-pub(crate) struct Result<'a> {
+pub(crate) struct AggregateResult<'a> {
     /// The functions of its expressions.
     pub(crate) functions: Functions,
-    /// The aggregate function or expression that computes it.
+    /// The aggregate function or the expression that computes the value.
     pub(crate) outcome: &'a Outcome,
     /// Its destination in the output.
     pub(crate) target: Target,
@@ -23,25 +23,25 @@ pub(crate) struct Result<'a> {
     /// Its schema, if it is an Avro field.
     avro: Option<Type>,
     /// The accumulated type: the target's type without its `Option`.
-    pub(crate) kept: TokenStream,
+    pub(crate) accumulated: TokenStream,
     /// The same type, qualified with `events::`.
     stored: TokenStream,
     /// The item type of a list target: as expressions name it, and qualified with `events::`.
     item: Option<[TokenStream; 2]>,
     /// Whether its accumulator stores all values, in order to retract them.
     stores_all: bool,
-    /// Whether it also reads the state of a release in which it did not.
+    /// Whether it must also read the state of earlier releases, in which it did not store all values.
     is_upgraded: bool,
 }
 
 /// The functions generated for the expressions of one result.
 pub(crate) struct Functions {
-    /// For the per-record argument, or for the result itself.
+    /// The function for the per-record argument, or for the result itself.
     pub(crate) own: Ident,
-    /// For a fold: merging two results, and retracting a record.
+    /// The functions with which a fold merges two results and retracts a record.
     pub(crate) merge: Ident,
     pub(crate) remove: Ident,
-    /// For its condition, and for what `max_by` or `min_by` compares.
+    /// The functions for the `filter` argument, and for the value that `max_by` or `min_by` compares.
     pub(crate) filter: Ident,
     pub(crate) rank: Ident,
 }
@@ -50,12 +50,12 @@ pub(crate) struct Functions {
 pub(crate) enum Target {
     /// A field of the record.
     Field(Field),
-    /// It is the whole value.
+    /// The whole output value.
     Whole(Payload),
 }
 
-impl<'a> Result<'a> {
-    /// Every value of an aggregate.
+impl<'a> AggregateResult<'a> {
+    /// All output values of an aggregation.
     pub(crate) fn all(
         (names, stages): (&Names<'_>, &StageNames),
         processor: &Processor,
@@ -64,7 +64,7 @@ impl<'a> Result<'a> {
     ) -> Vec<Self> {
         let functions = |function, position| {
             let [merge, remove, filter, rank] =
-                ["merge", "remove", "filter", "rank"].map(|what| stages.beside(what, stage, position));
+                ["merge", "remove", "filter", "rank"].map(|what| stages.argument_function(what, stage, position));
             Functions { own: function, merge, remove, filter, rank }
         };
         let all = match &aggregate.results {
@@ -91,14 +91,14 @@ impl<'a> Result<'a> {
     }
 
     fn whole(names: &Names<'_>, into: Payload, outcome: &'a Outcome, functions: Functions) -> Self {
-        let kept = names.in_glob(into).unwrap_or_else(|| names.owned(into));
+        let accumulated = names.in_glob(into).unwrap_or_else(|| names.owned(into));
         Self {
             functions,
             outcome,
             target: Target::Whole(into),
             rust_type: None,
             avro: None,
-            kept,
+            accumulated,
             stored: names.owned(into),
             item: None,
             stores_all: false,
@@ -110,17 +110,18 @@ impl<'a> Result<'a> {
         let (rust_type, avro) = avro_type(names, schema, &field.name).unzip();
         let rust_type =
             rust_type.or_else(|| record::aggregated_type(&names.topology[schema], &names.topology.avro, &field.name));
-        let kept = rust_type.as_ref().map(not_null);
+        let accumulated = rust_type.as_ref().map(not_null);
         let written = |rust_type| [names.rust_type(rust_type), names.qualified(rust_type)];
-        let item = kept.and_then(item).map(written);
-        let [kept, stored] = kept.map_or_else(|| [field.rust_type.clone(), field.rust_type.clone()], written);
+        let item = accumulated.and_then(item).map(written);
+        let [accumulated, stored] =
+            accumulated.map_or_else(|| [field.rust_type.clone(), field.rust_type.clone()], written);
         Self {
             functions,
             outcome,
             target: Target::Field(field),
             rust_type,
             avro,
-            kept,
+            accumulated,
             stored,
             item,
             stores_all: false,
@@ -154,20 +155,20 @@ impl<'a> Result<'a> {
         }
     }
 
-    /// Whether what `max_by` or `min_by` compares may be null, in which case the function ignores the record.
+    /// Whether the value that `max_by` or `min_by` compares may be null, in which case the function ignores the record.
     pub(crate) fn skips_null_ranks(&self) -> bool {
         self.is_nullable() || self.outcome.limit().is_some()
     }
 
     /// The type of an aggregate function's argument.
     pub(crate) fn argument(&self, function: Function) -> TokenStream {
-        let kept = &self.kept;
+        let accumulated = &self.accumulated;
         match self.outcome.typed_as().unwrap_or(function) {
             Function::Count => quote!(impl ::core::marker::Sized),
             Function::Average => quote!(impl ::topology_runtime::stream::aggregate::Number),
             Function::CountDistinct => quote!(impl ::core::hash::Hash),
             Function::Collect => {
-                let item = self.item.as_ref().map_or(kept, |[item, _]| item);
+                let item = self.item.as_ref().map_or(accumulated, |[item, _]| item);
                 quote!(impl Into<#item>)
             }
             Function::Sum
@@ -178,7 +179,7 @@ impl<'a> Result<'a> {
             | Function::Fold
             | Function::MinBy
             | Function::MaxBy => {
-                quote!(impl Into<#kept>)
+                quote!(impl Into<#accumulated>)
             }
         }
     }
@@ -192,20 +193,20 @@ impl<'a> Result<'a> {
     }
 
     /// The runtime's accumulator type; `None` for a value shared by all records of the group.
-    pub(crate) fn keeper(&self) -> Option<TokenStream> {
+    pub(crate) fn accumulator_type(&self) -> Option<TokenStream> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
-        let kept = &self.stored;
+        let accumulated = &self.stored;
         let of = |name: &str| {
             let name = ident(name);
-            quote!(aggregate::#name<#kept>)
+            quote!(aggregate::#name<#accumulated>)
         };
-        let item = self.item.as_ref().map_or(kept, |[_, item]| item);
-        let keeper = match function {
+        let item = self.item.as_ref().map_or(accumulated, |[_, item]| item);
+        let accumulator_type = match function {
             Function::CountDistinct if self.stores_all => quote!(aggregate::DistinctRows),
             Function::Min if self.stores_all => of("MinOfRows"),
             Function::Max if self.stores_all => of("MaxOfRows"),
             Function::MinBy | Function::MaxBy => {
-                let value = if self.outcome.limit().is_some() { item } else { kept };
+                let value = if self.outcome.limit().is_some() { item } else { accumulated };
                 let limit = Literal::u32_unsuffixed(self.outcome.limit().map_or(1, Into::into));
                 let is_retractable = self.stores_all;
                 quote!(aggregate::Top<#value, #limit, #is_retractable>)
@@ -221,7 +222,7 @@ impl<'a> Result<'a> {
             Function::Fold => of("Fold"),
             Function::Collect => quote!(aggregate::Collect<#item>),
         };
-        Some(if self.is_upgraded { quote!(aggregate::Upgraded<#keeper>) } else { keeper })
+        Some(if self.is_upgraded { quote!(aggregate::Upgraded<#accumulator_type>) } else { accumulator_type })
     }
 
     /// Whether its accumulator stores any number of values, and can spill them.
@@ -243,19 +244,20 @@ impl<'a> Result<'a> {
     }
 
     /// The fingerprint input that determines whether stored state is still compatible.
-    pub(crate) fn form(&self, names: &Names<'_>) -> Option<String> {
+    pub(crate) fn fingerprint_input(&self, names: &Names<'_>) -> Option<String> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
-        let meaning = match &self.avro {
+        let value_type = match &self.avro {
             Some(schema) => format!("{:x}", names.topology.avro.fingerprint(schema)),
-            None => self.kept.to_string(),
+            None => self.accumulated.to_string(),
         };
         let selection = self.outcome.selection();
         let schema = self.whole_schema(names).filter(|_| self.is_ranked()).map(|schema| format!(" {schema:x}"));
         let retracts = if self.stores_all && !self.is_upgraded { " of rows" } else { "" };
-        Some(format!("{} {meaning}{selection}{}{retracts}", function.name(), schema.unwrap_or_default()))
+        Some(format!("{} {value_type}{selection}{}{retracts}", function.name(), schema.unwrap_or_default()))
     }
 
-    /// The fingerprint of the Avro record that is its result, where [`form`](Self::form) has only the name of that.
+    /// The fingerprint of its result if that is a whole Avro record, of which
+    /// [`fingerprint_input`](Self::fingerprint_input) covers only the name.
     pub(crate) fn whole_record(&self, names: &Names<'_>) -> Option<u64> {
         self.whole_schema(names).filter(|_| !self.is_ranked() && self.outcome.input().is_some())
     }
@@ -288,7 +290,7 @@ impl<'a> Result<'a> {
         quote!(#prepare if expressions::#filter(#arguments) { #statement })
     }
 
-    /// The statement that prepares the variable `kept` for retractions, if the function can round.
+    /// The statement that prepares the variable `kept` for retractions, if the function has rounding errors.
     pub(crate) fn make_retractable(&self) -> Option<TokenStream> {
         let name = self.name();
         matches!(self.outcome, Outcome::Function { function: Function::Sum | Function::Average, .. })
@@ -338,14 +340,15 @@ impl<'a> Result<'a> {
         })
     }
 
-    /// The function, if it can tell that it has no values and sees all rows except those with a null argument.
+    /// The aggregate function, if it has no `filter` and can detect that it holds no values. It then sees every row
+    /// whose arguments are not null.
     fn unfiltered(&self) -> Option<Function> {
         let Outcome::Function { function, filter: None, .. } = self.outcome else { return None };
         let retracts = matches!(function, Function::Count | Function::Average | Function::Collect) || self.stores_all;
         (retracts && !self.is_upgraded).then_some(*function)
     }
 
-    /// The functions of its arguments that may return null, in which case it ignores the row.
+    /// The argument functions that may return null, in which case the row is ignored.
     fn nullable_arguments(&self) -> impl Iterator<Item = &Ident> {
         let has_argument = matches!(self.outcome, Outcome::Function { argument: Some(_), .. });
         let value = (has_argument && self.skips_nulls()).then_some(&self.functions.own);
@@ -358,8 +361,8 @@ impl<'a> Result<'a> {
             && self.nullable_arguments().count() == 0
     }
 
-    /// An `Option` of whether the row that was just retracted from the variable `kept` was the last of its group. The function knows that
-    /// if the compiler finds that its arguments cannot be null.
+    /// An `Option<bool>` expression: whether the row just retracted from the variable `kept` was the last of its group.
+    /// It is `Some` if the compiler finds that the arguments cannot be null.
     pub(crate) fn has_lost_last_row(&self, arguments: &TokenStream) -> Option<TokenStream> {
         let (name, nullable) = (self.name(), self.nullable_arguments());
         let is_list = self.unfiltered()? == Function::Collect;
@@ -367,7 +370,8 @@ impl<'a> Result<'a> {
         Some(quote!(#is_empty #(.filter(|_| expressions::#nullable(#arguments).is_required()))*))
     }
 
-    /// A `Result` that says whether the value in the variable `kept` fits its type; none where it always does.
+    /// A `Result` expression that checks whether the value in the variable `kept` fits its type; `None` if it always
+    /// fits.
     pub(crate) fn range_check(&self, stage: &Stage) -> Option<TokenStream> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
         let (name, stored) = (self.name(), &self.stored);
@@ -396,7 +400,7 @@ impl<'a> Result<'a> {
         matches!(self.outcome, Outcome::Function { function: Function::Fold, .. })
     }
 
-    /// The value for its field; none if it is the whole value.
+    /// The value of its field; `None` if the target is the whole value.
     pub(crate) fn field_value(&self, shared: &TokenStream) -> Option<Value<'_>> {
         let Target::Field(field) = &self.target else { return None };
         let (name, expression) = (self.name(), &self.functions.own);
@@ -406,7 +410,8 @@ impl<'a> Result<'a> {
                 let code = if is_optional { quote!(Some(kept.#name.values())) } else { quote!(kept.#name.values()) };
                 Value { field, code, is_converted: false }
             }
-            // All of its values may be null or retracted, and a stage of a cogroup may have had no record of the key.
+            // The accumulator can be empty: all values may be null or retracted, or a cogroup input may have had no
+            // record for the key.
             Outcome::Function { function, .. }
                 if is_optional && (function.needs_a_record() || *function == Function::Sum) =>
             {
@@ -422,7 +427,7 @@ impl<'a> Result<'a> {
         })
     }
 
-    /// The value alone.
+    /// The expression for the result, if the target is the whole value.
     pub(crate) fn value(&self, shared: &TokenStream) -> TokenStream {
         let (name, expression) = (self.name(), &self.functions.own);
         match self.outcome {

@@ -1,22 +1,23 @@
-//! What topics and stages are called in Rust.
+//! The Rust identifiers of topics and stages.
 //!
-//! Their names allow more than Rust does: dots, dashes, capitals, a digit first, keywords. Each becomes the nearest
-//! identifier, and where two become the same, one gets a number ([`rust_ident::allocate`]). Names are given once for the
-//! whole topology, so that a topic has one name in all services.
+//! Their names can contain dots, dashes and capitals, start with a digit, or be keywords. Each becomes the closest
+//! valid identifier, and a number resolves collisions ([`rust_ident::allocate`]). Topic names are assigned once for the
+//! whole topology, so that a topic has the same identifier in all services.
 //!
-//! Everything that is named after a stage begins with [`PREFIX`], and no other generated name does. A stage therefore cannot
-//! collide with a variable or a function that generated code has, now or later.
+//! Every identifier that derives from a stage starts with [`PREFIX`], and no other generated name does. A stage
+//! therefore cannot collide with a current or future variable or function of generated code.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 
-use proc_macro2::{Ident, Span};
+use proc_macro2::Ident;
 use topology::Topology;
 use topology::ir::{FlowRole, Payload, Processor, TopicId};
 use topology::rust::{RustTypes, ident as rust_ident};
 
 use crate::events::catalog::Catalog;
 use crate::events::companions::Companions;
+pub(crate) use crate::events::source::ident;
 
 /// The Rust identifiers of a topology.
 pub(crate) struct Names<'a> {
@@ -40,7 +41,7 @@ impl<'a> Names<'a> {
         Self { topology, types, catalog, companions, topics }
     }
 
-    /// The names that a glob import of the events crate brings.
+    /// The names that a glob import of the events crate brings into scope.
     pub(crate) fn events_at_root(&self) -> BTreeSet<String> {
         let avro = self.topology.avro.iter().map(|(id, _)| self.types.path(id));
         let paths = avro.chain(self.types.unions().map(|(_, union)| &union.path));
@@ -66,7 +67,7 @@ impl<'a> Names<'a> {
         ident(&unraw(&self.topics[topic.index()]).to_uppercase())
     }
 
-    /// A method that does something with a topic: `send_order_events`.
+    /// A method for a topic: `send_order_events`.
     pub(crate) fn method(&self, verb: &str, topic: TopicId) -> Ident {
         ident(&format!("{verb}_{}", unraw(&self.topics[topic.index()]).trim_start_matches('_')))
     }
@@ -82,16 +83,16 @@ pub(crate) struct StageNames {
     derived: BTreeMap<&'static str, Vec<String>>,
     /// For each stage, the functions of its fields.
     fields: Vec<Vec<String>>,
-    /// For each stage, the functions for the records of each stage of its `cogroup`.
+    /// For each `cogroup` stage, the functions that receive the records of each input.
     members: Vec<Vec<String>>,
-    /// For each suffix in [`BESIDE`] and each stage, those functions of the whole value or of each field.
-    beside: BTreeMap<&'static str, Vec<Vec<String>>>,
+    /// The functions for named arguments: by suffix in [`ARGUMENT_SUFFIXES`], then by stage, then by output value.
+    argument_functions: BTreeMap<&'static str, Vec<Vec<String>>>,
 }
 
-/// The start of every function, state store and constant that is named after a stage.
+/// The prefix of every function, state store and constant that is named after a stage.
 const PREFIX: &str = "stage";
 
-/// Stage names whose `enrich` method has a number at its end. The methods are public, so this list never changes.
+/// The stage names whose `enrich` method gets a numeric suffix. The methods are public, so this list must never change.
 const NUMBERED_METHODS: [&str; 20] = [
     "answer",
     "change",
@@ -132,8 +133,8 @@ const DERIVED: [&str; 13] = [
     "partition",
 ];
 
-/// The suffixes of the functions for a fold's named arguments.
-const BESIDE: [&str; 4] = ["merge", "remove", "filter", "rank"];
+/// The suffixes of the functions for the additional arguments of an aggregate function.
+const ARGUMENT_SUFFIXES: [&str; 4] = ["merge", "remove", "filter", "rank"];
 
 impl StageNames {
     /// Names the functions of a processor.
@@ -153,11 +154,11 @@ impl StageNames {
         let mut fields = Vec::new();
         for (stage, name) in processor.flow.iter().zip(&stages) {
             let headers = || stage.headers.iter().map(|header| header.field.value.as_str()).collect();
-            let made = stage.operation.fields().map_or_else(headers, |(fields, _)| fields);
-            let wanted: Vec<String> = made.iter().map(|field| format!("{name}_{field}")).collect();
+            let computed = stage.operation.fields().map_or_else(headers, |(fields, _)| fields);
+            let wanted: Vec<String> = computed.iter().map(|field| format!("{name}_{field}")).collect();
             fields.push(claim(&wanted, &mut taken));
         }
-        let beside = BESIDE.map(|what| {
+        let argument_functions = ARGUMENT_SUFFIXES.map(|what| {
             let names = stages.iter().zip(&fields).map(|(stage, fields)| {
                 let functions = if fields.is_empty() { slice::from_ref(stage) } else { fields };
                 let wanted: Vec<String> = functions.iter().map(|name| format!("{name}_{what}")).collect();
@@ -171,7 +172,7 @@ impl StageNames {
             claim(&wanted, &mut taken)
         });
         let members = members.collect();
-        Self { stages, methods, derived, fields, members, beside: beside.into() }
+        Self { stages, methods, derived, fields, members, argument_functions: argument_functions.into() }
     }
 
     /// The function of a stage, and of its expression.
@@ -184,7 +185,7 @@ impl StageNames {
         ident(&self.methods[stage])
     }
 
-    /// The function for the records of a stage that this one reads, by its position: a join and a cogroup have one for each.
+    /// The function that receives the input at `position`. A join and a cogroup have one function for each input.
     pub(crate) fn input(&self, stage: usize, position: usize) -> Ident {
         match self.members[stage].get(position) {
             Some(member) => ident(member),
@@ -198,7 +199,7 @@ impl StageNames {
         ident(&self.derived["other"][stage])
     }
 
-    /// The function for the partition that a sink writes a record to.
+    /// The function that selects the partition of a sink's record.
     pub(crate) fn partition(&self, stage: usize) -> Ident {
         ident(&self.derived["partition"][stage])
     }
@@ -209,7 +210,7 @@ impl StageNames {
     }
 
     /// The function that reads a stage's records back from a topic.
-    pub(crate) fn again(&self, stage: usize) -> Ident {
+    pub(crate) fn read_back(&self, stage: usize) -> Ident {
         ident(&self.derived["again"][stage])
     }
 
@@ -229,12 +230,12 @@ impl StageNames {
     }
 
     /// The function that converts an accumulator to the output value.
-    pub(crate) fn made(&self, stage: usize) -> Ident {
+    pub(crate) fn result(&self, stage: usize) -> Ident {
         ident(&self.derived["made"][stage])
     }
 
     /// The function that writes a partial aggregate.
-    pub(crate) fn subtotal(&self, stage: usize) -> Ident {
+    pub(crate) fn partial_aggregate(&self, stage: usize) -> Ident {
         ident(&self.derived["subtotal"][stage])
     }
 
@@ -273,9 +274,9 @@ impl StageNames {
         ident(&self.fields[stage][field])
     }
 
-    /// The function for a further argument, such as `merge`, of the aggregate function at position `field`.
-    pub(crate) fn beside(&self, what: &str, stage: usize, field: usize) -> Ident {
-        ident(&self.beside[what][stage][field])
+    /// The function for an additional argument, such as `merge`, of the aggregate function at position `field`.
+    pub(crate) fn argument_function(&self, what: &str, stage: usize, field: usize) -> Ident {
+        ident(&self.argument_functions[what][stage][field])
     }
 
     /// A type name: the stage's name plus the suffix `what`, numbered if it is in `taken`.
@@ -292,14 +293,6 @@ fn claim(wanted: &[String], taken: &mut BTreeSet<String>) -> Vec<String> {
     let allocated = rust_ident::allocate(&wanted, rust_ident::snake_case, taken);
     taken.extend(allocated.iter().cloned());
     allocated
-}
-
-/// An identifier from a name that is raw where it must be.
-pub(crate) fn ident(name: &str) -> Ident {
-    match name.strip_prefix("r#") {
-        Some(raw) => Ident::new_raw(raw, Span::call_site()),
-        None => Ident::new(name, Span::call_site()),
-    }
 }
 
 fn unraw(name: &str) -> &str {

@@ -11,7 +11,7 @@ use super::names::{Names, ident};
 use crate::events::doc;
 use crate::events::one_of::alternatives;
 
-/// `topics.rs`: a constant for each topic of a service, in the order of the manifest.
+/// Generates `topics.rs`: one constant for each topic of a service, in manifest order.
 pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
     let topics: BTreeSet<TopicId> = service.reads().chain(service.writes()).map(|topic| topic.value).collect();
     let title = format!(" The topics of `{}`, with the formats of their keys and values.", service.name);
@@ -30,7 +30,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
         let value = names.format(topic.value.value);
         let value = if topic.tombstones { quote!(format::Nullable<#value>) } else { value };
         let subjects = [Side::Key, Side::Value].map(|side| subjects(names, topic, side));
-        let limit = largest_batch(topic);
+        let limit = max_message_bytes(topic);
         quote!(#doc pub const #constant: Topic<#key, #value> = Topic::new(#text) #(#subjects)* #limit;)
     });
     parse_quote! {
@@ -44,13 +44,13 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
 }
 
 /// Passes the topic's `max.message.bytes`, if the manifest sets it, so that producers limit their batches.
-fn largest_batch(topic: &Topic) -> Option<TokenStream> {
+fn max_message_bytes(topic: &Topic) -> Option<TokenStream> {
     let bytes: u32 = topic.config.get("max.message.bytes")?.value.parse().ok()?;
     let bytes = Literal::u32_unsuffixed(bytes);
     Some(quote!(.with_max_message_bytes(#bytes)))
 }
 
-/// Names the subjects of a side whose subjects are not named after the topic.
+/// The builder call that lists the subjects of the keys or values, unless they use the topic name strategy.
 fn subjects(names: &Names<'_>, topic: &Topic, side: Side) -> Option<TokenStream> {
     let payload = topic.payload(side).value;
     if topic.strategy(side) == SubjectNameStrategy::Topic {

@@ -1,9 +1,9 @@
-//! What is generated, judged by the compiler: its text, and whether it compiles, works, or is refused where it must be.
+//! Tests generated code: its text, that it compiles and works, and that the compiler rejects invalid expressions.
 
 #![expect(
     clippy::disallowed_methods,
     clippy::disallowed_types,
-    reason = "the crate itself touches memory only; its tests give what it makes to cargo"
+    reason = "the crate itself is pure, but its tests write its output to disk and run cargo"
 )]
 
 mod workspace;
@@ -17,9 +17,9 @@ mod rejected;
 
 use std::path::{Path, PathBuf};
 
-/// The target folder that built this test. Generated workspaces are built there too, so that librdkafka and everything
-/// else that they share with this repository is compiled once.
+/// The target directory of this test. Generated workspaces are built there too, so that librdkafka and the other
+/// dependencies that they share with this repository are compiled only once.
 fn shared_target() -> PathBuf {
     let own = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    own.parent().expect("cargo's folder for tests lies in the target folder").to_owned()
+    own.parent().expect("CARGO_TARGET_TMPDIR is inside the target directory").to_owned()
 }

@@ -14,7 +14,7 @@ use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, Fi
 use super::case::{camel, snake, variant};
 
 /// Module names that would shadow primitive types or the root's re-exports.
-const HIDING: [&str; 16] = [
+const RESERVED_MODULES: [&str; 16] = [
     "bool",
     "char",
     "f32",
@@ -34,48 +34,48 @@ const HIDING: [&str; 16] = [
 ];
 
 /// The package of the well-known types.
-const KNOWN: &str = "google.protobuf";
+const WELL_KNOWN_PACKAGE: &str = "google.protobuf";
 
 /// Where the well-known types come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Origin {
-    /// From `prost-types`, by their own names.
+    /// They come from `prost-types`, and keep their names.
     Linked,
-    /// They are generated like all others.
+    /// They are generated like other messages.
     Generated,
 }
 
 /// Whether a package or a type is well-known.
-pub(super) fn is_known(name: &str) -> bool {
-    name.strip_prefix(KNOWN).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+pub(super) fn is_well_known(name: &str) -> bool {
+    name.strip_prefix(WELL_KNOWN_PACKAGE).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
 /// The mapping between original and new names.
 #[derive(Debug, Default)]
 pub(super) struct Names {
-    /// The full names of messages in the schemas, by those in the descriptors.
+    /// The original full name of each message, keyed by its new full name.
     pub(super) messages: BTreeMap<String, String>,
-    /// The values of enums that were renamed: new and old names, by the module and the type.
-    pub(super) texts: BTreeMap<(Vec<String>, String), Texts>,
-    /// The packages of messages in the schemas and in the descriptors, by the full name in the schemas.
+    /// The renamed values of each enum, keyed by its module and type.
+    pub(super) renamed_values: BTreeMap<(Vec<String>, String), RenamedValues>,
+    /// The original and the new package of each message, keyed by its original full name.
     pub(super) packages: BTreeMap<String, (String, String)>,
-    /// The fields of each message, by its full name in the schemas.
+    /// The fields of each message, keyed by its original full name.
     pub(super) fields: BTreeMap<String, Vec<NamedField>>,
-    /// The new full names of types, by the old ones, both with a dot before.
+    /// The new full name of each type, keyed by its original one. Both have a leading dot.
     types: BTreeMap<String, String>,
-    /// The variants' values in the descriptors, by the enum's full name there and the value's name in the schema.
+    /// The new name of each enum value, keyed by the enum's new full name and the value's original name.
     values: BTreeMap<String, String>,
 }
 
 /// Pairs of new and original names.
-type Texts = Vec<(String, String)>;
+type RenamedValues = Vec<(String, String)>;
 
 /// Whether singular fields track presence by default.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Presence {
-    /// They do: proto2.
+    /// They track presence, as in proto2.
     Explicit,
-    /// They do not: proto3.
+    /// They do not track presence, as in proto3.
     Implicit,
 }
 
@@ -86,7 +86,7 @@ pub(super) struct NamedField {
     pub(super) name: String,
     /// Its name in JSON.
     pub(super) json: String,
-    /// The field of the struct; of the `oneof`, if it is in one.
+    /// The struct field that holds it, or that holds its `oneof`.
     pub(super) ident: String,
     /// The name of its `oneof` in the schema, if it is in one.
     pub(super) one_of: Option<String>,
@@ -94,29 +94,29 @@ pub(super) struct NamedField {
     pub(super) variant: Option<String>,
 }
 
-/// The declarations of a module that is being named.
+/// The declarations of one Rust module, while their names are being assigned.
 #[derive(Default)]
 struct Scope {
     entries: Vec<Entry>,
-    /// Names that types and modules have taken.
+    /// The names that are already assigned to types and modules.
     taken: BTreeSet<String>,
 }
 
 /// A message or an enum of a module.
 struct Entry {
-    /// The path of the descriptor: the file, then positions of messages; the last is that of an enum if it is one.
+    /// The indexes that lead to its descriptor: the file, the enclosing messages, and the message or enum itself.
     path: Vec<usize>,
     is_enum: bool,
     name: String,
     /// Whether it has a module for nested declarations.
     has_module: bool,
     /// The old and new full names of its parent, each with a leading dot, or empty.
-    around: (String, String),
+    parent: (String, String),
 }
 
 /// Renames colliding declarations.
 pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names {
-    let is_generated = |file: &FileDescriptorProto| known == Origin::Generated || !is_known(file.package());
+    let is_generated = |file: &FileDescriptorProto| known == Origin::Generated || !is_well_known(file.package());
     let mut names = Names::default();
     let packages: BTreeMap<String, String> =
         files.iter().map(|file| (file.package().to_owned(), package(file.package()))).collect();
@@ -133,9 +133,9 @@ pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names 
         let module: Vec<String> = parts(new).map(snake).collect();
         modules.extend((1..=module.len()).map(|end| module[..end].to_vec()));
         let dotted = |package: &str| if package.is_empty() { String::new() } else { format!(".{package}") };
-        let around = (dotted(&old), dotted(new));
+        let parent = (dotted(&old), dotted(new));
         let scope = scopes.entry((module.len(), module)).or_default();
-        scope.extend(&[number], &file.message_type, &file.enum_type, &around);
+        scope.extend(&[number], &file.message_type, &file.enum_type, &parent);
     }
     // Parents are named first, because their names determine the modules of nested declarations.
     while let Some(((depth, module), mut scope)) = scopes.pop_first() {
@@ -149,13 +149,13 @@ pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names 
         });
         for entry in std::mem::take(&mut scope.entries) {
             let name = scope.name(&entry, &below);
-            let (old, new) = (format!("{}.{}", entry.around.0, entry.name), format!("{}.{name}", entry.around.1));
+            let (old, new) = (format!("{}.{}", entry.parent.0, entry.name), format!("{}.{name}", entry.parent.1));
             names.types.insert(old.clone(), new.clone());
             if entry.is_enum {
                 let renamed = enumeration(files, &entry.path);
                 renamed.name = Some(name.clone());
-                let texts = values(renamed, &new, &mut names.values);
-                names.texts.insert((module.clone(), camel(&name)), texts);
+                let renamed_values = values(renamed, &new, &mut names.values);
+                names.renamed_values.insert((module.clone(), camel(&name)), renamed_values);
                 continue;
             }
             let message = message(files, &entry.path);
@@ -173,10 +173,10 @@ pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names 
         }
     }
     for file in files.iter_mut().filter(|file| is_generated(file)) {
-        let around = if file.package().is_empty() { String::new() } else { format!(".{}", file.package()) };
+        let parent = if file.package().is_empty() { String::new() } else { format!(".{}", file.package()) };
         let presence = if file.syntax() == "proto3" { Presence::Implicit } else { Presence::Explicit };
         for message in &mut file.message_type {
-            members(message, &format!("{around}.{}", message.name()), presence, &mut names);
+            members(message, &format!("{parent}.{}", message.name()), presence, &mut names);
         }
     }
     names
@@ -188,7 +188,7 @@ impl Scope {
         path: &[usize],
         messages: &[DescriptorProto],
         enums: &[EnumDescriptorProto],
-        around: &(String, String),
+        parent: &(String, String),
     ) {
         let at = |position: usize| path.iter().copied().chain([position]).collect();
         let messages = messages.iter().enumerate().filter(|(_, message)| !is_map_entry(message));
@@ -197,14 +197,14 @@ impl Scope {
             is_enum: false,
             name: message.name().to_owned(),
             has_module: has_module(message),
-            around: around.clone(),
+            parent: parent.clone(),
         }));
         self.entries.extend(enums.iter().enumerate().map(|(position, declared)| Entry {
             path: at(position),
             is_enum: true,
             name: declared.name().to_owned(),
             has_module: false,
-            around: around.clone(),
+            parent: parent.clone(),
         }));
     }
 
@@ -214,11 +214,12 @@ impl Scope {
             .find(|name| {
                 let (type_name, module) = (camel(name), snake(name));
                 let is_free = !self.taken.contains(&type_name) && !packages.contains(&type_name);
-                let is_module_free =
-                    !self.taken.contains(&module) && module != type_name && !HIDING.contains(&module.as_str());
+                let is_module_free = !self.taken.contains(&module)
+                    && module != type_name
+                    && !RESERVED_MODULES.contains(&module.as_str());
                 is_free && (!entry.has_module || is_module_free)
             })
-            .expect("numbers do not end");
+            .expect("the candidates are infinite");
         self.taken.insert(camel(&name));
         if entry.has_module {
             self.taken.insert(snake(&name));
@@ -227,7 +228,7 @@ impl Scope {
     }
 }
 
-/// A name, and the same with a number at its end.
+/// Yields `name`, followed by `name` with increasing numeric suffixes.
 fn candidates(name: &str) -> impl Iterator<Item = String> {
     let is_blank = !name.contains(|c: char| c.is_ascii_alphanumeric());
     let name = if is_blank { "Underscore".to_owned() } else { name.to_owned() };
@@ -248,7 +249,7 @@ fn package(name: &str) -> String {
         let module = snake(part);
         if module.is_empty() {
             "underscore".to_owned()
-        } else if HIDING.contains(&module.as_str()) || module == "r#mod" {
+        } else if RESERVED_MODULES.contains(&module.as_str()) || module == "r#mod" {
             format!("{part}_package")
         } else {
             part.to_owned()
@@ -280,14 +281,19 @@ fn message<'f>(files: &'f mut [FileDescriptorProto], path: &[usize]) -> &'f mut 
 fn enumeration<'f>(files: &'f mut [FileDescriptorProto], path: &[usize]) -> &'f mut EnumDescriptorProto {
     match path {
         [file, position] => &mut files[*file].enum_type[*position],
-        [around @ .., position] => &mut message(files, around).enum_type[*position],
+        [parent @ .., position] => &mut message(files, parent).enum_type[*position],
         [] => unreachable!("a path begins with a file"),
     }
 }
 
-/// Names the values of an enum; of aliases, only the first is a variant. Returns pairs of new and original names.
-fn values(declared: &mut EnumDescriptorProto, full_name: &str, renamed: &mut BTreeMap<String, String>) -> Texts {
-    let mut texts = Vec::new();
+/// Assigns names to the values of an enum. Among aliases of one number, only the first becomes a variant. Returns pairs
+/// of new and original names.
+fn values(
+    declared: &mut EnumDescriptorProto,
+    full_name: &str,
+    renamed: &mut BTreeMap<String, String>,
+) -> RenamedValues {
+    let mut renamed_values = Vec::new();
     let enum_type = camel(declared.name());
     let mut taken = BTreeSet::new();
     let mut numbers = BTreeMap::new();
@@ -298,20 +304,22 @@ fn values(declared: &mut EnumDescriptorProto, full_name: &str, renamed: &mut BTr
             renamed.insert(format!("{full_name}.{old}"), String::clone(first));
             continue;
         }
-        let name =
-            candidates(&old).find(|name| !taken.contains(&variant(&enum_type, name))).expect("numbers do not end");
+        let name = candidates(&old)
+            .find(|name| !taken.contains(&variant(&enum_type, name)))
+            .expect("the candidates are infinite");
         taken.insert(variant(&enum_type, &name));
         renamed.insert(format!("{full_name}.{old}"), name.clone());
         numbers.insert(number, name.clone());
         if name != old {
-            texts.push((name.clone(), old));
+            renamed_values.push((name.clone(), old));
         }
         value.name = Some(name);
     }
-    texts
+    renamed_values
 }
 
-/// Names the fields of a message and of those in it, and lets them refer to types by their new names.
+/// Assigns names to the fields of a message and its nested messages, and updates their type references to the new
+/// names.
 fn members(message: &mut DescriptorProto, full_name: &str, presence: Presence, names: &mut Names) {
     for inner in &mut message.nested_type {
         members(inner, &format!("{full_name}.{}", inner.name()), presence, names);
@@ -379,13 +387,13 @@ fn members(message: &mut DescriptorProto, full_name: &str, presence: Presence, n
             continue;
         }
         let declared = &mut message.oneof_decl[position];
-        // `prost` adds this where a nested type has the name.
+        // `prost` appends `OneOf` if a nested type has the same name.
         let enum_name = |name: &str| {
             let ident = camel(name);
             if nested.contains(&ident) { format!("{ident}OneOf") } else { ident }
         };
         let is_free = |name: &String| struct_names.is_free(name, &[]) && !types.contains(&enum_name(name));
-        let name = candidates(declared.name()).find(is_free).expect("numbers do not end");
+        let name = candidates(declared.name()).find(is_free).expect("the candidates are infinite");
         types.insert(enum_name(&name));
         let ident = snake(&struct_names.field(&name, &[]));
         let one_of = declared.name().to_owned();
@@ -394,7 +402,8 @@ fn members(message: &mut DescriptorProto, full_name: &str, presence: Presence, n
         for at in fields {
             let field = &mut message.field[at];
             let (old, json) = (field.name().to_owned(), json_name(field));
-            let name = candidates(&old).find(|name| !taken.contains(&camel(name))).expect("numbers do not end");
+            let name =
+                candidates(&old).find(|name| !taken.contains(&camel(name))).expect("the candidates are infinite");
             taken.insert(camel(&name));
             let (one_of, variant) = (Some(one_of.clone()), Some(camel(&name)));
             renamed.insert(at, NamedField { name: old, json, ident: ident.clone(), one_of, variant });
@@ -430,7 +439,7 @@ fn methods(field: &FieldDescriptorProto, presence: Presence) -> &'static [&'stat
     }
 }
 
-/// Names that the fields of a struct and their methods have taken.
+/// The field and method names that are already assigned in a struct.
 #[derive(Default)]
 struct StructNames {
     fields: BTreeSet<String>,
@@ -445,7 +454,7 @@ impl StructNames {
     }
 
     fn field(&mut self, name: &str, prefixes: &[&str]) -> String {
-        let name = candidates(name).find(|name| self.is_free(name, prefixes)).expect("numbers do not end");
+        let name = candidates(name).find(|name| self.is_free(name, prefixes)).expect("the candidates are infinite");
         let ident = snake(&name);
         self.methods.extend(method_names(&ident, prefixes));
         self.fields.insert(ident);

@@ -8,7 +8,6 @@ use sha2::{Digest as _, Sha256};
 use topology::ir::{FlowRole, FlowTopic, Function, Operation, Outcome, Part, Payload, StageId, StoredAccumulator};
 
 use super::Flow;
-use crate::services::aggregate::Result;
 use crate::services::names::ident;
 
 impl Flow<'_> {
@@ -41,7 +40,7 @@ impl Flow<'_> {
     /// The builder calls that declare the functions of an aggregation.
     fn stored_functions(&self, stage: StageId, stored: &StoredAccumulator) -> Option<TokenStream> {
         let Operation::Aggregate(aggregate) = &self.processor.stage(stage).operation else { return None };
-        let results = Result::all((self.names, self.stages), self.processor, aggregate, stage.0);
+        let results = self.results(stage.0, aggregate);
         let record = results.iter().find_map(|result| result.whole_record(self.names)).map(Literal::u64_unsuffixed);
         let results = results.iter().filter_map(|result| match result.outcome {
             Outcome::Function { function, .. } => Some((result, *function)),
@@ -49,7 +48,7 @@ impl Flow<'_> {
         });
         let (declared, mut collections) = (stored.accumulator.functions.iter().zip(&stored.values), 0..);
         let functions = results.zip(declared).map(|((result, function), (declared, values))| {
-            let (name, accumulator) = (&declared.name, result.keeper());
+            let (name, accumulator) = (&declared.name, result.accumulator_type());
             let new = match (&declared.fixed_type, function) {
                 (Some(fixed), _) => quote!(fixed::<#accumulator>(#name, #fixed)),
                 (None, Function::First | Function::Last) => quote!(timed(#name)),
@@ -65,12 +64,15 @@ impl Flow<'_> {
             let movable = (stored.values.len() > 1).then(|| quote!(.with_accumulator::<#accumulator>(#is_collection)));
             quote!(stream::StoredFunction::#new #(#values)* #(#inputs)* #(.with_chunks(#chunks))* #movable)
         });
-        let (definition, unversioned) =
-            (&stored.accumulator.definition, self.unversioned_form(stage).map(Literal::u32_unsuffixed).into_iter());
+        let (definition, unversioned) = (
+            &stored.accumulator.definition,
+            self.unversioned_fingerprint(stage).map(Literal::u32_unsuffixed).into_iter(),
+        );
         Some(quote!(.aggregation(#definition, [#(#functions),*]) #(.with_unversioned(#unversioned, #record))*))
     }
 
-    /// Identifies one version of the schemas of a store. Unlike its fingerprint, it changes with every detail of them.
+    /// Identifies one version of the schemas of a store. Unlike the fingerprint, the id changes with every detail of
+    /// the schemas.
     pub(in crate::services) fn schema_id(&self, stage: StageId) -> Option<u64> {
         let stored = self.names.topology.stored_rows(self.processor, stage)?;
         let mut texts: Vec<String> = stored.rows.iter().flat_map(|payload| self.schema_texts(*payload)).collect();

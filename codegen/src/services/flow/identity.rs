@@ -1,4 +1,5 @@
-//! Declares what the content of each state store depends on, so that the service can refuse the state of another flow.
+//! Declares what the content of each state store depends on, so that the service can reject the state of an
+//! incompatible flow.
 
 use codec::state_identity::StateIdentity;
 use proc_macro2::TokenStream;
@@ -28,7 +29,7 @@ impl Flow<'_> {
     }
 
     fn store_identity(&self, changelog: &str, identity: &StateIdentity) -> TokenStream {
-        let json = serde_json::to_string(identity).expect("it has only strings, numbers and lists");
+        let json = serde_json::to_string(identity).expect("an identity has only strings, numbers and lists");
         let json: TokenStream = if json.contains("\"#") {
             quote!(#json)
         } else {
