@@ -68,7 +68,7 @@ pub mod sliding {
 #[doc(hidden)]
 pub mod store {
     pub use crate::streams::state::store::*;
-    pub use crate::streams::state::store::{ChangeSink as Tell, IncompatibleState as Foreign};
+    pub use crate::streams::state::store::{ChangeSink as Tell, IncompatibleState as Foreign, Visitor as See};
 }
 
 #[doc(hidden)]

@@ -39,7 +39,7 @@ pub(crate) struct EventLog {
 type Read = Box<dyn Fn(&[u8], &SideSchemas) -> Result<Vec<u8>, Undecodable> + Send + Sync>;
 
 /// Receives a changelog topic, a key, its value and its timestamp.
-pub(crate) type See<'a> = &'a mut dyn FnMut(&'static str, &[u8], &[u8], i64);
+pub(crate) type Visitor<'a> = &'a mut dyn FnMut(&'static str, &[u8], &[u8], i64);
 
 /// The aggregates of one partition during a replay. They start empty.
 pub(crate) trait EventReplay: Send {
@@ -47,7 +47,7 @@ pub(crate) trait EventReplay: Send {
     fn apply(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure>;
 
     /// Visits the state of each aggregate as a changelog record: topic, key, value and timestamp.
-    fn each(&mut self, see: See<'_>);
+    fn each(&mut self, see: Visitor<'_>);
 
     /// The state of an aggregate as JSON.
     fn state_json(&self, key: &[u8]) -> String;
@@ -196,7 +196,7 @@ impl EventReplay for Replayed {
         happened
     }
 
-    fn each(&mut self, see: See<'_>) {
+    fn each(&mut self, see: Visitor<'_>) {
         self.state.each(&mut |changelog, store| {
             store.all(&mut |key, value, time| see(changelog, key, value.unwrap_or_default(), time));
         });

@@ -7,12 +7,14 @@
 //! * [`stream_join`], [`foreign_key_join`]: joins.
 //! * [`dedupe`], [`suppress`]: drop duplicates, and delay updates.
 //! * [`process`], [`timers`]: user-defined functions with state and timers.
+//! * `hooks`: how an operator implements `Store` on top of its inner store.
 
 pub mod aggregate;
 pub mod change;
 pub mod dedupe;
 pub mod foreign_key_join;
 pub(crate) mod global_table;
+pub(crate) mod hooks;
 pub mod incremental;
 pub(crate) mod local_time;
 pub mod partial_aggregate;

@@ -8,10 +8,10 @@ use super::deduplication::OlderCommands;
 use super::{AggregateState, Decider};
 use crate::engine::output::Output;
 use crate::record::error::HandlerError;
+use crate::streams::operator::hooks::{Operator, store_methods};
 use crate::streams::operator::table::Table;
-use crate::streams::state::disk::Disk;
-use crate::streams::state::key::Key;
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+use crate::streams::state::key::{Key, KeyLayout};
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, StateFingerprint, Store, Visitor};
 
 /// The aggregates of one partition.
 pub struct Aggregates<K, S> {
@@ -57,32 +57,42 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
     }
 }
 
-impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Store for Aggregates<K, S> {
-    fn keep(&mut self) {
+impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Operator for Aggregates<K, S> {
+    const LOADS_IN_BULK: bool = true;
+
+    fn inner(&self) -> &impl Store {
+        &self.table
+    }
+
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.table
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        None
+    }
+
+    fn commit_record(&mut self) {
         self.table.keep();
         self.older.keep();
     }
 
-    fn undo(&mut self) {
+    fn rollback_record(&mut self) {
         self.table.undo();
         self.older.undo();
     }
 
-    fn changes(&mut self, sink: ChangeSink<'_>) {
+    fn emit_changes(&mut self, sink: ChangeSink<'_>) {
         self.older.changes(sink);
         self.table.changes(sink);
     }
 
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.table.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
+    fn emit_all(&mut self, sink: ChangeSink<'_>) {
         self.older.all(sink);
         self.table.all(sink);
     }
 
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+    fn restore_record(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         if OlderCommands::owns(key) {
             self.older.restore(key, value, time)
         } else {
@@ -90,41 +100,17 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Store for Aggregates<K, S
         }
     }
 
-    fn expect(&mut self, keys: usize) {
-        self.table.expect(keys);
-    }
-
-    fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
+    fn load_entry(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
         if OlderCommands::owns(key) {
             self.older.restore(key, Some(value), time)
         } else {
             self.table.load(key, value, time)
         }
     }
+}
 
-    fn loaded(&mut self) {
-        self.table.loaded();
-    }
-
-    fn is_on_disk(&self) -> bool {
-        self.table.is_on_disk()
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.table.attach(disk)
-    }
-
-    fn checkpoint(&mut self) {
-        self.table.checkpoint();
-    }
-
-    fn has_clock(&self) -> bool {
-        false
-    }
-
-    fn len(&self) -> usize {
-        self.table.len()
-    }
+impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Store for Aggregates<K, S> {
+    store_methods!();
 }
 
 impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Readable for Aggregates<K, S> {
@@ -136,7 +122,7 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Readable for Aggregates<K
         self.table.keys(visit);
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, (), AggregateState<S>>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, (), AggregateState<S>>) {
         self.table.values(key, visit);
     }
 }

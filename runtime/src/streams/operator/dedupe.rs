@@ -25,10 +25,10 @@
 use std::fmt;
 use std::marker::PhantomData;
 
+use super::hooks::{Operator, store_methods};
 use super::table::written;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
+use crate::streams::state::store::{ChangeSink, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
 /// The keys that have passed, with their event times.
@@ -64,69 +64,33 @@ impl<K: Key> Deduplicate<K> {
     }
 }
 
-impl<K: Key> Store for Deduplicate<K> {
-    fn keep(&mut self) {
+impl<K: Key> Operator for Deduplicate<K> {
+    fn inner(&self) -> &impl Store {
+        &self.store
+    }
+
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
+    }
+
+    fn commit_record(&mut self) {
         let needed = self.store.now().saturating_sub(self.within).saturating_sub(self.within);
         while self.store.next_due(needed).is_some() {}
         self.store.keep();
     }
 
-    fn undo(&mut self) {
-        self.store.undo();
-    }
-
-    fn changes(&mut self, sink: ChangeSink<'_>) {
+    fn emit_changes(&mut self, sink: ChangeSink<'_>) {
         self.store.changes(sink);
         self.store.emit_clock(sink);
     }
+}
 
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.store.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.store.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.store.restore(key, value, time)
-    }
-
-    fn advance(&mut self, watermark: i64) {
-        self.store.advance(watermark);
-    }
-
-    fn reset_clock(&mut self, watermark: i64) {
-        self.store.reset_clock(watermark);
-    }
-
-    fn now(&self) -> Option<i64> {
-        Some(self.store.now())
-    }
-
-    fn limit(&mut self, entries: usize) -> usize {
-        self.store.limit(entries)
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.store.attach(disk, 1)
-    }
-
-    fn has_dated_values(&self) -> bool {
-        true
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
-    }
-
-    fn checkpoint(&mut self) {
-        self.store.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.store.len()
-    }
+impl<K: Key> Store for Deduplicate<K> {
+    store_methods!();
 }
 
 impl<K> fmt::Debug for Deduplicate<K> {

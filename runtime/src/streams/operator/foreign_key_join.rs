@@ -69,9 +69,9 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::aggregate::Fnv;
 use super::change::Change;
+use super::hooks::{Operator, store_methods};
 use super::stream_join::Join;
 use super::table::written;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
@@ -242,60 +242,48 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
     }
 }
 
-impl<F: Key, K: Key> Store for ForeignKeyIndex<F, K> {
-    fn has_clock(&self) -> bool {
-        false
+impl<F: Key, K: Key> Operator for ForeignKeyIndex<F, K> {
+    fn inner(&self) -> &impl Store {
+        &self.slots
     }
 
-    fn keep(&mut self) {
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.slots
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_length::<F>())
+    }
+
+    fn commit_record(&mut self) {
         self.slots.keep();
         self.update_order();
     }
 
-    fn undo(&mut self) {
+    fn rollback_record(&mut self) {
         self.slots.undo();
         self.update_order();
     }
 
-    fn changes(&mut self, sink: ChangeSink<'_>) {
+    fn emit_changes(&mut self, sink: ChangeSink<'_>) {
         self.slots.changes(sink);
-        if self.slots.is_on_disk() {
+        if self.slots.is_attached() {
             self.order.clear();
         }
     }
 
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.slots.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.slots.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.slots.restore((key, value, time), None)?;
-        if !self.slots.is_on_disk() {
+    fn restore_record(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        self.slots.restore(key, value, time)?;
+        if !self.slots.is_attached() {
             self.touched.push(key.into());
             self.update_order();
         }
         Ok(())
     }
+}
 
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.slots.attach(disk)
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_length::<F>())
-    }
-
-    fn checkpoint(&mut self) {
-        self.slots.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.slots.len()
-    }
+impl<F: Key, K: Key> Store for ForeignKeyIndex<F, K> {
+    store_methods!();
 }
 
 impl<F, K> fmt::Debug for ForeignKeyIndex<F, K> {

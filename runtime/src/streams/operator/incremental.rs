@@ -13,6 +13,7 @@ use topology_codec::{Decode, Encode};
 
 use super::aggregate::Accumulator;
 use super::change::Change;
+use super::hooks::{Operator, store_methods};
 use super::sessions::Sessions;
 use super::sliding::Sliding;
 use super::table::{Table, written};
@@ -21,7 +22,7 @@ use super::windowed::{Final, Windows};
 use crate::streams::state::disk::Disk;
 use crate::streams::state::elements::ElementStore;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, Store, Visitor};
 use spiller::{Spiller, each, loaded, remove_elements};
 
 /// A store of accumulators that spills their large collections. It has the methods of that store.
@@ -252,7 +253,7 @@ impl<S: Aggregation<Kept: Stored>> Readable for Incremental<S> {
         self.store.keys(visit);
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, S::Span, S::Kept>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, S::Span, S::Kept>) {
         let elements = &self.spiller.elements;
         if elements.is_unused() {
             return self.store.values(key, visit);
@@ -263,8 +264,22 @@ impl<S: Aggregation<Kept: Stored>> Readable for Incremental<S> {
     }
 }
 
-impl<S: Aggregation<Kept: Stored>> Store for Incremental<S> {
-    fn keep(&mut self) {
+impl<S: Aggregation<Kept: Stored>> Operator for Incremental<S> {
+    const LOADS_IN_BULK: bool = true;
+
+    fn inner(&self) -> &impl Store {
+        &self.store
+    }
+
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        self.store.key_layout()
+    }
+
+    fn commit_record(&mut self) {
         if self.spiller.elements.is_unused() {
             return self.store.keep();
         }
@@ -274,28 +289,28 @@ impl<S: Aggregation<Kept: Stored>> Store for Incremental<S> {
         self.spiller.elements.keep();
     }
 
-    fn undo(&mut self) {
+    fn rollback_record(&mut self) {
         self.spiller.elements.undo();
         self.store.undo();
     }
 
-    fn changes(&mut self, sink: ChangeSink<'_>) {
+    fn emit_changes(&mut self, sink: ChangeSink<'_>) {
         // The accumulators come last, because `plan` looks for a fingerprint at the end of a changelog.
         self.spiller.elements.changes(self.time(), sink);
         self.store.changes(sink);
     }
 
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+    fn emit_uncommitted(&mut self, sink: ChangeSink<'_>) {
         self.spiller.elements.uncommitted(self.time(), sink);
         self.store.uncommitted(sink);
     }
 
-    fn all(&mut self, sink: ChangeSink<'_>) {
+    fn emit_all(&mut self, sink: ChangeSink<'_>) {
         self.spiller.elements.emit_all(sink);
         self.store.all(sink);
     }
 
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+    fn restore_record(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         if !ElementStore::owns(key) {
             return self.store.restore(key, value, time);
         }
@@ -304,71 +319,27 @@ impl<S: Aggregation<Kept: Stored>> Store for Incremental<S> {
         Ok(())
     }
 
-    fn expect(&mut self, keys: usize) {
-        self.store.expect(keys);
-    }
-
-    fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
+    fn load_entry(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
         if ElementStore::owns(key) { self.restore(key, Some(value), time) } else { self.store.load(key, value, time) }
     }
 
-    fn loaded(&mut self) {
-        self.store.loaded();
+    fn changelog_len(&self) -> usize {
+        self.store.len() + self.spiller.elements.len()
     }
 
-    fn has_dated_values(&self) -> bool {
-        self.store.has_dated_values()
-    }
-
-    fn is_on_disk(&self) -> bool {
-        self.store.is_on_disk()
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+    fn attach_disk(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
         self.spiller.elements.attach(&disk)?;
         self.store.attach(disk)
     }
 
-    fn key_layout(&self) -> Option<KeyLayout> {
-        self.store.key_layout()
-    }
-
-    fn checkpoint(&mut self) {
+    fn write_checkpoint(&mut self) {
         self.spiller.elements.checkpoint();
         self.store.checkpoint();
     }
+}
 
-    fn has_clock(&self) -> bool {
-        self.store.has_clock()
-    }
-
-    fn now(&self) -> Option<i64> {
-        self.store.now()
-    }
-
-    fn advance(&mut self, watermark: i64) {
-        self.store.advance(watermark);
-    }
-
-    fn reset_clock(&mut self, watermark: i64) {
-        self.store.reset_clock(watermark);
-    }
-
-    fn limit(&mut self, entries: usize) -> usize {
-        self.store.limit(entries)
-    }
-
-    fn due(&self) -> Option<i64> {
-        self.store.due()
-    }
-
-    fn len(&self) -> usize {
-        self.store.len()
-    }
-
-    fn logged_len(&self) -> usize {
-        self.store.len() + self.spiller.elements.len()
-    }
+impl<S: Aggregation<Kept: Stored>> Store for Incremental<S> {
+    store_methods!();
 }
 
 #[cfg(test)]

@@ -39,12 +39,12 @@ use std::option::IntoIter;
 
 use topology_codec::{Decode, Encode, TimestampMillis};
 
+use super::hooks::{Operator, store_methods};
 use super::table::written;
 use super::window::Window;
 use super::windowed::Final;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+use crate::streams::state::store::{Readable, StateFingerprint, Store, Visitor};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
 /// The definition of session windows.
@@ -153,42 +153,26 @@ fn session(first: i64, last: i64) -> Window {
     Window { start: TimestampMillis(first), end: TimestampMillis(last.saturating_add(1)) }
 }
 
-impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessions<K, V> {
-    fn keep(&mut self) {
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Operator for Sessions<K, V> {
+    fn inner(&self) -> &impl Store {
+        &self.store
+    }
+
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
+    }
+
+    fn commit_record(&mut self) {
         let open = self.open();
         while self.store.next_due(open).is_some() {}
         self.store.keep();
     }
 
-    fn undo(&mut self) {
-        self.store.undo();
-    }
-
-    fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.store.changes(sink);
-    }
-
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.store.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.store.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.store.restore(key, value, time)
-    }
-
-    fn advance(&mut self, watermark: i64) {
-        self.store.advance(watermark);
-    }
-
-    fn reset_clock(&mut self, watermark: i64) {
-        self.store.reset_clock(watermark);
-    }
-
-    fn due(&self) -> Option<i64> {
+    fn due_time(&self) -> Option<i64> {
         Some(
             self.store
                 .first_due(i64::MIN)?
@@ -197,34 +181,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessi
                 .saturating_add(1),
         )
     }
+}
 
-    fn now(&self) -> Option<i64> {
-        Some(self.store.now())
-    }
-
-    fn limit(&mut self, entries: usize) -> usize {
-        self.store.limit(entries)
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.store.attach(disk, 1)
-    }
-
-    fn has_dated_values(&self) -> bool {
-        true
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
-    }
-
-    fn checkpoint(&mut self) {
-        self.store.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.store.len()
-    }
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessions<K, V> {
+    store_methods!();
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Sessions<K, V> {
@@ -236,7 +196,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Se
         self.store.each(|key, first, last| visit(key, session(first, last)));
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, Window, V>) {
         self.store.peek(key, i64::MIN..=i64::MAX, |first, value, last| visit(session(first, last), Some(value), last));
     }
 }

@@ -36,12 +36,12 @@ use std::vec::IntoIter;
 
 use topology_codec::{Decode, Encode};
 
+use super::hooks::{Operator, store_methods};
 use super::table::written;
 use super::window::Window;
 use super::windowed::Final;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+use crate::streams::state::store::{Readable, StateFingerprint, Store, Visitor};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
 /// The definition of sliding windows.
@@ -232,73 +232,33 @@ impl Around {
     }
 }
 
-impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sliding<K, V> {
-    fn keep(&mut self) {
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Operator for Sliding<K, V> {
+    fn inner(&self) -> &impl Store {
+        &self.store
+    }
+
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
+    }
+
+    fn commit_record(&mut self) {
         let needed = self.open(self.store.now()).saturating_sub(2 * self.reach.reach);
         while self.store.next_due(needed).is_some() {}
         self.store.keep();
     }
 
-    fn undo(&mut self) {
-        self.store.undo();
-    }
-
-    fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.store.changes(sink);
-    }
-
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.store.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.store.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.store.restore(key, value, time)
-    }
-
-    fn advance(&mut self, watermark: i64) {
-        self.store.advance(watermark);
-    }
-
-    fn reset_clock(&mut self, watermark: i64) {
-        self.store.reset_clock(watermark);
-    }
-
-    fn due(&self) -> Option<i64> {
+    fn due_time(&self) -> Option<i64> {
         let start = self.store.first_due(self.open(self.store.now()))?;
         Some(start.saturating_add(self.reach.reach).saturating_add(self.reach.grace).saturating_add(1))
     }
+}
 
-    fn now(&self) -> Option<i64> {
-        Some(self.store.now())
-    }
-
-    fn limit(&mut self, entries: usize) -> usize {
-        self.store.limit(entries)
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.store.attach(disk, 1)
-    }
-
-    fn has_dated_values(&self) -> bool {
-        true
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
-    }
-
-    fn checkpoint(&mut self) {
-        self.store.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.store.len()
-    }
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sliding<K, V> {
+    store_methods!();
 }
 
 /// Closed windows are retained to seed later ones, but are hidden from queries.
@@ -316,7 +276,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Sl
         });
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, Window, V>) {
         let open = self.open(self.store.now())..=i64::MAX;
         self.store
             .peek(key, open, |start, value, time| visit(Window::new(start, self.reach.reach + 1), Some(value), time));

@@ -279,8 +279,8 @@ where
     }
 
     fn all(&mut self, sink: ChangeSink<'_>) {
-        self.left.emit_all(sink);
-        self.right.emit_all(sink);
+        self.left.all(sink);
+        self.right.all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
@@ -319,8 +319,8 @@ where
     }
 
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.left.attach(disk.section(b"left"), 2)?;
-        self.right.attach(disk.section(b"right"), 2)
+        self.left.attach_shared(disk.section(b"left"), 2)?;
+        self.right.attach_shared(disk.section(b"right"), 2)
     }
 
     fn has_dated_values(&self) -> bool {

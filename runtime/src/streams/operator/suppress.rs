@@ -32,10 +32,10 @@ use std::marker::PhantomData;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::change::Change;
+use super::hooks::{Operator, store_methods};
 use super::table::written;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
+use crate::streams::state::store::Store;
 use crate::streams::state::time_indexed::{SortKey, TimeIndexedStore};
 
 /// The limits of a suppression buffer.
@@ -169,70 +169,26 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
     }
 }
 
-impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Store for SuppressBuffer<K, V, W> {
-    fn keep(&mut self) {
-        self.store.keep();
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Operator for SuppressBuffer<K, V, W> {
+    fn inner(&self) -> &impl Store {
+        &self.store
     }
 
-    fn undo(&mut self) {
-        self.store.undo();
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
     }
 
-    fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.store.changes(sink);
-    }
-
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.store.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.store.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.store.restore(key, value, time)
-    }
-
-    fn advance(&mut self, watermark: i64) {
-        self.store.advance(watermark);
-    }
-
-    fn reset_clock(&mut self, watermark: i64) {
-        self.store.reset_clock(watermark);
-    }
-
-    fn due(&self) -> Option<i64> {
-        Some(self.store.first_due(i64::MIN)?.saturating_add(self.config.wait))
-    }
-
-    fn now(&self) -> Option<i64> {
-        Some(self.store.now())
-    }
-
-    fn limit(&mut self, entries: usize) -> usize {
-        self.store.limit(entries)
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.store.attach(disk, 1)
-    }
-
-    fn has_dated_values(&self) -> bool {
-        true
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
+    fn layout(&self) -> Option<KeyLayout> {
         Some(KeyLayout::with_suffix::<K>(size_of::<W>()))
     }
 
-    fn checkpoint(&mut self) {
-        self.store.checkpoint();
+    fn due_time(&self) -> Option<i64> {
+        Some(self.store.first_due(i64::MIN)?.saturating_add(self.config.wait))
     }
+}
 
-    fn len(&self) -> usize {
-        self.store.len()
-    }
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Store for SuppressBuffer<K, V, W> {
+    store_methods!();
 }
 
 impl<K, V, W> fmt::Debug for SuppressBuffer<K, V, W> {

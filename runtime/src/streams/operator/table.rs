@@ -6,10 +6,10 @@ use std::marker::PhantomData;
 use topology_codec::{Decode, Encode};
 
 use super::change::Change;
-use crate::streams::state::disk::Disk;
+use super::hooks::{Operator, store_methods};
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+use crate::streams::state::store::{Readable, StateFingerprint, Store, Visitor};
 
 /// Values by key.
 pub struct Table<K, V> {
@@ -112,66 +112,28 @@ pub(crate) fn written<'b, K: Key>(buffer: &'b mut Vec<u8>, key: &K::Borrowed) ->
     buffer
 }
 
-impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
-    fn keep(&mut self) {
-        self.store.keep();
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Operator for Table<K, V> {
+    const LOADS_IN_BULK: bool = true;
+
+    fn inner(&self) -> &impl Store {
+        &self.store
     }
 
-    fn undo(&mut self) {
-        self.store.undo();
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
     }
 
-    fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.store.changes(sink);
-    }
-
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.store.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.store.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.store.restore((key, value, time), None)
-    }
-
-    fn len(&self) -> usize {
-        self.store.len()
-    }
-
-    fn expect(&mut self, keys: usize) {
-        self.store.expect(keys);
-    }
-
-    fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
-        self.store.load(key, value, time)
-    }
-
-    fn loaded(&mut self) {
-        self.store.loaded();
-    }
-
-    fn is_on_disk(&self) -> bool {
-        self.is_on_disk
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.store.attach(disk)
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
+    fn layout(&self) -> Option<KeyLayout> {
         Some(KeyLayout::with_suffix::<K>(0))
     }
 
-    fn checkpoint(&mut self) {
-        self.store.checkpoint();
+    fn requires_disk(&self) -> bool {
+        self.is_on_disk
     }
+}
 
-    fn has_clock(&self) -> bool {
-        false
-    }
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
+    store_methods!();
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Table<K, V> {
@@ -183,7 +145,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Table<K, V> 
         self.store.each(|key, _| visit(key, ()));
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, (), V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, (), V>) {
         self.store.peek(key, |value, time| visit((), Some(value), time));
     }
 }

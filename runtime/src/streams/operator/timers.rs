@@ -63,7 +63,9 @@ use crate::streams::state::disk::Disk;
 use crate::streams::state::disk::time_index::TimeIndex;
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store, UNLIMITED};
+use crate::streams::state::store::{
+    ChangeSink, IncompatibleState, Readable, StateFingerprint, Store, UNLIMITED, Visitor,
+};
 use key_state::{KeyState, KeyTimers};
 use queue::TimerQueue;
 
@@ -279,7 +281,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn all(&mut self, sink: ChangeSink<'_>) {
         let whole = &mut self.whole;
         let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
-        self.slots.emit_all(&mut emit_key);
+        self.slots.all(&mut emit_key);
         self.fingerprint.write(&(), &mut self.value);
         sink(&[], Some(&self.value), self.clock.now());
     }
@@ -299,7 +301,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
                 self.queue.release_deferred();
             }
         };
-        self.slots.restore((key, value, time), Some(&mut reschedule))
+        self.slots.restore_with((key, value, time), Some(&mut reschedule))
     }
 
     fn limit(&mut self, entries: usize) -> usize {
@@ -354,7 +356,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Timers<K, V>
         self.slots.each(|key, state| state.value.iter().for_each(|_| visit(key, ())));
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, (), V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, (), V>) {
         self.slots.peek(key, |state, time| state.value.iter().for_each(|value| visit((), Some(value), time)));
     }
 }

@@ -36,10 +36,10 @@ use std::marker::PhantomData;
 use topology_codec::{Decode, Encode};
 
 use super::change::Change;
+use super::hooks::{Operator, store_methods};
 use super::table::written;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
+use crate::streams::state::store::{IncompatibleState, Readable, Store, Visitor};
 use crate::streams::state::time_indexed::{SortKey as _, TimeIndexedStore};
 
 /// Values by key and by when they became valid.
@@ -164,30 +164,28 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
     }
 }
 
-impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<K, V> {
-    fn keep(&mut self) {
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Operator for VersionedTable<K, V> {
+    const HAS_OWN_CLOCK: bool = true;
+
+    fn inner(&self) -> &impl Store {
+        &self.store
+    }
+
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
+    }
+
+    fn commit_record(&mut self) {
         let horizon = self.horizon().min(self.retained_since);
         while self.store.expire_version(horizon, Option::is_some) {}
         self.store.keep();
     }
 
-    fn undo(&mut self) {
-        self.store.undo();
-    }
-
-    fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.store.changes(sink);
-    }
-
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.store.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.store.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+    fn restore_record(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         self.store.restore(key, value, time)?;
         // The previous version may have left the time index while it was the latest. Now it can expire.
         if let Some((key, from)) = value.and(i64::split(key))
@@ -197,38 +195,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<
         }
         Ok(())
     }
+}
 
-    fn limit(&mut self, entries: usize) -> usize {
-        self.store.limit(entries)
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.store.attach(disk, 1)
-    }
-
-    fn has_own_clock(&self) -> bool {
-        true
-    }
-
-    fn hold_clock(&mut self, limit: i64, time: i64) {
-        self.store.hold_clock(limit, time);
-    }
-
-    fn has_dated_values(&self) -> bool {
-        true
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
-    }
-
-    fn checkpoint(&mut self) {
-        self.store.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.store.len()
-    }
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<K, V> {
+    store_methods!();
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for VersionedTable<K, V> {
@@ -240,7 +210,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for VersionedTab
         self.store.each(|key, _, _| visit(key, ()));
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, (), V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, (), V>) {
         self.store.peek(key, i64::MIN..=i64::MAX, |_, row, since| visit((), row.as_ref(), since));
     }
 }

@@ -17,7 +17,9 @@ use crate::streams::state::clock::Clock;
 use crate::streams::state::disk::{self, Disk, ENTRIES};
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::{KeyedStore, Position};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store, UNLIMITED};
+use crate::streams::state::store::{
+    ChangeSink, IncompatibleState, Readable, StateFingerprint, Store, UNLIMITED, Visitor,
+};
 
 /// A sentinel window start, under which the changelog stores the stream time if no other record carries it.
 const CLOCK_WINDOW: i64 = i64::MIN;
@@ -274,7 +276,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
 
     fn all(&mut self, sink: ChangeSink<'_>) {
         for (start, slots) in &mut self.open {
-            slots.emit_all(&mut |key, value, time| sink(in_window(&mut self.key, key, *start), value, time));
+            slots.all(&mut |key, value, time| sink(in_window(&mut self.key, key, *start), value, time));
         }
         sink(in_window(&mut self.key, &[], CLOCK_WINDOW), None, self.clock.now());
     }
@@ -286,8 +288,8 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         self.logged = self.logged.max(time);
         let slots =
             self.open.entry(start).or_insert_with(|| window_store(self.disk.as_ref(), start, 0, self.fingerprint));
-        let restored = slots.restore((key, value, time), None);
-        if slots.len() == 0 {
+        let restored = slots.restore(key, value, time);
+        if slots.is_empty() {
             self.open.remove(&start);
         }
         restored
@@ -328,7 +330,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn due(&self) -> Option<i64> {
-        let (start, _) = self.open.iter().find(|(_, slots)| slots.len() > 0)?;
+        let (start, _) = self.open.iter().find(|(_, slots)| !slots.is_empty())?;
         Some(self.grid.close_time(self.grid.starting(*start)))
     }
 
@@ -352,7 +354,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
         }
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, Window, V>) {
         for (start, slots) in self.accepting() {
             slots.peek(key, |value, time| visit(self.grid.starting(*start), Some(value), time));
         }

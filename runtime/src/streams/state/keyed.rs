@@ -11,7 +11,7 @@ use topology_codec::{Decode, Encode};
 
 use super::disk::{self, Disk, ENTRIES, MAX_NAME, Scan};
 use super::key_value::KeyValueStore;
-use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
+use super::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
 
 /// Values by the bytes of their keys.
 pub(crate) struct KeyedStore<V> {
@@ -36,7 +36,7 @@ struct Backing {
 }
 
 /// Receives the old and the new value of a key.
-type SeeChange<'a, V> = &'a mut dyn FnMut(Option<&V>, Option<&V>);
+type ChangeListener<'a, V> = &'a mut dyn FnMut(Option<&V>, Option<&V>);
 
 /// A position in [`KeyedStore::next`].
 #[derive(Default)]
@@ -64,13 +64,6 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         Self { backing: Some(Box::new(backing)), ..Self::new(fingerprint) }
     }
 
-    /// See [`Store::attach`](super::store::Store::attach).
-    pub(crate) fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        let len: Option<i64> = disk.summary(self.fingerprint)?;
-        *self = Self::on(disk, len.unwrap_or_default().try_into().map_err(|_| IncompatibleState)?, self.fingerprint);
-        self.check_first_value()
-    }
-
     /// Checks that the values on disk have this type, as a restore from the changelog would.
     pub(crate) fn check_first_value(&self) -> Result<(), IncompatibleState> {
         let first = self.backing.as_ref().and_then(|backing| backing.entries.scan(&[]).next());
@@ -79,23 +72,13 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         })
     }
 
-    /// See [`Store::checkpoint`](super::store::Store::checkpoint).
-    pub(crate) fn checkpoint(&self) {
-        if let Some(backing) = &self.backing {
-            backing.store.write_summary(self.fingerprint, &i64::try_from(self.len()).unwrap_or(i64::MAX));
-        }
-    }
-
-    pub(crate) fn is_on_disk(&self) -> bool {
+    /// Whether the store is attached to a disk.
+    pub(crate) fn is_attached(&self) -> bool {
         self.backing.is_some()
     }
 
     pub(crate) fn fingerprint(&self) -> StateFingerprint {
         self.fingerprint
-    }
-
-    pub(crate) fn len(&self) -> usize {
-        self.cache.len() + self.backing.as_ref().map_or(0, |backing| backing.uncached)
     }
 
     /// The value of a key, and its timestamp.
@@ -137,28 +120,7 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         self.value.len()
     }
 
-    pub(crate) fn keep(&mut self) {
-        self.cache.keep();
-    }
-
-    pub(crate) fn undo(&mut self) {
-        self.cache.undo();
-    }
-
-    /// Emits the values that the record in flight has set.
-    pub(crate) fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.cache.uncommitted(self.fingerprint.encoding(&mut self.value, sink));
-    }
-
-    /// Emits every key that changed since the last call, and empties the cache if it is full.
-    pub(crate) fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.write_changes(sink);
-        if self.backing.as_ref().is_some_and(|backing| backing.cached_bytes > backing.store.cache_limit()) {
-            self.empty_cache();
-        }
-    }
-
-    /// As [`changes`](Self::changes), for a store that shares its cache budget with others. Returns the size of its cache.
+    /// As [`Store::changes`], for a store that shares its cache budget with others. Returns the size of its cache.
     pub(crate) fn write_changes(&mut self, sink: ChangeSink<'_>) -> usize {
         let Some(backing) = &mut self.backing else {
             self.cache.changes(self.fingerprint.encoding(&mut self.value, sink));
@@ -190,53 +152,32 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         }
     }
 
-    /// Emits every key that has a value, unless the store is on disk.
-    pub(crate) fn emit_all(&mut self, sink: ChangeSink<'_>) {
-        if self.backing.is_none() {
-            self.cache.emit_all(self.fingerprint.encoding(&mut self.value, sink));
-        }
-    }
-
-    /// Applies a changelog record.
-    pub(crate) fn restore(
+    /// Applies a changelog record, and passes the old and the new value to `on_change`.
+    pub(crate) fn restore_with(
         &mut self,
         (key, bytes, time): (&[u8], Option<&[u8]>, i64),
-        see: Option<SeeChange<'_, V>>,
+        on_change: Option<ChangeListener<'_, V>>,
     ) -> Result<(), IncompatibleState> {
         let value: Option<V> = bytes.map(|bytes| self.fingerprint.read(bytes)).transpose()?;
         // A standby replica that was active before has cached values, which would hide those on disk.
         self.empty_cache();
         let Some(backing) = &mut self.backing else {
-            see.into_iter().for_each(|see| see(self.cache.get(key).map(|(old, _)| old), value.as_ref()));
+            on_change
+                .into_iter()
+                .for_each(|on_change| on_change(self.cache.get(key).map(|(old, _)| old), value.as_ref()));
             self.cache.restore(key, value, time);
             return Ok(());
         };
         let old = backing.entries.get(&backing.entries.name(key));
-        if let Some(see) = see {
+        if let Some(on_change) = on_change {
             let old = old.as_ref().and_then(|record| backing.decode::<V>(self.fingerprint, record));
-            see(old.as_ref().map(|(old, _)| old), value.as_ref());
+            on_change(old.as_ref().map(|(old, _)| old), value.as_ref());
         }
         if old.is_some() || bytes.is_some() {
             backing.write(key, bytes, time);
         }
         backing.uncached = (backing.uncached + usize::from(bytes.is_some())).saturating_sub(usize::from(old.is_some()));
         Ok(())
-    }
-
-    /// Reserves capacity for the keys of a snapshot. Only stores in memory have snapshots.
-    pub(crate) fn expect(&mut self, keys: usize) {
-        self.cache.expect(keys);
-    }
-
-    /// Loads a snapshot entry.
-    pub(crate) fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
-        self.cache.append(key, self.fingerprint.read(value)?, time);
-        Ok(())
-    }
-
-    /// Finishes loading a snapshot.
-    pub(crate) fn loaded(&mut self) {
-        self.cache.index();
     }
 
     /// Visits the value of a key and its timestamp, without caching them.
@@ -324,6 +265,72 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         {
             backing.load(&mut self.cache, self.fingerprint, (key, &record));
         }
+    }
+}
+
+impl<V: Encode + Decode + Clone + Send + Sync> Store for KeyedStore<V> {
+    fn keep(&mut self) {
+        self.cache.keep();
+    }
+
+    fn undo(&mut self) {
+        self.cache.undo();
+    }
+
+    /// Also empties the cache if it is full.
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.write_changes(sink);
+        if self.backing.as_ref().is_some_and(|backing| backing.cached_bytes > backing.store.cache_limit()) {
+            self.empty_cache();
+        }
+    }
+
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.cache.uncommitted(self.fingerprint.encoding(&mut self.value, sink));
+    }
+
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        if self.backing.is_none() {
+            self.cache.emit_all(self.fingerprint.encoding(&mut self.value, sink));
+        }
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        self.restore_with((key, value, time), None)
+    }
+
+    /// Only stores in memory have snapshots.
+    fn expect(&mut self, keys: usize) {
+        self.cache.expect(keys);
+    }
+
+    fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
+        self.cache.append(key, self.fingerprint.read(value)?, time);
+        Ok(())
+    }
+
+    fn loaded(&mut self) {
+        self.cache.index();
+    }
+
+    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
+        let len: Option<i64> = disk.summary(self.fingerprint)?;
+        *self = Self::on(disk, len.unwrap_or_default().try_into().map_err(|_| IncompatibleState)?, self.fingerprint);
+        self.check_first_value()
+    }
+
+    fn checkpoint(&mut self) {
+        if let Some(backing) = &self.backing {
+            backing.store.write_summary(self.fingerprint, &i64::try_from(self.len()).unwrap_or(i64::MAX));
+        }
+    }
+
+    fn has_clock(&self) -> bool {
+        false
+    }
+
+    fn len(&self) -> usize {
+        self.cache.len() + self.backing.as_ref().map_or(0, |backing| backing.uncached)
     }
 }
 

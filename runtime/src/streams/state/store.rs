@@ -174,12 +174,12 @@ pub trait Readable: Store {
 
     /// Visits the values of a key in order, each with its timestamp. A stored tombstone is `None`.
     #[doc(hidden)]
-    fn values(&self, key: &[u8], visit: See<'_, Self::Span, Self::Kept>);
+    fn values(&self, key: &[u8], visit: Visitor<'_, Self::Span, Self::Kept>);
 }
 
 /// Receives a span, its value (or `None` for a tombstone) and its timestamp.
 #[doc(hidden)]
-pub type See<'a, Span, Kept> = &'a mut dyn FnMut(Span, Option<&Kept>, i64);
+pub type Visitor<'a, Span, Kept> = &'a mut dyn FnMut(Span, Option<&Kept>, i64);
 
 /// The time range that a stored value covers, if any.
 pub trait Span: Copy {
