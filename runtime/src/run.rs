@@ -1,4 +1,4 @@
-//! Chooses what the process of a processor does: its work, a manifest test, or an admin operation.
+//! The entry point of a processor, which selects normal processing, a manifest test or an admin operation.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! What every service has around its work: settings, logs, metrics, readiness, HTTP routes and shutdown.
+//! The infrastructure of every service: settings, logs, metrics, readiness, HTTP routes and shutdown.
 //!
 //! * [`process`] runs a service as a whole process; [`embed`] runs it inside an application.
 //! * [`settings`], [`own_settings`]: environment variables. [`context`]: the process context passed to handlers.
@@ -189,7 +189,7 @@ impl Service {
         tokio::select! { () = self.sleep(pause) => {}, _ = self.ending.wait() => {} }
     }
 
-    /// A timer of the watch thread. One of an application's runtime would panic when that shuts down.
+    /// A timer on the watch thread. A timer on an application's runtime would panic when that runtime shuts down.
     pub(crate) fn sleep(&self, duration: Duration) -> tokio::time::Sleep {
         let _entered = self.watch.enter();
         tokio::time::sleep(duration)
@@ -199,7 +199,7 @@ impl Service {
 /// The properties of the HTTP port that additional routes need.
 pub(crate) struct HttpPort {
     pub(crate) bound: SocketAddr,
-    /// Who may read state through it.
+    /// Which clients may query state through the port.
     pub(crate) access: StateAccess,
     pub(crate) tokens: HttpTokens,
     pub(crate) readiness: Arc<Readiness>,

@@ -20,7 +20,7 @@ const MIN_REDACTED_BYTES: usize = 8;
 const SECRET_HEADERS: [&str; 10] =
     ["auth", "cookie", "credential", "jwt", "key", "pass", "secret", "session", "signature", "token"];
 
-/// The connections to one server. It trusts the system's CA certificates and those of the credentials.
+/// An HTTP client for one server. It trusts the system's CA certificates and those of the credentials.
 pub struct HttpClient {
     url: String,
     route: Route,

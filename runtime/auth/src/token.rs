@@ -24,11 +24,11 @@ pub(crate) use cache::TokenCache;
 pub(crate) use oidc::OidcClient;
 pub(crate) use program::Program;
 
-/// The most that is read from a source. Brokers accept SASL messages of 512 KiB by default.
+/// The maximum size of a token response. Brokers accept SASL messages of 512 KiB by default.
 const MAX_BYTES: u64 = 512 << 10;
 /// How long a token file must stay unchanged to count as completely written.
 const SETTLE_TIME: Duration = Duration::from_millis(50);
-/// Longer times are cut to this many seconds (about 300 years), so that they can be added and printed.
+/// Longer durations are capped at this many seconds (about 300 years), so that they can be added and printed.
 const MAX_SECONDS: f64 = 1e10;
 
 /// A bearer token.
@@ -175,7 +175,7 @@ fn seconds(number: &Value) -> Option<Duration> {
     Duration::try_from_secs_f64(seconds.min(MAX_SECONDS)).ok()
 }
 
-/// Another program's message as one short line.
+/// Shortens another program's message to one line.
 fn excerpt(text: &str) -> String {
     let words: Vec<&str> =
         text.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty()).collect();

@@ -24,7 +24,7 @@ Exit codes: 0 success · 1 a state differs · 2 usage error · 3 the operation f
 const DEFAULT_LIMIT: usize = 1000;
 const MAX_LIMIT: usize = 1_000_000;
 
-/// What the operator has asked for.
+/// The command that the operator has requested.
 pub(super) enum AdminCommand {
     Help,
     Replay(ReplayMode),

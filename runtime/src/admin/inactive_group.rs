@@ -1,4 +1,5 @@
-//! Ensures that no instance runs while an operator replaces its state. The CLI does this itself before it asks.
+//! Ensures that no instance runs while an operator replaces its state. The CLI makes this check itself before it sends
+//! a request.
 
 use std::time::{Duration, Instant};
 

@@ -59,7 +59,7 @@ pub(super) async fn run(
     let layout = layout.ok_or_else(|| error("the service has no state that can move", "name a stateful processor"))?;
     let inputs = layout.inputs.clone();
     let recovery = blocking(|| Recovery::new(layout, &driver.config, driver.service.ending()))?;
-    // What is read from here on must not change, so the group is locked first.
+    // Lock the group first, because the offsets and placements that are read next must not change.
     let mut transactions =
         if request.dry_run { None } else { Some(Transactions::begin(&processor, &inputs, &driver)?) };
     let (offsets, mut grown) = (blocking(|| recovery.offsets())?, Vec::new());
@@ -104,7 +104,8 @@ impl Growth {
             return Err(error(message, "declare the new count, and run `topology apply` first; nothing was changed"));
         }
         let mut pending = blocking(|| recovery.placements(topics))?;
-        // A partition whose task has not committed since this release has no placement, and may have state.
+        // A partition has no placement if its task has not committed since placements were introduced, but it may have
+        // state.
         if let Some(oldest) = pending.values().min().copied() {
             (0..oldest.count).for_each(|partition| _ = pending.entry(partition).or_insert(oldest));
         }
@@ -115,7 +116,7 @@ impl Growth {
         Ok((!pending.is_empty()).then(|| Self { topics: topics.clone(), inputs, count, pending }))
     }
 
-    /// Checks that the state can move, and that no unread record needs it where it is.
+    /// Checks that the state can move, and that no unread record needs state in its old partition.
     async fn check(
         &self,
         processor: &Processor,

@@ -91,7 +91,7 @@ struct Replay<'d> {
     recovery: Recovery,
     /// The offsets at which the service would resume if it started now.
     recovered: Vec<GroupOffset>,
-    /// Why it would refuse them.
+    /// The reason why the service would refuse to resume at these offsets.
     stranded: Option<String>,
 }
 

@@ -26,11 +26,11 @@ impl RecordedSchemas {
         Ok(Self(all))
     }
 
-    /// Returns whether a record of a changelog is about schemas, and takes note of it if so.
+    /// Returns whether a changelog record is a schema record, and applies it if so.
     pub(super) fn observe(&mut self, changelog: &'static str, raw: &RawRecord<'_>) -> bool {
         let Some(key) = raw.key.filter(|key| is_schema_key(key)) else { return false };
         if let Some((_, catalog)) = self.0.get_mut(&(changelog, raw.partition)) {
-            // A conflict is what a rewrite resolves.
+            // Conflicts are ignored, because the rewrite resolves them.
             catalog.restore(key, raw.value).ok();
         }
         true
@@ -44,12 +44,12 @@ impl RecordedSchemas {
         }
     }
 
-    /// Whether a rewrite would remove any, even if it changes no value.
+    /// Whether a rewrite would remove a recorded schema, even if it changes no value.
     pub(super) fn has_obsolete(&self) -> bool {
         self.0.values().any(|(_, catalog)| catalog.siblings().next().is_some())
     }
 
-    /// Records the schemas of this build. It precedes the rewritten values.
+    /// Records the schemas of this build. Call it before the values are rewritten.
     pub(super) fn begin_rewrite(&self, writer: &StateWriter) -> Result<(), SendError> {
         self.0
             .iter()
@@ -62,7 +62,8 @@ impl RecordedSchemas {
         others.try_for_each(|key| write(writer, partition, key, None))
     }
 
-    /// Removes the schemas that no value has any more, unless the fingerprints of the values already show that.
+    /// Removes the schemas that no value uses any more, unless the fingerprints of the values already show that they
+    /// are unused.
     pub(super) fn end_rewrite(&self, writer: &StateWriter) -> Result<(), SendError> {
         self.0.iter().try_for_each(|(partition, (own, catalog))| {
             catalog.siblings().try_for_each(|key| write(writer, *partition, key, None))?;

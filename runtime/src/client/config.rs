@@ -131,7 +131,7 @@ pub(crate) fn processor_config(service: &Service, topics: &[TopicSchemas]) -> Cl
     let mut config = producer_config(service, topics);
     config
         .set("message.timeout.ms", "0")
-        // The input records of these records are held in memory too.
+        // The input records that produced the queued records are held in memory too.
         .set("queue.buffering.max.messages", "20000");
     overridden(config, service.settings())
 }
@@ -139,7 +139,7 @@ pub(crate) fn processor_config(service: &Service, topics: &[TopicSchemas]) -> Cl
 /// The properties of a producer of commands whose sender waits for the reply.
 pub(crate) fn caller_config(service: &Service, topics: &[TopicSchemas]) -> ClientConfig {
     let mut config = producer_config(service, topics);
-    // The sender has timed out by then.
+    // The sender of a command has timed out after 10 s.
     config.set("linger.ms", "0").set("message.timeout.ms", "10000").set("max.in.flight.requests.per.connection", "5");
     overridden(config, service.settings())
 }

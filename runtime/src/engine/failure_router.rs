@@ -43,7 +43,7 @@ pub struct FailureTopics {
 }
 
 impl FailureTopics {
-    /// The same topics with their names on the cluster.
+    /// Returns these topics with their names on the cluster.
     pub(crate) fn on_cluster(self) -> Self {
         let retry = prefix::each(self.retry, |(name, delay)| (prefix::topic(name), delay));
         Self { retry, dead_letters: self.dead_letters.map(prefix::topic) }

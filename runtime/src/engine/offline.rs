@@ -18,7 +18,7 @@ pub(crate) struct SpillConfig {
     pub(crate) folder: PathBuf,
     /// The memory budget of all tasks, in bytes.
     pub(crate) memory: usize,
-    /// What the tasks share to stay within that budget. Only the streams layer knows its type.
+    /// The state that the tasks share to stay within that budget. Only the streams layer knows its type.
     pub(crate) shared: OnceLock<Arc<dyn Any + Send + Sync>>,
 }
 

@@ -4,7 +4,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use topology_codec::offset_metadata::{PendingResults, RetiredChangelogs};
 
-/// A part that the service sets at startup, and the retired changelogs, which the offsets of its partitions reveal.
+/// The service's own metadata, which is set at startup, and the retired changelogs, which are derived from the metadata
+/// of assigned partitions.
 #[derive(Debug, Default)]
 pub(crate) struct OffsetMetadata {
     /// Empty unless the service is a stateful processor.
@@ -17,7 +18,7 @@ impl OffsetMetadata {
         Self { own: own.to_owned(), retired: Mutex::default() }
     }
 
-    /// Whether it describes this instance.
+    /// Whether the metadata describes this instance.
     pub(crate) fn has_own_part(&self) -> bool {
         !self.own.is_empty()
     }

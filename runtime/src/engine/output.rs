@@ -46,7 +46,7 @@ pub struct Output {
     checks: refused::StepChecks,
 }
 
-/// What the stages of a stream processor share while they process a record.
+/// The context that the stages of a stream processor share while they process a record.
 #[derive(Default)]
 pub(crate) struct StageContext {
     /// The start and the end of the window whose result is being emitted.

@@ -87,12 +87,12 @@ impl RecordQueue {
         match self {
             Self::Fetched(queue) => queue.rewind(committed),
             Self::Stored(stored) => stored.seek(committed.unwrap_or_default()),
-            // Their tasks have no transactions, and are never rolled back.
+            // The tasks of these queues have no transactions, and are never rolled back.
             _ => {}
         }
     }
 
-    /// Whether all inputs and their upstream tasks are at their ends. Only a sequencer knows that.
+    /// Whether all inputs and their upstream tasks have reached their end offsets. Only a sequencer can determine this.
     pub(crate) fn is_drained(&self) -> bool {
         if let Self::Sequenced(sequencer) = self {
             return sequencer.is_drained();
@@ -135,15 +135,15 @@ impl RecordQueue {
     }
 }
 
-/// What a sequencer needs of its inputs.
+/// The operations that a sequencer calls on its inputs.
 impl RecordQueue {
     /// Whether the queue reports the end of its partition as an item among its records.
     pub(crate) fn is_fetched(&self) -> bool {
         matches!(self, Self::Fetched(_))
     }
 
-    /// For a queue that is not fetched: `Some` if being empty means that it is at its end, with the end offset if
-    /// known.
+    /// For a queue that is not fetched: `Some` if an empty queue means the end of the partition, with the end offset if
+    /// it is known.
     pub(crate) fn stored_end(&self) -> Option<Option<i64>> {
         match self {
             Self::Fetched(_) => None,
@@ -163,7 +163,7 @@ impl RecordQueue {
         match self {
             Self::Fetched(queue) => return queue.seek(offset),
             Self::Stored(stored) => stored.seek(offset),
-            // Their sequencers have an unlimited buffer.
+            // The sequencers of these queues have an unlimited buffer, and never seek.
             _ => {}
         }
         Ok(())
@@ -202,7 +202,7 @@ impl Records {
         0
     }
 
-    /// Whether the batch shows that event time has advanced, which a repeated marker or a row of a table does not.
+    /// Whether the batch shows that event time has advanced. A repeated marker or a table row does not.
     pub(crate) fn has_news(&self) -> bool {
         if let RecordSource::Sequenced(batch) = &self.from {
             return batch.has_news;

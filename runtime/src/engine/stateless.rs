@@ -1,4 +1,4 @@
-//! The task of a stateless flow: a function that turns each record into any number of records.
+//! The task of a stateless flow: a function that maps each record to any number of records.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

@@ -1,4 +1,4 @@
-//! What the engine calls to process one partition, divided by role.
+//! The traits that the engine calls to process one partition, divided by role.
 //!
 //! Every task implements [`Task`]. The other three traits have hooks for stream processing; a [`SimpleTask`] gets their
 //! defaults.
@@ -181,8 +181,8 @@ pub(crate) trait Punctuation: Task {
         ready(Ok(false))
     }
 
-    /// Emits what is due up to the watermarks of another task of this partition, which `reached` gives by changelog.
-    /// Returns whether anything was due.
+    /// Emits the results that are due up to the watermarks of another task of this partition. `reached` returns those
+    /// watermarks by changelog. Returns whether any result was due.
     fn catch_up(
         &self,
         _reached: offline::StoreWatermarks<'_>,

@@ -11,10 +11,10 @@ use crate::record::headers::COMPLETE;
 
 pub(crate) use crate::record::headers::{MARKER, STAMP};
 
-/// The event time before any record: nothing is known yet.
+/// The event time before the first record.
 pub(crate) const UNKNOWN: i64 = i64::MIN;
 
-/// A bound on event time that limits nothing.
+/// A bound on event time that imposes no limit.
 pub(crate) const UNBOUNDED: i64 = i64::MAX;
 
 const VERSION: u8 = 1;
@@ -45,7 +45,8 @@ pub(crate) struct Stamp {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Marker {
     pub(crate) stamp: Stamp,
-    /// The latest watermark that is safe while the task is idle: it still has delayed records to emit after that.
+    /// The latest watermark that is safe while the task is idle. The task has delayed records that it emits after this
+    /// time.
     pub(crate) hold: i64,
     /// The sum of the source offsets that it has processed, directly or through other tasks.
     pub(crate) position: i64,
@@ -53,7 +54,7 @@ pub(crate) struct Marker {
     pub(crate) is_repeat: bool,
 }
 
-/// What a record of an internal topic is.
+/// The kind of a record in an internal topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Framing {
     /// Data from a release or a flow without watermarks.
@@ -117,7 +118,8 @@ impl Marker {
     }
 }
 
-/// The complete position of a marker, or unknown: its task has processed all that its sources held when their end offsets had this sum.
+/// The complete position of a marker, or [`UNKNOWN`]. It is a sum of source end offsets up to which the marker's task
+/// has processed every record.
 pub(crate) fn complete_position(raw: &RawRecord<'_>) -> i64 {
     raw.header(COMPLETE).and_then(read).map_or(UNKNOWN, |[position]| position)
 }

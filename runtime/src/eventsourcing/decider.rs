@@ -118,7 +118,7 @@ impl<S> AggregateState<S> {
         self.recent.iter().find(|(known, _)| *known == command).map(|(_, version)| *version)
     }
 
-    /// The command that the next one evicts, with the version after it.
+    /// The oldest command id, which the next command evicts, with the version after it.
     fn next_to_evict(&self) -> Option<(u64, u64)> {
         self.recent.first().copied().filter(|_| self.recent.len() >= MAX_RECENT_COMMANDS)
     }

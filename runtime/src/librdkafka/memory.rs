@@ -13,7 +13,7 @@ const ARENAS: i32 = 4;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 const LARGE_BLOCK: i32 = 128 << 10;
 
-/// Whether the service has its process to itself, so that it may configure the allocator.
+/// Whether the service runs as its own process, so that it may configure the allocator.
 static OWNS_ALLOCATOR: AtomicBool = AtomicBool::new(false);
 
 /// Limits the number of arenas, unless `MALLOC_ARENA_MAX` is set. Under load, a processor then uses a tenth less memory

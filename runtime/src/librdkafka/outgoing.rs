@@ -21,7 +21,7 @@ pub(crate) struct Outgoing<'a> {
     /// `None` means the current time.
     pub(crate) timestamp: Option<i64>,
     pub(crate) headers: &'a [Header<'a>],
-    /// How it affects an earlier buffered record with the same key.
+    /// How the record affects an earlier buffered record with the same key.
     pub(crate) earlier: Compaction,
 }
 

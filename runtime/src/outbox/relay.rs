@@ -99,7 +99,8 @@ impl<D: Storage> Relay<D> {
         let mut written = if is_written { noted.ids } else { NO_IDS.to_owned() };
         let mut tries = Attempts::new();
         loop {
-            // This fences any other relay, so it precedes the check in the database that this one is still active.
+            // Opening the journal fences any other relay, so it precedes the database check that this relay is still
+            // active.
             if journal.needs_new_epoch() {
                 journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
             }

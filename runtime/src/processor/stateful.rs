@@ -1,4 +1,4 @@
-//! What a processor declares with the feature `streams`: sub-topologies, global tables, event time and commands.
+//! The declarations of a processor with the feature `streams`: sub-topologies, global tables, event time and commands.
 //!
 //! [`start`] runs such a processor on a cluster, and [`offline`] without one.
 
@@ -34,15 +34,15 @@ use crate::streams::watermark::{EventTime, Shuffle};
 
 pub(super) type Resources = StreamResources;
 
-/// What a stream processor declares besides its inputs and outputs.
+/// The declarations of a stream processor, besides its inputs and outputs.
 #[derive(Default)]
 pub(crate) struct Definition {
     changelogs: Vec<&'static str>,
-    /// Those of them whose values include their age.
+    /// The changelogs whose values include their age.
     dated: Vec<&'static str>,
-    /// The schemas of those that hold whole rows.
+    /// The schemas of the stores that hold whole rows.
     pub(crate) schemas: Vec<StoreSchema>,
-    /// What the content of each depends on.
+    /// The identity of each store: the definitions that its content depends on.
     pub(crate) identities: Vec<StoreIdentity>,
     /// The topics of each sub-topology.
     pub(crate) topics: Vec<StateTopics>,
@@ -122,8 +122,9 @@ impl Processor {
         self
     }
 
-    /// Declares each sink or changelog with the description of a stage that holds back results for it, or whose rows it has. Committed
-    /// offsets record these pairs, and a later version that still writes such a topic without that stage refuses to start.
+    /// Declares pairs of a sink or changelog and the description of a stage that holds back results for that topic, or
+    /// whose rows the topic contains. Committed offsets record these pairs. A later version that still writes such a
+    /// topic without that stage refuses to start.
     #[must_use]
     pub fn holds_back(mut self, holders: &'static [(&'static str, &'static str)]) -> Self {
         let holders = prefix::each(holders, |(topic, holder)| (prefix::topic(topic), holder));

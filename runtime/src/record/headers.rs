@@ -12,5 +12,5 @@ pub(crate) const VERSION: &str = "topology-version";
 pub(crate) const STAMP: &str = "topology-origin";
 /// The header of a marker.
 pub(crate) const MARKER: &str = "topology-watermark";
-/// The header of a marker that says up to where its task has processed all its source partitions.
+/// The header with the source position up to which a marker's task has processed all its source partitions.
 pub(crate) const COMPLETE: &str = "topology-complete";

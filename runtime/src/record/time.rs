@@ -61,7 +61,7 @@ pub fn event_time(moment: impl Moment, timestamp: i64) -> i64 {
     moment.milliseconds().unwrap_or(timestamp)
 }
 
-/// Rejects records whose event time is too far in the future. One that only exceeds `max_clock_skew` is accepted.
+/// Rejects records whose event time is too far in the future. A record that only exceeds `max_clock_skew` is accepted.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct EventTimeLimit {
     /// Event times up to this limit are accepted without reading the wall clock again.

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
-/// The variable with the prefix. Earlier releases take it for an unknown librdkafka property, and so refuse to start.
+/// The variable with the prefix. Earlier releases treat it as an unknown librdkafka property, and refuse to start.
 pub(crate) const PREFIX_VARIABLE: &str = "TOPOLOGY_KAFKA_PREFIX";
 /// The variable with the topics that do not get the prefix, separated by commas.
 pub(crate) const UNPREFIXED_VARIABLE: &str = "TOPOLOGY_UNPREFIXED_TOPICS";
@@ -54,7 +54,7 @@ pub(crate) fn each<T: Copy>(declared: &'static [T], translate: impl Fn(T) -> T) 
     if PREFIX.is_empty() { declared } else { declared.iter().copied().map(translate).collect::<Vec<_>>().leak() }
 }
 
-/// The prefix of the subjects that a subject refers to: they have it if that subject has it.
+/// The prefix of the subjects that a subject references. They are prefixed if the referencing subject is.
 pub(crate) fn of_references(subject: &str) -> &'static str {
     if subject.starts_with(PREFIX.as_str()) { PREFIX.as_str() } else { "" }
 }

@@ -270,7 +270,8 @@ impl std::fmt::Debug for Server {
     }
 }
 
-/// A schema to look up. It matches only with the references, and their versions, that it was registered with.
+/// The request body of a schema lookup. A schema matches only with the references and versions that it was registered
+/// with.
 fn question(
     format: SchemaFormat,
     text: &str,

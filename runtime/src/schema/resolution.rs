@@ -31,7 +31,7 @@ pub enum ResolutionError {
     /// The text is not an Avro schema.
     #[error("cannot parse the {whose} schema: {what}")]
     Schema {
-        /// Writer's or reader's.
+        /// Which schema: "writer's" or "reader's".
         whose: &'static str,
         /// The parse error.
         what: String,
@@ -60,7 +60,7 @@ pub(crate) enum Resolution {
     Transcode(Plan),
 }
 
-/// What becomes of a symbol that the reader's enum does not have.
+/// How a symbol that the reader's enum lacks is handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
 pub(crate) enum UnknownSymbols {
@@ -73,10 +73,10 @@ pub(crate) enum UnknownSymbols {
 /// Where the data comes from, which selects the rules of resolution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Origin {
-    /// The records of a topic, as the specification says.
+    /// The records of a topic, which are resolved according to the specification.
     Topic,
-    /// The values of a state store. A previous version can take them over and write them back, so a field that the writer has
-    /// renamed is also found by the writer's alias.
+    /// The values of a state store. After a rollback, the previous version reads and rewrites them, so a field that the
+    /// writer has renamed is also matched by the writer's alias.
     #[allow(dead_code, reason = "only state stores use it, and this layer does not know the feature `streams`")]
     Store(UnknownSymbols),
 }
@@ -125,7 +125,7 @@ impl Plan {
         Self::compile(&arena, [writer, reader], Origin::Store(symbols))
     }
 
-    /// Re-encodes the record at the start of `bytes`. Returns it with the number of bytes that it had.
+    /// Re-encodes the record at the start of `bytes`. Returns the result and the number of bytes consumed.
     pub(crate) fn transcode_first(&self, bytes: &[u8]) -> Result<(Vec<u8>, usize), ResolutionError> {
         Resolver::new(&self.steps, bytes).first(self.start).map(|(record, rest)| (record, rest.offset()))
     }

@@ -17,7 +17,7 @@ use super::prefix;
 /// ```
 pub struct Topic<K: Format, V: Format> {
     name: &'static str,
-    /// Whether the name is already that on the cluster.
+    /// Whether the name already includes the prefix of the environment.
     is_on_cluster: bool,
     key_subjects: &'static [&'static str],
     value_subjects: &'static [&'static str],
@@ -106,7 +106,7 @@ impl<K: Format, V: Format> Topic<K, V> {
         self.name
     }
 
-    /// The topic's name on the cluster. With a prefix this takes a lock, so it is not for each record of a task.
+    /// The topic's name on the cluster. With a prefix this takes a lock, so do not call it for each record.
     pub(crate) fn cluster_name(&self) -> &'static str {
         if self.is_on_cluster { self.name } else { prefix::topic(self.name) }
     }

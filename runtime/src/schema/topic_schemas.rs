@@ -117,7 +117,7 @@ impl Reading {
         Self::Unregistered { ask_again: Instant::now() + UNREGISTERED_TTL }
     }
 
-    /// Decides how records with the given writer's schema are read as one of `side`'s.
+    /// Decides how records with this writer schema are read as one of the schemas of `side`.
     pub(crate) fn of(side: &SideSchemas, writer: &WriterSchema) -> Self {
         let Some(number) = side.contract_for(writer) else {
             let found = writer.record_name().map_or_else(String::new, |name| format!(" `{name}`"));
@@ -158,7 +158,7 @@ pub struct SideSchemas {
     readings: RwLock<HashMap<u32, Arc<Reading>>>,
 }
 
-/// One of the schemas that a side may have.
+/// One of the local schemas of a topic's keys or values.
 #[derive(Debug)]
 pub(crate) struct Registered {
     /// The subject that it is registered under.
@@ -290,7 +290,7 @@ impl SideSchemas {
         if let [only] = self.registered.as_slice() {
             return has_format(&only).then_some(0);
         }
-        // Records of a Protobuf file name their message themselves.
+        // A Protobuf record identifies its message type itself, by its message indexes.
         let name = if writer.kind == SchemaFormat::Protobuf.as_str() { None } else { Some(writer.record_name()?) };
         self.registered.iter().position(|registered| {
             has_format(&registered) && name.as_ref().is_none_or(|name| *name == *registered.contract.name)
@@ -305,7 +305,7 @@ impl SideSchemas {
 }
 
 impl Registered {
-    /// `Avro record `shop.Order``, for messages.
+    /// Describes the schema for an error message, by its format and name.
     fn described(&self) -> String {
         let Contract { format, name, .. } = self.contract;
         match format {
@@ -327,7 +327,7 @@ fn split_frame(payload: &[u8]) -> Result<(u32, &[u8]), Undecodable> {
     Ok((u32::from_be_bytes([a, b, c, d]), body))
 }
 
-/// Both sides of a topic.
+/// The key and value schemas of a topic.
 #[derive(Clone, Debug)]
 pub(crate) struct TopicSchemas {
     /// The name on the cluster.

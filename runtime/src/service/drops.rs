@@ -13,17 +13,17 @@ use super::metrics::Metrics;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum DropReason {
-    /// All windows of the record had closed, or its join window had.
+    /// All windows of the record, or its join window, had closed.
     Late,
     /// Some of the windows of the record had closed.
     PartlyLate,
-    /// The join no longer had all records or row versions that can match the record.
+    /// Some records or row versions that could match the record had expired from the join.
     ExpiredPartner,
-    /// `dedupe` no longer had all keys of which the record can be a duplicate.
+    /// Some keys that the record could duplicate had expired from `dedupe`.
     ExpiredKey,
     /// A version of a row had been replaced before the history of its table begins.
     ExpiredRow,
-    /// A versioned table has stored a row that a tombstone, which has expired, may have deleted.
+    /// A versioned table has stored a row that an expired tombstone may have deleted.
     ExpiredTombstone,
     /// A global table has a later row of the key in another partition.
     OutdatedRow,
@@ -115,7 +115,7 @@ impl DropReason {
     }
 }
 
-/// The series of one stage and reason. A task holds on to it, so that further drops take no lock.
+/// The metric series of one stage and reason. A task caches it, so that further drops take no lock.
 #[derive(Debug)]
 pub(crate) struct DropCounter {
     pub(crate) stage: &'static str,

@@ -38,7 +38,7 @@ impl Error {
     }
 }
 
-/// A client with the service behind it. It dereferences to the client, and is cheap to clone.
+/// A connected client together with its running service. It dereferences to the client, and is cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Connected<C> {
     client: C,

@@ -25,7 +25,7 @@ pub(crate) fn begin(filter: EnvFilter, format: LogFormat) {
     let filter = filter.add_directive("ureq_proto=off".parse().expect("it is a directive"));
     // The level of this target decides whether it logs the queries of URLs.
     let filter = filter.add_directive("ureq::util=off".parse().expect("it is a directive"));
-    // A store on disk reports these errors itself, with its path and what follows.
+    // A store on disk reports these errors itself, with its path and their consequences.
     let filter = filter.add_directive("lsm_tree=off".parse().expect("it is a directive"));
     let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr);
     let begun = match format {

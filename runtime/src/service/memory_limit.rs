@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::Service;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The share of the limit at which it warns, and that below which it will warn again, in percent.
+/// The usage at which a warning is logged, and the usage below which the warning is re-armed, in percent of the limit.
 const HIGH: u64 = 80;
 const LOW: u64 = 70;
 
@@ -67,7 +67,7 @@ fn groups(root: &Path, memberships: &str) -> Vec<Group> {
 }
 
 impl Group {
-    /// How much of its limit is used, in percent, and that limit in bytes.
+    /// The memory usage in percent of the limit, and the limit in bytes.
     fn usage(&self) -> Option<(u64, u64)> {
         let read = |file: &str| fs::read_to_string(self.directory.join(file)).ok();
         // Without a limit, version 2 has the word `max`, and version 1 a huge number.

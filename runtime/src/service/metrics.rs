@@ -1,4 +1,4 @@
-//! Counts what a service does. `collector` reads the counters for `/metrics`.
+//! The metrics of a service. `collector` reads the counters for `/metrics`.
 
 mod collector;
 pub(crate) mod watermarks;

@@ -99,7 +99,7 @@ impl Readiness {
         Self { state: Mutex::new(state) }
     }
 
-    /// Reports why a task makes no progress. The reason is logged unless another stall has it already.
+    /// Reports why a task makes no progress. The reason is logged unless another stall has the same reason.
     pub(crate) fn stall(self: &Arc<Self>, reason: String) -> Stall {
         let mut state = self.state();
         let (number, is_new) = (state.next_stall, !state.stalls.values().any(|known| *known == reason));

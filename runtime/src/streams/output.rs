@@ -96,7 +96,7 @@ impl Output {
         self.dropped(stage, DropReason::Late);
     }
 
-    /// Marks all that the step has emitted and changed so far as due. `stage` fired last.
+    /// Marks all output and state changes of the step so far as due results. `stage` is the stage that fired last.
     #[inline]
     pub(crate) fn end_due(&mut self, stage: &'static str, state: &mut AnyState) {
         self.end_record(state);

@@ -30,7 +30,7 @@ pub struct Query {
     rows: Vec<Row>,
 }
 
-/// Selects rows of one stage.
+/// Selects the rows of one stage.
 #[derive(Clone, Debug)]
 pub(crate) struct QueryFilter {
     pub(crate) stage: &'static str,
@@ -39,7 +39,7 @@ pub(crate) struct QueryFilter {
     pub(crate) time: (i64, i64),
 }
 
-/// Selects keys.
+/// The keys that a query selects.
 #[derive(Clone, Debug)]
 pub(crate) enum Keys {
     One(Vec<u8>),

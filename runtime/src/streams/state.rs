@@ -1,15 +1,17 @@
 //! State stores, and how they survive a restart.
 //!
-//! * [`store`]: what every store does: commit or roll back the record in flight, and report its changes. [`key`], [`whole`]: keys and
-//!   events as stores encode them. [`clock`]: the stream time of a store.
+//! * [`store`]: the interface of all stores, which commit or roll back the record in flight and emit their changes.
+//! * [`key`], [`whole`]: the encoding of keys and events in stores. [`clock`]: the stream time of a store.
 //! * [`keyed`]: one value for each key, built on [`key_value`].
 //! * [`time_indexed`]: several values for each key, built on [`interner`] and [`ordered`].
-//! * [`elements`]: the large collections of accumulators, in order.
-//! * [`disk`]: where they keep what exceeds their caches. [`local`]: the stores that one task has there.
-//! * [`small_key`], [`tag`]: how their indexes hold keys.
-//! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`], starting from a
-//!   checkpoint on disk, a [`snapshot`] of [`entry`] records or a [`standby`] replica where there is one.
-//! * [`evolution`]: converts the values that other versions of a schema have written. [`identity`]: refuses those of another flow.
+//! * [`elements`]: an ordered store for the large collections of accumulators.
+//! * [`disk`]: on-disk storage for state that exceeds the caches. [`local`]: the on-disk stores of one task.
+//! * [`small_key`], [`tag`]: the representation of keys in indexes.
+//! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`], starting
+//!   from a
+//!   checkpoint on disk, a [`snapshot`] of [`entry`] records or a [`standby`] replica if one exists.
+//! * [`evolution`]: converts values that were written with other schema versions. [`identity`]: rejects the state of
+//!   another flow.
 
 pub(crate) mod changelog;
 pub(crate) mod changelog_reader;

@@ -40,7 +40,8 @@ pub trait State: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// What the content of its stores depends on. Default: nothing is declared, so the state of any other flow is accepted.
+    /// The identities of its stores: what their content depends on. Default: none, so the state of any other flow is
+    /// accepted.
     fn identities() -> Vec<StoreIdentity> {
         Vec::new()
     }
@@ -53,7 +54,7 @@ pub trait State: Send + Sync + 'static {
 pub type Step<K, V, S> =
     fn(&<K as Format>::Borrowed, &<V as Format>::Borrowed, &mut S, &mut Output) -> Result<(), HandlerError>;
 
-/// Emits what is due at a watermark. Returns whether anything was.
+/// Emits the results that are due at a watermark. Returns whether it emitted any.
 pub type Tick<S> = fn(i64, &mut S, &mut Output) -> Result<bool, HandlerError>;
 
 /// A sub-topology: stages that share state and run in one task.

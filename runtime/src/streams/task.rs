@@ -61,7 +61,7 @@ pub(crate) struct StreamTaskState {
     /// Whether a store has a clock that follows no watermark.
     has_own_clock: bool,
     checkpoint: TaskCheckpoint,
-    /// The partition count of its state, if it is a processor's on a cluster.
+    /// The partition count for which its state was built. Set only for a processor on a cluster.
     placement: Option<Placement>,
     /// The indexes of the source topics among its inputs, if state has been moved: their producers may use an earlier count.
     checked_inputs: Vec<usize>,
@@ -259,7 +259,7 @@ impl Task for StreamTask {
 }
 
 impl StreamTask {
-    /// Emits what is due before a record, then passes the record through the stages.
+    /// Emits the results that are due before a record, then passes the record through the stages.
     #[inline]
     fn apply(&self, raw: &RawRecord<'_>, timestamp: i64, task_state: &mut StreamTaskState) -> Result<(), Failure> {
         if !self.plan.is_tracked() {
@@ -297,7 +297,7 @@ impl StreamTask {
         }
         task_state.tracker.aim(raw, i64::MIN);
         let emitted = self.emit_due(task_state, acks, |task_state| self.advance(task_state).map(|_| true)).await;
-        // There is no record to skip or to dead-letter in its place.
+        // A control item has no record that could be skipped or dead-lettered.
         emitted.map(drop).map_err(|failure| match failure {
             Failure::Due { .. } | Failure::Timer { .. } => failure,
             cause => Failure::Due { stage: task_state.tracker.fired(), cause: Box::new(cause) },
@@ -305,7 +305,7 @@ impl StreamTask {
     }
 
     /// Runs `emit` and writes its output. Clocks advance only if it returns true, so an idle topic causes no
-    /// transactions, and makes no record late needlessly.
+    /// transactions, and does not needlessly make later records late.
     async fn emit_due(
         &self,
         task_state: &mut StreamTaskState,
@@ -359,7 +359,7 @@ impl StreamTask {
     }
 }
 
-/// The failure of a record, or that of the timer that fired before it.
+/// Attributes a failure to the timer that is firing, if there is one. Otherwise it is the failure of the record.
 fn of_timer(state: &mut AnyState, failure: Failure) -> Failure {
     let mut rings = None;
     state.each(&mut |changelog, store| rings = rings.or(store.rings().map(|time| (changelog, time))));

@@ -115,7 +115,8 @@ fn strange(line: &Value) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("invalid test protocol line: {line}"))
 }
 
-/// `None` for skipped records: one outcome can stand for several of them, so they are reported by their reasons.
+/// The JSON form of an outcome; `None` for skipped records. One outcome can stand for several of those, so they are
+/// reported by their reasons.
 fn told(outcome: &Outcome) -> Option<Value> {
     Some(match outcome {
         Outcome::Done => json!({ "outcome": "done" }),

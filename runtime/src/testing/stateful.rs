@@ -93,7 +93,7 @@ impl Harness {
         &self.shared().kept
     }
 
-    /// What the tasks have counted, as `/metrics` shows it.
+    /// The metrics of the tasks, as `/metrics` shows them.
     pub(crate) fn metrics(&self) -> String {
         self.shared().metrics.text()
     }

@@ -1,4 +1,4 @@
-//! Claims about services without a cluster.
+//! Tests of the harness with consumers and producers.
 
 use super::*;
 use crate::client::producer::Payload;
@@ -19,7 +19,7 @@ const FAILURE_TOPICS: FailureTopics = FailureTopics {
     dead_letters: Some("billing-dead-letters"),
 };
 
-/// Writes a receipt, refuses what costs nothing, and is busy at the first two tries of a large order.
+/// Writes a receipt. Rejects free orders, and fails the first two attempts at a large order.
 struct Billing;
 
 impl Handler<Utf8, Long> for Billing {
@@ -58,7 +58,7 @@ fn shows_what_a_handler_writes_once_it_has_succeeded() {
     assert!(harness.written(&RECEIPTS).is_empty());
 }
 
-/// Refuses a batch that has a 0 in it.
+/// Rejects a batch that contains a 0.
 struct Sums;
 
 impl BatchHandler<Utf8, Long> for Sums {

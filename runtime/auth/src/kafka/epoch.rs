@@ -27,7 +27,7 @@ const ADD_OFFSETS_TO_TXN: i16 = 25;
 const END_TXN: i16 = 26;
 const TXN_OFFSET_COMMIT: i16 = 28;
 
-/// What has happened to the requests of one client.
+/// Tracks the transactional requests of one client.
 #[derive(Debug, Default)]
 pub(super) struct EpochWatch {
     /// Whether an `EndTxn` was sent since the last transaction began.

@@ -91,7 +91,7 @@ unsafe extern "C" fn select(ssl: *mut SSL, leaf: *mut *mut openssl_sys::X509, ke
         let files =
             openssl_sys::SSL_CTX_get_ex_data(openssl_sys::SSL_get_SSL_CTX(ssl), *SLOT).cast::<CertificateFiles>();
         let installed = files.as_ref().and_then(|files| install(SslRef::from_ptr_mut(ssl), files));
-        // librdkafka would take errors that parsing has left on this thread for those of the connection.
+        // Clear the errors that parsing has left on this thread, or librdkafka would attribute them to the connection.
         drop(ErrorStack::get());
         let Some(installed) = installed.map(ManuallyDrop::new) else { return -1 };
         (*leaf, *key) = (installed.0.as_ptr(), installed.1.as_ptr());

@@ -12,7 +12,7 @@ use super::c_string;
 use crate::token::Subscription;
 use crate::{Credentials, Error, Token};
 
-/// The lifetime that librdkafka is told if the real one is unknown.
+/// The lifetime that is reported to librdkafka if the token has no known expiry.
 const UNKNOWN_LIFETIME: Duration = Duration::from_secs(10 * 365 * 86_400);
 
 pub(super) fn subscribe(client: &NativeClient, credentials: &Credentials) -> Option<Subscription> {

@@ -24,7 +24,7 @@ unsafe extern "C" {
     fn SSL_CTX_set_info_callback(context: *mut SSL_CTX, callback: Option<unsafe extern "C" fn(*mut SSL, c_int, c_int)>);
 }
 
-/// The file of a client, and its contents before librdkafka read it.
+/// The CA file of a client, and its contents before librdkafka read it.
 struct Trust {
     file: TrustFile,
     initial: Arc<[u8]>,
@@ -42,9 +42,9 @@ thread_local! {
     static PENDING: Cell<Option<Box<Trust>>> = const { Cell::new(None) };
 }
 
-/// Creates a client that follows the changes of its `ssl.ca.location`, if that is a file and all that it trusts.
+/// Creates a client that reloads its `ssl.ca.location`, if that is a file and its only source of trusted certificates.
 pub(super) fn reloading<T>(properties: &rdkafka::ClientConfig, create: impl FnOnce() -> T) -> T {
-    // A new store would lack these certificates and revocations.
+    // A reloaded trust store would lack the certificates and revocations of these properties.
     let has_others = ["ssl.ca.pem", "ssl.crl.location"].iter().any(|name| properties.get(name).is_some());
     let file = properties.get("ssl.ca.location").filter(|_| !has_others).map(TrustFile::new);
     let Some(trust) = file.and_then(|file| Some(Trust { initial: file.current().ok()?, file })) else {
@@ -99,7 +99,7 @@ unsafe extern "C" fn refresh(ssl: *mut SSL, event: c_int, _: c_int) {
     if let Some(store) = trust.and_then(Trust::changed_store) {
         ssl.set_verify_cert_store(store).ok();
     }
-    // librdkafka would take errors that parsing has left on this thread for those of the connection.
+    // Clear the errors that parsing has left on this thread, or librdkafka would attribute them to the connection.
     drop(ErrorStack::get());
 }
 

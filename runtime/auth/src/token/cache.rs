@@ -17,7 +17,7 @@ const TICK: Duration = Duration::from_millis(500);
 const UNKNOWN_LIFETIME_REFRESH: Duration = Duration::from_secs(60);
 /// The longest pause between failed attempts.
 const MAX_BACKOFF: Duration = Duration::from_secs(8);
-/// How long a caller waits for a token. It exceeds the timeouts of the sources, whose errors say more.
+/// How long a caller waits for a token. It exceeds the timeouts of the sources, whose errors are more specific.
 const WAIT: Duration = Duration::from_secs(12);
 
 type Subscriber = Box<dyn Fn(Result<&Token, &Error>) + Send>;

@@ -31,7 +31,7 @@ pub(super) struct Split<'g> {
     pub(super) writer: Option<&'g StateWriter>,
 }
 
-/// What one changelog partition has at its end. Keys are represented by their hashes.
+/// The content of one changelog partition after its last record. Keys are represented by their hashes.
 #[derive(Default)]
 struct Content {
     moved: HashSet<u64>,

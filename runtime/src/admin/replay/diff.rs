@@ -287,7 +287,7 @@ impl Row {
 }
 
 impl RowVersion {
-    /// What is compared; `None` for a tombstone.
+    /// The fields that are compared; `None` for a tombstone.
     fn content(&self) -> Option<(&[u8], i64, &[u8])> {
         let value = self.value.as_deref()?;
         Some(self.time.filter(|_| self.is_dated).and_then(|time| undated(value, time)).unwrap_or((&[], 0, value)))

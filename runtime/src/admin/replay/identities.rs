@@ -16,7 +16,7 @@ use crate::service::ServiceError;
 /// The identities of all stores, by changelog and partition.
 pub(super) struct Identities(BTreeMap<(&'static str, i32), OwnAndRecorded>);
 
-/// The identity of this build, and the record that a partition has.
+/// The identity of this build, and the identity record in the changelog partition.
 type OwnAndRecorded = (StateIdentity, Option<Vec<u8>>);
 
 impl Identities {

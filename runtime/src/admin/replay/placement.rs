@@ -12,7 +12,7 @@ use crate::record::error::SendError;
 use crate::service::ServiceError;
 use crate::streams::checkpoint::placement::{self, Placement, StateTopics};
 
-/// What a replay has seen of the placement of records and of state.
+/// The placement of source records and of state, as observed during a replay.
 pub(super) struct Placements {
     sub_topologies: Vec<StateTopics>,
     counts: HashMap<String, i32>,

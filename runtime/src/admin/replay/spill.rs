@@ -61,7 +61,7 @@ impl<E: Entry> SpillMap<E> {
         self.spill()?.each(decode, |key, entry| visit(key, &entry))
     }
 
-    /// Merges the buffer into the store, and returns that.
+    /// Merges the buffer into the store, and returns the store.
     fn spill(&mut self) -> io::Result<&ScratchStore> {
         let store = match self.store.take() {
             Some(store) => store,

@@ -164,7 +164,7 @@ impl AckTracker {
         self.buffer.len()
     }
 
-    /// The memory of those records, in bytes.
+    /// The memory used by the buffered records, in bytes.
     pub(crate) fn buffered_bytes(&self) -> usize {
         self.buffer.size()
     }

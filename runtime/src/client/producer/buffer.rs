@@ -154,7 +154,7 @@ impl RecordBuffer {
         self.records.len()
     }
 
-    /// The memory that it has allocated, in bytes.
+    /// The allocated memory, in bytes.
     pub(crate) fn size(&self) -> usize {
         self.bytes.capacity() + self.records.capacity() * size_of::<BufferedRecord>()
     }

@@ -26,7 +26,7 @@ const SIZE_TTL: Duration = Duration::from_mins(10);
 /// The maximum number of consecutive probes after a refusal with an unknown cause.
 const MAX_UNEXPLAINED: usize = 100_000;
 
-/// What one producer knows about the limits of its topics.
+/// The limits of a producer's topics, as far as they are known.
 pub(crate) struct Limits {
     /// Indexed by topic.
     topics: Vec<TopicLimits>,

@@ -8,7 +8,7 @@ use rdkafka::error::RDKafkaErrorCode;
 use super::client::PolledWriter;
 use crate::librdkafka::{GroupMetadata, Outgoing, Receipt, TransactionError};
 
-/// Describes a transaction for which [`Transactor::is_torn`] holds.
+/// The error message for a [torn](Transactor::is_torn) transaction.
 pub(crate) const TORN: &str = "a transaction is torn: the brokers ended it before its commit was requested \
                                (INVALID_TXN_STATE), so a part of its output may be committed without its offsets";
 
@@ -62,7 +62,7 @@ pub(crate) trait Transactor: Send + Sync {
     }
 }
 
-/// What the delivery reports of a client show about its last transaction.
+/// The state of a client's last transaction, as derived from its delivery reports.
 #[derive(Debug, Default)]
 pub(super) struct TransactionReports {
     /// Whether it has acknowledged records, and its commit was not requested.
@@ -159,7 +159,7 @@ impl Transactor for PolledWriter {
     }
 }
 
-/// Which of the two alternating transactional clients is meant.
+/// One of the two transactional clients that alternate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Turn {
     First,

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use crate::engine::partition_state::{PartitionProgress, PartitionState};
 use crate::service::readiness::Stuck;
 
-/// One owned partition.
+/// An assigned partition, with its state and its task.
 #[derive(Debug)]
 pub(crate) struct Owned {
     pub(crate) partition_state: Arc<PartitionState>,

@@ -1,4 +1,4 @@
-//! What a group member needs from a stateful processor, whose input offsets are also stored with its state.
+//! The interface between a group member and a stateful processor, whose input offsets are also stored with its state.
 
 use std::fmt::Debug;
 

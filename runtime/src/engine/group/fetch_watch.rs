@@ -1,8 +1,8 @@
-//! Notices partitions whose fetches keep failing.
+//! Detects partitions whose fetches keep failing.
 //!
 //! The client retries such errors without reporting them, and learns the end of a partition only from a successful
-//! fetch. So the end offsets are requested separately: a partition is stalled if the client has not seen, one interval
-//! later, the end that its leader reported.
+//! fetch. So the end offsets are requested separately: a partition is stalled if, one interval later, the client has
+//! not seen the end offset that the leader reported.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -60,7 +60,7 @@ pub(crate) struct Membership {
     pub(crate) failure_router: Option<FailureRouter>,
     /// The topics that no other service reads. Their records are deleted once they are committed.
     pub(crate) own_topics: Vec<&'static str>,
-    /// What the metadata of the committed offsets is checked against.
+    /// The pending results that the metadata of the committed offsets is checked against.
     pub(crate) pending: PendingResults,
     pub(crate) offset_metadata: Arc<OffsetMetadata>,
     pub(crate) hooks: GroupHooks,

@@ -61,7 +61,7 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
     }
     let Member { pending, ending, checkpointer, offset_metadata, .. } = &**client.context();
     if let Some(reason) = offsets.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata)) {
-        // The tasks of a service that is ending start halted, so nothing replaces the metadata.
+        // During a shutdown, new tasks start halted, so nothing overwrites the metadata.
         ending.fail(ServiceError::Record {
             record: format!("processor `{}` would lose results: {reason}", pending.service),
             help: format!("roll back to the previous flow, or {}", pending.remedy()),

@@ -13,7 +13,7 @@ use crate::service::readiness::Readiness;
 /// How often records are deleted.
 const INTERVAL: Duration = Duration::from_secs(30);
 
-/// The requests of one consumer.
+/// The `DeleteRecords` requests of one consumer.
 pub(super) struct Purge<'a, C: ClientContext> {
     requests: DeleteRecords<'a, C>,
     requested: Instant,
@@ -26,7 +26,7 @@ impl<'a, C: ClientContext> Purge<'a, C> {
         Self { requests: DeleteRecords::new(client), requested: Instant::now(), reported: BTreeSet::new() }
     }
 
-    /// Requests the deletion of everything before the `committed` offsets, if it is time.
+    /// Requests the deletion of all records before the `committed` offsets, at most once per interval.
     pub(super) fn request(&mut self, committed: impl FnOnce() -> Vec<(&'static str, i32, i64)>) {
         if self.requested.elapsed() >= INTERVAL {
             self.requested = Instant::now();

@@ -28,7 +28,7 @@ pub(super) struct RecreationWatch<'a> {
     topics: &'a [&'a str],
     ids: TopicIds<'a, Member>,
     requested_at: Option<Instant>,
-    /// When each request without an answer was sent, by the wall clock.
+    /// The wall-clock send time of each request that has no response yet.
     unanswered: VecDeque<i64>,
     /// The topics that do not exist at the moment.
     missing: HashMap<String, Stall>,
@@ -105,8 +105,8 @@ impl TopicIdentity {
         }
     }
 
-    /// Asks for the id unless it was reported within `max_age`. An attempt without an answer is not repeated for a
-    /// whole lease.
+    /// Requests the topic id unless it was reported within `max_age`. A request without a response is not repeated for
+    /// a whole lease.
     pub(crate) fn confirm(&self, max_age: Duration, ask: impl FnOnce() -> Option<TopicId>) {
         let now = time::now();
         if now.saturating_sub(self.checked.load(Ordering::Relaxed)) > time::milliseconds(max_age) {
@@ -117,8 +117,8 @@ impl TopicIdentity {
         }
     }
 
-    /// Records the answer to a request that was sent at `requested_at`. The process may have been paused before it
-    /// read the answer.
+    /// Records the response to a request that was sent at `requested_at`. The process may have been paused before it
+    /// read the response.
     pub(crate) fn observe_as_of(&self, id: TopicId, requested_at: i64) {
         self.observe(id);
         self.checked.fetch_max(requested_at, Ordering::Relaxed);

@@ -1,4 +1,4 @@
-//! The command that a record carries, and the reply that its sender gets.
+//! The command in the current record, and the reply to its sender.
 
 use super::Output;
 use crate::client::producer::Producer;

@@ -1,4 +1,5 @@
-//! What the stages have dropped for the record in flight. It is counted only if that record succeeds.
+//! Tracks the records that stages drop while they process the record in flight. The drops are counted only if that
+//! record succeeds.
 
 use super::Output;
 use crate::service::drops::{DropCounter, DropReason};

@@ -1,8 +1,8 @@
-//! The checks of a stateful task that let a record fail before its changes to the state are final.
+//! Checks the output and the state changes of a stateful task, so that a record can fail before its changes are final.
 //!
-//! A step of the task first emits the results that are due, such as closed windows, and then processes its record. A
-//! due result that is refused is no fault of that record, and would be due again before the next one. So `on_error` is
-//! applied to the result itself.
+//! A step of the task first emits the results that are due, such as closed windows, and then processes its record. If a
+//! topic refuses a due result, that record is not the cause, and the result would be due again before the next record.
+//! So `on_error` is applied to the result itself.
 
 use super::{Output, STAMP};
 use crate::client::producer::{AckTracker, Producer};
@@ -24,7 +24,7 @@ pub(super) struct StepChecks {
     due: usize,
     stage: &'static str,
     entries: Vec<ChangelogEntry>,
-    /// The `on_error` of the task, and its partition. A replay has none.
+    /// The task's context, which has its `on_error`, and its partition. `None` in a replay.
     task: Option<(TaskContext, i32)>,
 }
 
@@ -64,7 +64,7 @@ impl Output {
         self.checks.task = Some((task_context.clone(), partition));
     }
 
-    /// Marks all that the step has emitted and changed so far as due. `stage` fired last.
+    /// Marks all output and state changes of the step so far as due results. `stage` is the stage that fired last.
     #[inline]
     pub(crate) fn mark_due(&mut self, stage: &'static str) {
         (self.checks.due, self.checks.stage) = (self.records.len(), stage);
@@ -113,7 +113,7 @@ impl Output {
         Ok(())
     }
 
-    /// Skips or dead-letters a due result that was not written. Returns what to report once the step has succeeded.
+    /// Skips or dead-letters a due result that was not written. Returns the message to log once the step has succeeded.
     pub(super) async fn discard_result(
         &self,
         (record, error): (&Outgoing<'_>, SendError),

@@ -48,8 +48,8 @@ impl Output {
                 headers,
                 earlier: staged.earlier,
             };
-            // A partial aggregate has the latest timestamp of its records, so a sink would refuse all of them because
-            // of this one.
+            // A partial aggregate has the latest timestamp of its records, so combining this record would make a sink
+            // refuse all of them.
             if let Compaction::IsJoined(_) = record.earlier
                 && record.timestamp
                     > Some(*latest_joined.get_or_insert_with(|| crate::record::time::now() + MAX_COMBINED_SKEW_MS))

@@ -28,12 +28,12 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 /// topic id after such a silence, which adds one request to the several of a transaction.
 const IDLE_THRESHOLD: Duration = Duration::from_millis(150);
 
-/// What a partition needs of its client besides the records. The calls block.
+/// The client operations that a partition's queue needs besides fetching. The calls block.
 pub(crate) trait PartitionClient: Send + Sync {
     /// Makes the client fetch from an offset, and discards its prefetched records.
     fn seek(&self, offset: Offset) -> KafkaResult<()>;
 
-    /// The id that the topic has now.
+    /// The current id of the topic.
     fn topic_id(&self) -> Option<TopicId>;
 }
 
@@ -111,8 +111,8 @@ impl FetchedQueue {
         self.pending_seek = Some(start.map_or(Offset::Beginning, Offset::Offset));
     }
 
-    /// Makes sure that no record before the `offset` of a checkpoint is handed out, unless the checkpoint is for an
-    /// earlier topic of this name. Returns whether it is for this one. To be called before the first batch.
+    /// Ensures that no record before the `offset` of a checkpoint is handed out, unless the checkpoint belongs to an
+    /// earlier topic of this name. Returns whether it belongs to the current topic. Call this before the first batch.
     pub(crate) fn resume(&mut self, offset: i64, id: Option<TopicId>) -> bool {
         let Some((checkpointed, current)) = id.zip(self.assigned.partition_state.topic.id()) else { return true };
         if checkpointed != current {
@@ -200,7 +200,7 @@ impl FetchedQueue {
         self.pending_seek.is_none() && !self.is_stopped
     }
 
-    /// Reads a recreated topic from its beginning, without the records that were handed out of it already.
+    /// Reads a recreated topic from its beginning, and skips its records that were already handed out.
     fn read_new_topic(&mut self) {
         self.assigned.partition_state.topic.adopt();
         self.assigned.partition_state.rewind();
@@ -238,7 +238,7 @@ impl FetchedQueue {
         }
     }
 
-    /// The client has started over by itself, because the topic was recreated or its log was truncated.
+    /// Handles an offset reset by the client, which happens when the topic was recreated or its log was truncated.
     fn start_over(&mut self) {
         let Assigned { client, partition_state, .. } = &self.assigned;
         client.topic_id().into_iter().for_each(|id| partition_state.topic.observe(id));
@@ -249,7 +249,7 @@ impl FetchedQueue {
         self.is_positioned();
     }
 
-    /// Passes the transaction markers after the last record, and a gap that no record follows. The queue is empty.
+    /// Advances past trailing transaction markers, and past a trailing gap. The queue must be empty.
     fn follow_to_end(&mut self) {
         let Some(mut next) = self.next else { return };
         let mut log_start = self.queue.cached_log_start();
@@ -281,8 +281,8 @@ impl FetchedQueue {
         !self.is_stopped
     }
 
-    /// The gap in a jump. The cached log start offset can be that of a deleted topic with the same name, so the leader
-    /// is asked too.
+    /// The deleted offsets within a jump, if any. The cached log start offset can belong to a deleted topic with the
+    /// same name, so the leader is queried too.
     fn confirmed(&self, jump: &Range<i64>, cached: i64) -> Option<Range<i64>> {
         gaps::deleted(jump, cached)?;
         gaps::deleted(jump, self.queue.query_log_start(QUERY_TIMEOUT).map_or(cached, |start| start.min(cached)))

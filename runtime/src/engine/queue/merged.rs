@@ -134,7 +134,8 @@ impl Kind {
 }
 
 impl Item {
-    /// Whether it shows that a source has had a new record with an event time. For the records of a shuffle, their marker does.
+    /// Whether the item shows that a source has a new record with an event time. For the records of a shuffle, their
+    /// marker shows it.
     #[inline]
     pub(crate) fn is_news(&self) -> bool {
         match self.kind {

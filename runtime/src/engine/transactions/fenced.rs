@@ -126,7 +126,7 @@ impl Committing {
     }
 }
 
-/// The last offset of each partition, among the ends that `is_wanted` holds for.
+/// The last offset of each partition, among the ends that match `is_wanted`.
 fn ends(commits: &[PendingCommit], is_wanted: fn(&ProcessedOffset) -> bool) -> BTreeMap<Partition, i64> {
     let all = commits.iter().flat_map(|pending| &pending.ends).filter(|processed| is_wanted(processed));
     all.map(|processed| ((processed.topic, processed.partition_state.partition()), processed.end)).collect()

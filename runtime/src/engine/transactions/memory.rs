@@ -1,12 +1,12 @@
-//! Accounts for the memory of all output of a service that waits for its commit.
+//! Tracks the memory of a service's uncommitted output.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-/// The memory above which tasks wait for their commits, and the same for a service that has a memory budget.
+/// The memory above which tasks wait for their commits: by default, and for a service with a memory budget.
 const MAX_BYTES: usize = 32 << 20;
 const MAX_BYTES_WITH_BUDGET: usize = 12 << 20;
-/// How many batches of the largest size fit into that.
+/// How many batches of the maximum size fit into the memory limit.
 const BATCHES: usize = 8;
 
 /// The memory of all pending commits.

@@ -1,4 +1,4 @@
-//! What a task submits to the commit thread.
+//! The requests that a task submits to the commit thread.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,8 @@ pub(crate) struct ProcessedOffset {
     pub(crate) topic: &'static str,
     /// The offset after the last record.
     pub(crate) end: i64,
-    /// Whether the offset is known to differ from the previous one, so that finding it committed proves this commit.
+    /// Whether the offset is known to differ from the previous one. If the group has this offset, the commit has then
+    /// succeeded.
     pub(crate) has_moved: bool,
 }
 
@@ -72,7 +73,7 @@ impl PendingCommit {
         self.rollback.is_none() && self.ends.iter().any(is_behind)
     }
 
-    /// Tells its task during a shutdown not to wait for the commit.
+    /// Releases its task from waiting for the commit, during a shutdown.
     pub(super) fn abandon(self) {
         if let Some(rollback) = self.rollback {
             rollback.request(RollbackCause::InDoubt { committed: BTreeMap::new() });

@@ -9,7 +9,7 @@ use crate::engine::worker::RollbackCause;
 use crate::record::error::{DisplayKey, SendError};
 use crate::service::ServiceError;
 
-/// The size of those batches.
+/// The size of the small batches.
 const BATCH_BYTES: usize = 16 << 10;
 const BATCH_RECORDS: usize = 128;
 

@@ -1,7 +1,7 @@
-//! Stops the service when a transaction was ended by a request that the commit thread did not send for it.
+//! Stops the service when a transaction was ended by a stray `EndTxn` request.
 //!
-//! A new epoch keeps the client's own retries from doing that, but a proxy can repeat a request unnoticed. The output up to
-//! that point may then be committed without its offsets, so writing the pending commits again would duplicate it.
+//! A new epoch fences the client's own retries, but a proxy can repeat a request unnoticed. The output up to that point
+//! may then be committed without its offsets, so writing the pending commits again would duplicate it.
 
 use std::collections::BTreeSet;
 

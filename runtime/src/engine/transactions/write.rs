@@ -1,4 +1,4 @@
-//! Writes the records of pending commits into the open transaction, and decides when that has collected enough.
+//! Writes the records of pending commits into the open transaction, and decides when to commit it.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::RecvTimeoutError;

@@ -1,4 +1,5 @@
-//! Limits what a task has in flight, so that its memory stays bounded while the brokers are slow, and while many results are due.
+//! Limits the records that a task has in flight, so that its memory stays bounded while the brokers are slow or many
+//! results are due.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -68,7 +69,8 @@ impl<H: EngineTask> Worker<H> {
         Ok(())
     }
 
-    /// Commits the due results that precede a record part by part, each with the offset of that record, and then processes it.
+    /// Commits the due results that precede a record in several parts, each with the offset of that record, and then
+    /// processes the record.
     pub(super) async fn resume(
         &mut self,
         raw: &RawRecord<'_>,
@@ -91,7 +93,8 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Makes the service unready if the oldest batch in flight is overdue. Otherwise returns when it will be.
+    /// Makes the service unready if the oldest batch in flight is overdue. Otherwise returns the time at which it
+    /// becomes overdue.
     pub(super) fn report_overdue(&mut self) -> Option<Instant> {
         let overdue = self.in_flight.front().filter(|_| self.unacknowledged.is_none())?.sent + ACK_OVERDUE;
         if overdue > Instant::now() {

@@ -1,4 +1,4 @@
-//! What the workers of one topic share.
+//! The context that the workers of one topic share.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -25,7 +25,7 @@ pub(super) struct IdleTimer {
     last_tick: Instant,
     /// The number of consecutive failures to emit due results.
     failures: u32,
-    /// Whether the last tick has emitted only a part of what was due, so that the next one follows at once.
+    /// Whether the last tick emitted only some of the due results, so that the next tick follows at once.
     is_interrupted: bool,
 }
 
@@ -70,7 +70,7 @@ impl<H: EngineTask> Worker<H> {
         self.punctuate_idle(idle_time, positions).await
     }
 
-    /// Commits what the task owes its downstream tasks, once it has an offset to commit it with.
+    /// Commits without a record, for example to send watermark markers downstream, once the task has an offset to commit.
     pub(super) async fn commit_without_records(&mut self) -> Result<(), Halted> {
         let mut batch = self.new_batch(&Arc::new(Records::none()));
         batch.ends = self.record_queue.positions();

@@ -56,7 +56,8 @@ impl TaskContext {
         acks: &mut AckTracker,
     ) -> Result<(), ServiceError> {
         if let Err(error) = failure_router.put(destination, raw, (topic, tries, failure), acks).await {
-            // A source accepts any value that compresses well enough.
+            // A source topic accepts any value that compresses well enough, so the value may be too large for the
+            // dead-letter topic.
             let may_omit_value = matches!(error, SendError::Refused { .. }) && self.on_error.then == Then::DeadLetter;
             if !may_omit_value || failure_router.put_oversized(raw, (topic, tries, failure), acks).await.is_err() {
                 return Err(self.stop_error(topic, raw, &error.into()));
@@ -195,7 +196,7 @@ impl Origins {
     ) -> Result<(), ServiceError> {
         let Some(Ok(raw)) = self.records.get(index) else { return Err(ServiceError::Lost(refused)) };
         let (failure, mut acks) = (Failure::from(refused), AckTracker::new(&Arc::new(Notify::new())));
-        // This thread is the one that would answer a probe.
+        // This is the commit thread, which answers probes, so it cannot wait for one.
         let task_context = TaskContext {
             failure_router: self.task_context.failure_router.clone().map(FailureRouter::without_probes),
             ..TaskContext::clone(&self.task_context)

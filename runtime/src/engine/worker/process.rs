@@ -118,7 +118,7 @@ impl<H: EngineTask> Worker<H> {
         // Transactional output is invisible until it is committed, and the next handler call may take arbitrarily long.
         (self.task_context.transactions.is_some() && self.task.may_wait())
             || self.is_full(batch)
-            // The record that a rollback has found is committed at once, so that the next refusal does not undo it.
+            // After a rollback, the skipped record is committed at once, so that the next refusal does not undo it.
             || (self.rollbacks > 0 && self.has_skipped_record)
             || now.is_some_and(|now| now - batch.started > MAX_BATCH_TIME)
     }

@@ -53,7 +53,7 @@ impl Rollback {
 }
 
 impl<H: EngineTask> Worker<H> {
-    /// Discards all that is not committed, and rewinds the inputs. The state is then ready to be restored.
+    /// Discards all uncommitted work, and rewinds the inputs. The state is then ready to be restored.
     pub(super) fn roll_back(&mut self, cause: RollbackCause) -> Result<(), Halted> {
         if self.partition_state().is_halted() || self.task_context.ending.is_set() {
             return Err(Halted);

@@ -87,7 +87,7 @@ struct Fixture {
 }
 
 impl Fixture {
-    /// A worker with these answers and two retries of a millisecond.
+    /// A worker with these results, and two retries with a backoff of one millisecond.
     fn new(then: Then, results: Vec<Attempt>) -> Self {
         Self::with_backoff(then, Duration::from_millis(1), results)
     }

@@ -19,8 +19,8 @@ const PREFIX: &[u8] = b"\xff\xfftopology-commands\x01";
 /// The maximum number of ids in a segment, which keeps its record below 10 kB.
 const MAX_SEGMENT_IDS: usize = 400;
 
-/// How many ids a partition holds beyond their window, for up to one window of wall-clock time. Timestamps are those of producers,
-/// and on a backlog one that is ahead would expire ids whose duplicates are still to come.
+/// How many ids a partition retains beyond their window, for up to one window of wall-clock time. Producers set the
+/// timestamps, and on a backlog a timestamp that is ahead would expire ids whose duplicates are still to come.
 const MAX_HELD: usize = 500_000;
 
 /// The fingerprints of an aggregate's key and of a command's id.
@@ -62,7 +62,7 @@ impl OlderCommands {
         Self { fingerprint, versions, segments, unwritten: Vec::new(), staged: None, clock: 0 }
     }
 
-    /// Whether a key of the changelog is that of a segment.
+    /// Whether a changelog key belongs to a segment.
     pub(super) fn owns(key: &[u8]) -> bool {
         key.starts_with(PREFIX)
     }
@@ -72,7 +72,8 @@ impl OlderCommands {
         self.versions.get(&key).copied()
     }
 
-    /// Advances the clock to the timestamp of a command. One from the future must not expire everything.
+    /// Advances the clock to the timestamp of a command, but not beyond the wall clock: a future timestamp must not
+    /// expire every id.
     pub(super) fn observe(&mut self, timestamp: i64) {
         if timestamp > self.clock {
             self.clock = timestamp.min(time::now()).max(self.clock);

@@ -15,7 +15,7 @@ use crate::streams::resources::StreamResources;
 use crate::streams::state::changelog::{Changelogs, MemoryChangelogs};
 use crate::streams::watermark::ends::Ends;
 
-/// What differs between a test, a replay and a simulation.
+/// The settings that differ between a test, a replay and a simulation.
 pub(crate) struct OfflineConfig {
     /// `None` for in-memory changelogs.
     pub(crate) changelogs: Option<Changelogs>,
@@ -35,7 +35,7 @@ pub(crate) struct OfflineProcessor {
     pub(crate) state: OfflineState,
 }
 
-/// What the tasks of an [`OfflineProcessor`] share.
+/// The state that the tasks of an [`OfflineProcessor`] share.
 pub(crate) struct OfflineState {
     /// The content of the changelogs, and their names.
     pub(crate) kept: MemoryChangelogs,

@@ -48,7 +48,7 @@ impl Processor {
         service::run_with_routes(info, routes, async |service| self.join_group(endpoints, &service).await)
     }
 
-    /// The same inside an application.
+    /// Starts the processor as a member of its group, inside an application.
     pub(crate) fn spawn_on_cluster(self, config: embed::Config) -> Result<embed::ServiceHandle, embed::Error> {
         let (info, endpoints) = (self.application.info, Endpoints::default());
         let routes = endpoints.clone().routes(info.name);
@@ -152,7 +152,7 @@ impl Endpoints {
     }
 }
 
-/// The directory of the stores on disk, without those that have expired.
+/// Opens the directory of the stores on disk, and deletes the expired stores.
 fn state_directory(service: &Service) -> Option<StateDirectory> {
     let settings = service.settings();
     let directory = StateDirectory::new(settings.state_dir()?.to_owned(), Budget::new(settings.state_memory()));

@@ -1,4 +1,4 @@
-//! Claims about questions to a registry, and what its answers mean.
+//! Tests of registry requests, and of the handling of their responses.
 
 use std::sync::{Arc, Mutex};
 
@@ -22,7 +22,8 @@ fn asks_with_the_type_and_the_versions_of_references() {
     assert_eq!(asked, expected);
 }
 
-/// A registry in which everything is found: it answers with the next number as id and version, and keeps questions.
+/// Looks up a schema in a mock registry that records the requests, and responds to each with the next number as id and
+/// version.
 async fn asked(contract: &'static Contract) -> (u32, Vec<(String, Value)>) {
     let questions: Arc<Mutex<Vec<(String, Value)>>> = Arc::default();
     let keep = Arc::clone(&questions);
@@ -88,7 +89,7 @@ fn asks_again_only_when_it_can_help() {
     assert!(denied.is_permanent());
 }
 
-/// Answers questions for paths with these statuses and bodies, and everything else with 404 as registries do.
+/// A mock registry that responds to these paths with these statuses and bodies, and to any other path with 404.
 async fn registry_of(answers: &'static [(&str, u16, &str)]) -> Registry {
     let answer = move |uri: axum::http::Uri| async move {
         let path = uri.path_and_query().map(ToString::to_string).unwrap_or_default();
@@ -116,7 +117,7 @@ async fn reads_a_reference_once_though_two_refer_to_it_and_its_version_is_delete
         ),
         ("/subjects/line/versions/1?deleted=true", 200, TO_MONEY),
         ("/subjects/fee/versions/1?deleted=true", 200, TO_MONEY),
-        // Without being asked for deleted versions, a registry says that there is none.
+        // Without `deleted=true`, a registry reports a soft-deleted version as missing.
         ("/subjects/money/versions/2?deleted=true", 200, r#"{"schema":"money"}"#),
     ])
     .await;

@@ -205,14 +205,14 @@ impl<'a> Compiler<'a> {
     }
 }
 
-/// The reader's field that a writer's field goes to: by name, else by the reader's alias.
+/// The reader's field that matches a writer's field: by name, or else by the reader's alias.
 fn target<'r>(written: &Field, read: &'r [Field]) -> Option<(usize, &'r Field)> {
     let by_name = read.iter().position(|field| field.name == written.name);
     let slot = by_name.or_else(|| read.iter().position(|field| field.aliases.contains(&written.name)))?;
     read.get(slot).map(|field| (slot, field))
 }
 
-/// The reader's field that is named like an alias of a writer's field, unless another written field goes to it.
+/// The reader's field whose name is an alias of a writer's field, unless another writer's field matches it.
 fn earlier_name<'r>(renamed: &Field, written: &[Field], read: &'r [Field]) -> Option<(usize, &'r Field)> {
     let is_taken = |slot: usize| written.iter().any(|other| target(other, read).is_some_and(|(own, _)| own == slot));
     read.iter().enumerate().find(|(slot, field)| renamed.aliases.contains(&field.name) && !is_taken(*slot))

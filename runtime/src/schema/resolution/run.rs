@@ -209,7 +209,7 @@ impl<'a> Resolver<'a> {
         Ok(())
     }
 
-    /// The blocks of an array or map, one by one.
+    /// Resolves the blocks of an array or map, item by item.
     fn blocks(
         &mut self,
         mut item: impl FnMut(&mut Self) -> Result<(), ResolutionError>,

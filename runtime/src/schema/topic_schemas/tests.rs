@@ -1,4 +1,4 @@
-//! Claims about framed records: known, foreign, unknown and broken ones.
+//! Tests of framed records with known, foreign and unknown schema ids, and with malformed framing.
 
 use super::*;
 

@@ -18,11 +18,11 @@ pub(crate) struct Wait {
     pub(crate) topic: &'static str,
     pub(crate) partition: i32,
     pub(crate) cause: Cause,
-    /// For how long nothing has changed.
+    /// The seconds since the last progress.
     pub(crate) seconds: i64,
 }
 
-/// The partition that is waited for: an input of the task, or the input of an upstream task.
+/// The partition that a task waits for: an input of the task, or the input of an upstream task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Cause {
     pub(crate) topic: &'static str,

@@ -58,7 +58,7 @@ impl Environment {
         Self::new(variables.iter().map(|(name, value)| (name.into(), value.into())))
     }
 
-    /// Makes it a problem if one of these names is unknown, even if it resembles no known name.
+    /// Reports any of these names that is unknown, even if it resembles no known name.
     pub(super) fn with_explicit(self, explicit: Vec<String>) -> Self {
         Self { explicit, ..self }
     }

@@ -1,4 +1,4 @@
-//! Claims about the environment variables of a service.
+//! Tests of the environment variables of a service.
 
 use super::*;
 

@@ -86,13 +86,13 @@ impl SpanExporter for Collector {
 /// Blocks the SDK's export thread, which has no other work.
 #[derive(Debug)]
 struct CollectorClient {
-    /// The exporter logs its endpoint, so only this client knows the login and the query.
+    /// The full URL. The exporter logs its endpoint, so only this client has the login and the query.
     url: Url,
     route: Route,
     timeout: Duration,
     /// Replaces the CA certificates of the system.
     trust: Option<TrustFile>,
-    /// The agent, with the contents of that file.
+    /// The agent, with the CA certificates that it was created with.
     current: Mutex<Option<(Agent, Pem)>>,
     /// Why the last request got no response. The exporter reports only "network error".
     last_error: Mutex<Option<String>>,
@@ -143,7 +143,7 @@ fn endpoint() -> (String, Url) {
     (format!("{}/v1/traces", url.address().trim_end_matches('/')), url)
 }
 
-/// Refuses the options with which no span would ever arrive.
+/// Rejects the options that would prevent every span from being exported.
 fn check_supported() -> Result<(), String> {
     let is_url = |text: &str| text.parse::<Uri>().is_ok_and(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
     if let Some((name, _)) =

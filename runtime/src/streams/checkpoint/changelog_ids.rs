@@ -1,7 +1,7 @@
-//! The identities of a processor's changelogs, short enough for the metadata of a committed offset.
+//! The ids of a processor's changelogs, in a form that is short enough for the metadata of a committed offset.
 //!
-//! An empty changelog is either that of a new stage or one that was recreated. Only a record of its earlier topic id, kept outside
-//! the changelog, tells which.
+//! An empty changelog either belongs to a new stage or was recreated. Only its earlier topic id, recorded outside the
+//! changelog, distinguishes the two cases.
 
 use std::fmt::Write as _;
 
@@ -31,7 +31,7 @@ impl ChangelogIds {
         (address, Self(ids_after(CHANGELOGS_LABEL, metadata).collect()))
     }
 
-    /// What follows the address in the metadata of an offset.
+    /// The part of the offset metadata that follows the address.
     pub(crate) fn to_metadata(&self) -> String {
         let mut text = CHANGELOGS_LABEL.to_owned();
         for entry in self.0.iter().take(MAX_IN_METADATA) {
@@ -50,7 +50,7 @@ impl ChangelogIds {
         self.entry(changelog).is_some()
     }
 
-    /// Whether each of them has one of these names.
+    /// Whether every changelog in the list has one of these names.
     pub(super) fn are_among(&self, names: &[&str]) -> bool {
         self.0.iter().all(|entry| names.iter().any(|name| self.entry(name) == Some(*entry)))
     }

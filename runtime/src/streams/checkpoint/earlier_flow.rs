@@ -1,7 +1,7 @@
 //! Checks that a flow can continue from offsets that a flow with other stores has committed.
 //!
-//! The metadata of the offsets answers this without a scan. But offsets expire, and tools and earlier releases replace their metadata,
-//! so the checkpoints in the changelogs decide whenever the metadata cannot. All methods block.
+//! The offset metadata usually decides this without a scan. But offsets expire, and tools and earlier releases
+//! overwrite their metadata, so the checkpoints in the changelogs are the fallback. All methods block.
 
 use std::sync::PoisonError;
 
@@ -67,8 +67,8 @@ impl Recovery {
         Ok(None)
     }
 
-    /// Whether a flow without this changelog has advanced an input partition for which the changelog has a checkpoint. A new stage has
-    /// none for a partition until a flow with that stage commits it.
+    /// Whether a flow without this changelog has advanced an input partition for which the changelog has a checkpoint.
+    /// A new stage has no checkpoint for a partition until a flow with that stage commits the partition.
     fn was_bypassed(
         &self,
         changelog: &'static str,

@@ -1,8 +1,9 @@
 //! The records that hold input offsets in a changelog. A value is a version byte followed by Avro data.
 //!
-//! A stateful task writes one to each of its changelogs, under [`STORE_KEY`]. A stateless task of the same processor has no changelog,
-//! but feeds those that have: it writes to the processor's first changelog, under a key that names its input partition.
-//! Each task also writes its first offset under such a key to partition 0 of all other changelogs.
+//! A stateful task writes such a record to each of its changelogs, under [`STORE_KEY`]. A stateless task of the same
+//! processor has no changelog, but feeds the stateful tasks: it writes to the processor's first changelog, under a key
+//! that names its input partition. Each task also writes its first offset under such a key to partition 0 of all other
+//! changelogs.
 
 use topology_codec::offset_metadata::hash;
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
@@ -104,9 +105,9 @@ impl FlowSummary {
         out
     }
 
-    /// The record of one input partition, for a changelog with so many partitions.
+    /// The checkpoint record of one input partition, for a changelog with this partition count.
     pub(super) fn input_record(&self, input: InputOffset, (changelog, partitions): (&'static str, i32)) -> Broadcast {
-        // Recovery looks in both places, so the changelog can get more partitions.
+        // Recovery searches both partitions, so partitions can be added to the changelog.
         let target = if input.partition < partitions { input.partition } else { 0 };
         let key = [STORE_KEY, format!("/{}/{}", input.topic, input.partition).as_bytes()].concat();
         let sender = (hash(input.topic.as_bytes()), input.partition);
@@ -121,7 +122,7 @@ pub(super) fn store_record(changelog: &'static str, partition: i32, value: Vec<u
     Broadcast { topic: changelog, partitions: partition..partition + 1, sender: (0, partition), content }
 }
 
-/// Whether two ids are known to be those of different topics.
+/// Whether two ids are known to belong to different topics.
 pub(super) fn differ(one: Option<TopicId>, other: Option<TopicId>) -> bool {
     let known = |id: Option<TopicId>| id.filter(|id| *id != (0, 0));
     known(one).zip(known(other)).is_some_and(|(one, other)| one != other)

@@ -24,7 +24,7 @@ use crate::streams::operator::global_table::follow::ended;
 /// How often a service that waits for its topics checks whether a changelog was deleted.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// What all tasks of a stateful processor share.
+/// The checkpoint state that all tasks of a stateful processor share.
 #[derive(Debug)]
 pub(crate) struct CheckpointGuard {
     recovery: Arc<Recovery>,
@@ -37,7 +37,8 @@ pub(crate) struct CheckpointGuard {
 }
 
 impl CheckpointGuard {
-    /// Identifies the changelogs, which exist, and begins to monitor them. None for a stateless service, and if it ends first.
+    /// Fetches the ids of the changelogs, which must exist, and starts to monitor them. Returns `None` for a stateless
+    /// service, or if the service shuts down first.
     pub(crate) async fn start(
         recovery: Option<&Arc<Recovery>>,
         service: &Service,
@@ -59,8 +60,8 @@ impl CheckpointGuard {
         Ok(None)
     }
 
-    /// Waits for `connecting`, unless that waits for a deleted changelog: creating the topic would not restore its
-    /// state.
+    /// Awaits `connecting`, but fails if it is waiting for a deleted changelog: creating the topic would not restore
+    /// its state.
     pub(crate) async fn unless_changelog_deleted<T>(
         recovery: Option<&Arc<Recovery>>,
         service: &Service,
@@ -82,7 +83,7 @@ impl CheckpointGuard {
         }
     }
 
-    /// What every committed offset carries after the address of the instance.
+    /// The offset metadata that follows the address of the instance.
     pub(crate) fn metadata(&self) -> String {
         self.recovery.layout.pending.to_metadata(&self.flow.changelogs.to_metadata())
     }
@@ -111,8 +112,9 @@ impl CheckpointGuard {
         self.recovery.probe.widest(topics)
     }
 
-    /// The smallest placement in any partition of a sub-topology whose inputs have `count` partitions. Blocks to read its changelogs,
-    /// once: while the service runs, tasks record no other placement than that.
+    /// The smallest placement in any partition of a sub-topology whose inputs have `count` partitions. The first call
+    /// blocks to read the changelogs. The result is cached, because tasks record no other placement while the service
+    /// runs.
     pub(super) fn narrowest_placement(&self, topics: &StateTopics, count: i32) -> KafkaResult<Option<Placement>> {
         let (mut known, key) =
             (self.placements.lock().unwrap_or_else(PoisonError::into_inner), (topics.inputs[0], count));
@@ -123,10 +125,11 @@ impl CheckpointGuard {
         Ok(*known.entry(key).or_insert(placement))
     }
 
-    /// Adds the first offset that an assignment commits to every changelog except `written`, which get each offset.
+    /// Writes the first offset that an assignment commits to every changelog except those in `written`, which get every
+    /// offset.
     ///
-    /// A later flow does not write the changelog of a stage that it lacks. So these records outlast it, and name the input partitions
-    /// that the stage depends on.
+    /// A later flow does not write to the changelog of a stage that it lacks. So these records survive such a flow, and
+    /// name the input partitions that the stage depends on.
     pub(super) fn announce(&self, end: &ProcessedOffset, written: &[&str], acks: &mut AckTracker) {
         if end.partition_state.has_committed() {
             return;

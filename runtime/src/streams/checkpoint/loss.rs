@@ -1,16 +1,16 @@
-//! The errors with which a service stops when its state and its offsets no longer belong together.
+//! The errors that stop a service when its state and its offsets no longer match.
 
 use super::format::{LogIdentity, differ};
 use crate::service::ServiceError;
 
-/// The service whose commands an error names.
+/// The service that the repair commands in an error message refer to.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Repair {
     pub(crate) service: &'static str,
     pub(crate) is_aggregate: bool,
 }
 
-/// What has happened to a changelog.
+/// How a changelog has lost its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Loss {
     Deleted,
@@ -20,7 +20,7 @@ pub(super) enum Loss {
 }
 
 impl Loss {
-    /// What has happened to a changelog partition between two observations, if anything.
+    /// The loss in a changelog partition between two observations, if any.
     pub(super) fn between(before: LogIdentity, after: LogIdentity, partition: i32) -> Option<Self> {
         if differ(before.topic, after.topic) {
             return Some(Self::Recreated);

@@ -20,7 +20,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// The number of ticks between two checks.
 const TICKS_PER_CHECK: u32 = 10;
 
-/// The changelogs as the service has found them.
+/// The last known state of the changelogs and their inputs.
 #[derive(Debug)]
 pub(super) struct Monitor {
     ids: ChangelogIds,
@@ -35,17 +35,17 @@ impl Monitor {
         Self { ids, starts: Mutex::default(), placed: Mutex::default() }
     }
 
-    /// Records that a partition held complete state when it began at `start`.
+    /// Records that a partition held complete state when its log start offset was `start`.
     pub(super) fn watch(&self, changelog: &'static str, partition: i32, start: i64) {
         self.starts().insert((changelog, partition), start);
     }
 
-    /// Records that the state of a sub-topology is placed by so many partitions.
+    /// Records the partition count by which the state of a sub-topology is placed.
     pub(super) fn watch_inputs(&self, topics: Arc<StateTopics>, count: i32) {
         self.placed.lock().unwrap_or_else(PoisonError::into_inner).insert(topics.inputs[0], (topics, count));
     }
 
-    /// Checks the changelogs until the service ends.
+    /// Checks the changelogs until the service shuts down.
     pub(super) fn spawn(self: Arc<Self>, recovery: Arc<Recovery>) -> Result<(), ServiceError> {
         let run = move || {
             let mut suspected = None;
@@ -87,7 +87,8 @@ impl Monitor {
         Some((changelog, Loss::Truncated(partition, start)))
     }
 
-    /// Only source topics are checked, because nobody else adds partitions to an internal one. A lagging broker may report too few.
+    /// Only source topics are checked, because no other client adds partitions to an internal topic. A lagging broker
+    /// may report too few partitions.
     fn check_inputs(&self, Recovery { layout, probe, .. }: &Recovery) -> Result<(), ServiceError> {
         let placed = self.placed.lock().unwrap_or_else(PoisonError::into_inner).clone();
         placed.values().try_for_each(|(topics, placed)| {

@@ -1,11 +1,12 @@
 //! The partition count by which the keys of a state store are placed.
 //!
-//! Producers send a key to another partition as soon as its topic has more, while its state stays. So each changelog partition records
-//! its count, and an added partition waits until `topology processors repartition` has moved state into it.
+//! As soon as partitions are added to a topic, producers send some keys to other partitions, while their state does not
+//! move. So each changelog partition records its partition count, and an added partition waits until `topology
+//! processors repartition` has moved state into it.
 //!
-//! If the new count is a multiple of the old, an old partition receives only keys that it had before. Its task can then go on, and
-//! process the records that were placed by the old count. That is wrong if its results depend on event time or on another input,
-//! because it no longer sees all records of its keys.
+//! If the new count is a multiple of the old, an old partition receives only keys that it had before. Its task can then
+//! continue, and process the records that were placed by the old count. That gives wrong results if they depend on
+//! event time or on another input, because the task no longer sees all records of its keys.
 
 use std::sync::Arc;
 
@@ -30,13 +31,14 @@ use crate::streams::watermark::checkpoint::Checkpointed;
 #[derive(Clone, Debug)]
 pub(crate) struct StateTopics {
     pub(crate) inputs: Vec<&'static str>,
-    /// Each with the layout of its keys.
+    /// The changelogs, each with the layout of its keys.
     pub(crate) changelogs: Vec<(&'static str, Option<KeyLayout>)>,
     /// Whether its results depend on event time, or on the order of several inputs.
     is_ordered: bool,
 }
 
-/// The partition that has the state of a record of a source topic, if its producer has placed it by an earlier count.
+/// The partition that holds the state for a source record, if the producer placed the record by an earlier partition
+/// count.
 #[inline]
 pub(crate) fn moved_state(placement: Placement, raw: &RawRecord<'_>) -> Option<i32> {
     let (original, partition) = (placement.original?, partition_of(raw.key?, placement.count));
@@ -79,8 +81,9 @@ impl StateTopics {
     }
 }
 
-/// Checks the placement of restored state, and returns what its changelogs must record. In an added partition, waits until the task is
-/// halted, which it is before state can be moved. That wait ends `restore`, and has its own reason in the readiness.
+/// Checks the placement of restored state, and returns the placement that its changelogs must record. In an added
+/// partition, waits until the task is halted, which happens before state can be moved. That wait ends `restore`, and
+/// reports its own reason in the readiness.
 pub(crate) async fn verify(
     guard: &Arc<CheckpointGuard>,
     topics: StateTopics,

@@ -41,7 +41,7 @@ impl Probe {
         topics.iter().map(id).collect()
     }
 
-    /// All partitions of these topics. One that does not exist has none.
+    /// All partitions of these topics. A topic that does not exist has none.
     pub(super) fn partitions(&self, topics: &[&'static str]) -> KafkaResult<Vec<(&'static str, i32)>> {
         let mut partitions = Vec::new();
         for topic in topics {
@@ -91,7 +91,7 @@ impl Probe {
         partitions.iter().map(offset).collect()
     }
 
-    /// What the group has committed in all partitions of these topics.
+    /// The group's committed offsets in all partitions of these topics.
     pub(super) fn committed(&self, topics: &[&'static str]) -> KafkaResult<Vec<GroupOffset>> {
         let partitions = self.partitions(topics)?;
         if partitions.is_empty() {

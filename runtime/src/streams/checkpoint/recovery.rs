@@ -44,9 +44,9 @@ pub(crate) struct Recovery {
     pub(super) added: Mutex<Scan>,
 }
 
-/// An offset that a checkpoint has for the topic as it is now.
+/// An offset from a checkpoint, for the current incarnation of its topic.
 pub(super) struct Recovered {
-    /// Which of the group's offsets it belongs to.
+    /// Its index among the group's offsets.
     pub(super) index: usize,
     pub(super) offset: i64,
     /// The changelogs at the time of each checkpoint that has this offset.
@@ -54,7 +54,7 @@ pub(super) struct Recovered {
 }
 
 impl Recovery {
-    /// `config` is that of a consumer of the processor's group which reads partitions to their ends.
+    /// `config` configures a consumer of the processor's group that reads partitions to their ends.
     pub(crate) fn new(layout: Layout, config: &ClientConfig, ending: &Shutdown) -> KafkaResult<Self> {
         let (probe, ending, config) = (Probe::new(config)?, ending.clone(), config.clone());
         Ok(Self { layout, probe, ending, config, scan: Mutex::default(), added: Mutex::default() })
@@ -84,7 +84,7 @@ impl Recovery {
         Ok(())
     }
 
-    /// Checks that the group's offsets belong with changelogs that have these ids. Returns the inputs that were read before.
+    /// Checks that the group's offsets match the changelogs with these ids. Returns the inputs that were read before.
     pub(super) fn verify(&self, ids: &ChangelogIds) -> KafkaResult<Result<Vec<&'static str>, ServiceError>> {
         let Layout { changelogs, inputs, repair, .. } = &self.layout;
         let offsets = self.probe.committed(inputs)?;
@@ -96,7 +96,7 @@ impl Recovery {
             return Ok(Err(error));
         }
         for found in self.find(&offsets)? {
-            // A repair writes the same offset again, beside the checkpoints from before it.
+            // A repair checkpoints the same offset again, and the earlier checkpoints remain.
             let lost: Option<Vec<_>> = found.changelogs.iter().map(recreated).collect();
             if let Some(changelog) = lost.and_then(|lost| lost.first().copied()) {
                 return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
@@ -123,7 +123,7 @@ impl Recovery {
         inputs.iter().any(|input| input.topic == topic) || (has_all && !inputs.is_empty() && flow.reads(topic))
     }
 
-    /// Those of these topics that have records, but no committed offset in any partition.
+    /// The topics among `topics` that have records, but no committed offset in any partition.
     fn unread(&self, topics: &[&'static str], offsets: &[GroupOffset]) -> KafkaResult<Vec<&'static str>> {
         let mut unread = Vec::new();
         for topic in topics {
@@ -137,7 +137,7 @@ impl Recovery {
         Ok(unread)
     }
 
-    /// What the checkpoints have for the offsets that the processor has not committed itself.
+    /// Looks up checkpoints for the offsets that the processor has not committed itself.
     pub(super) fn find(&self, offsets: &[GroupOffset]) -> KafkaResult<Vec<Recovered>> {
         let place = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
         let is_foreign = |index: &usize| !offsets[*index].has_checkpoint();
@@ -157,7 +157,7 @@ impl Recovery {
             let id = topics.binary_search(&topic).ok().map(|position| ids[position]);
             let offset_in = |checkpoint: &OffsetCheckpoint| {
                 let input = checkpoint.inputs.iter().find(|input| input.topic == topic && input.partition == partition);
-                // Otherwise it is an offset of a topic that was deleted since.
+                // Any other checkpoint belongs to an earlier topic of this name, which was deleted.
                 input.filter(|input| !differ(input.id, id) && input.offset <= end).map(|input| input.offset)
             };
             let offset = checkpoints.iter().filter_map(offset_in).max()?;
@@ -187,7 +187,7 @@ impl Recovery {
         Ok(scan.placements())
     }
 
-    /// The ids that the changelogs have now.
+    /// The current ids of the changelogs.
     pub(super) fn changelog_ids(&self) -> KafkaResult<ChangelogIds> {
         let changelogs = &self.layout.changelogs;
         Ok(ChangelogIds::of(changelogs.iter().copied().zip(self.probe.ids(changelogs)?)))

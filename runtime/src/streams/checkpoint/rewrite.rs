@@ -67,7 +67,7 @@ impl<'r> Rewrite<'r> {
         Ok(stores.chain(inputs).filter_map(CheckpointRecord::of).collect())
     }
 
-    /// The records for state that reflects its inputs as far as the last checkpoints say, if there are any.
+    /// The records for state that reflects its inputs up to the offsets in the last checkpoints, if there are any.
     pub(crate) fn in_place(&self) -> KafkaResult<Vec<CheckpointRecord>> {
         let scan = self.recovery.read(|_| true)?;
         let stores = self.logs.iter().map(|(place, log)| {

@@ -18,7 +18,7 @@ use crate::streams::state::evolution::is_schema_key;
 use crate::streams::state::restore::QuietContext;
 use crate::streams::watermark;
 
-/// How many partitions are read at a time: each has megabytes fetched ahead.
+/// How many partitions are read at a time. Each prefetches several megabytes.
 const MAX_CONCURRENT_PARTITIONS: usize = 8;
 const BATCH_SIZE: usize = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
@@ -26,7 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// A changelog and one of its partitions.
 type ChangelogPartition = (&'static str, i32);
 
-/// What has been read so far. No record is read twice.
+/// The progress and the results of a scan. No record is read twice.
 #[derive(Debug, Default)]
 pub(super) struct Scan {
     next: HashMap<ChangelogPartition, i64>,

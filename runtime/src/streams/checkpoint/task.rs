@@ -12,7 +12,7 @@ use crate::service::ServiceError;
 use crate::streams::erased::AnyState;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
-/// What a task knows about its changelogs and its inputs. It writes nothing until it has verified them.
+/// The changelogs and the input offsets of a task. No checkpoint is written until they are verified.
 #[derive(Debug, Default)]
 pub(crate) struct TaskCheckpoint {
     /// `None` for a simulated cluster.
@@ -88,14 +88,14 @@ impl TaskCheckpoint {
         }
         for (((changelog, keys), stored), log) in sizes.into_iter().zip(&mut stores.offsets).zip(&self.logs) {
             let value = flow.checkpoint(Some(StoreSummary { log: *log, keys: Some(keys) }), &self.inputs);
-            // Snapshots and standby replicas get it from here.
+            // Snapshots and standby replicas read the checkpoint from here.
             stored.get_or_insert_default().clone_from(&value);
             acks.broadcast(store_record(changelog, partition, value));
         }
     }
 }
 
-/// What has happened to a changelog partition since its checkpoint, or since it was created if it has none.
+/// The loss in a changelog partition since its checkpoint, or since its creation if it has no checkpoint.
 pub(super) fn loss(summary: Option<StoreSummary>, log: LogIdentity, partition: i32) -> Option<Loss> {
     Loss::between(summary.map_or(LogIdentity { topic: None, start: 0 }, |summary| summary.log), log, partition)
 }

@@ -18,7 +18,7 @@ use crate::streams::operator::foreign_key_join::{Addressee, SubscriptionResponse
 /// longer than any number, so a reader of plain values rejects it.
 const CHANGE: &[u8] = b"\xffchange\x02";
 const CHANGE_FORMAT_1: &[u8] = b"\xffchange\x01";
-/// The start of a response. One of format 1 starts with a 64-bit hash.
+/// The start of a response. A response of format 1 starts with a 64-bit hash instead.
 const RESPONSE: &[u8] = b"\xffanswer\x02";
 
 /// The updates of an aggregate in a repartition topic, each with the row `V` that it retracts. A plain value in the format `F`,

@@ -8,9 +8,9 @@
 //! * `collect`, `distinct`: lists, and distinct counts.
 //! * `rows`: the minimum, the maximum and the distinct count of values that can be retracted.
 //! * `row_count`: the number of rows of a group whose functions do not count them.
-//! * `upgraded`: how those read the state of a release in which they could not.
-//! * `top`: `max_by` and `min_by`. `rank`: what they compare.
-//! * `collection`: how those spill when they are large. `multiset`: the spilled form of `rows` and `top`.
+//! * `upgraded`: lets the accumulators in `rows` read the state of a release in which they could not retract.
+//! * `top`: `max_by` and `min_by`. `rank`: the values that they compare.
+//! * `collection`: spills large accumulators. `multiset`: the spilled form of `rows` and `top`.
 
 mod collect;
 mod collection;

@@ -49,14 +49,14 @@ pub(crate) struct GlobalTable {
     writer: Mutex<Writer>,
 }
 
-/// What the tasks that follow the partitions share.
+/// The state that the tasks following the partitions share.
 #[derive(Default)]
 struct Writer {
     /// The partition count of the topic; unknown in a test.
     partitions: Option<i32>,
     /// Whether all partitions have been read to their ends once.
     is_loaded: bool,
-    /// The keys that were deleted since, each with when.
+    /// The keys that were deleted since the table was loaded, each with the time of its deletion.
     deleted: VecDeque<(Instant, Vec<u8>)>,
     /// The deleted keys with a row in another partition that are not reported yet, each with the partition and timestamp of that row.
     undeleted: HashMap<Vec<u8>, (i32, i64)>,
@@ -155,8 +155,9 @@ impl GlobalTable {
         Ok(is_latest)
     }
 
-    /// Counts and logs the rows that would return if compaction removed their tombstones, because those are in other partitions. Nothing
-    /// tells such a row from a valid one afterwards, and the service may not write the topic.
+    /// Counts and logs the rows that would reappear if compaction removed their tombstones, which are in other
+    /// partitions. Such a row cannot be distinguished from a valid row afterwards, and the service is not allowed to
+    /// write to the topic.
     fn report_undeleted(&self, metrics: &Metrics) {
         let (topic, undeleted) = (self.schemas.topic, std::mem::take(&mut self.writer().undeleted));
         for (number, (partition, timestamp)) in undeleted.into_values().enumerate() {
@@ -218,7 +219,7 @@ mod tests {
     const NAMES: Topic<Utf8, Nullable<Utf8>> = Topic::new("names");
     const KEYS: usize = 3000;
 
-    /// Some keys are too long to be their own names on disk.
+    /// Some keys are too long to be stored on disk under their own bytes.
     fn key(number: usize) -> String {
         format!("{number:0width$}", width = number % 40)
     }

@@ -25,7 +25,7 @@ use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, Store, Visitor};
 use spiller::{Spiller, each, loaded, remove_elements};
 
-/// A store of accumulators that spills their large collections. It has the methods of that store.
+/// Wraps a store of accumulators, and spills their large collections. It dereferences to the wrapped store.
 #[derive(Debug)]
 pub struct Incremental<S: Readable> {
     store: S,
@@ -47,7 +47,7 @@ pub trait Aggregation: Readable {
     fn after_keep(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
 }
 
-/// What the stores require of an accumulator.
+/// The traits that the stores require of an accumulator.
 pub trait Stored: Accumulator + Encode + Decode + Default + Send + Sync + std::fmt::Debug {}
 
 impl<V: Accumulator + Encode + Decode + Default + Send + Sync + std::fmt::Debug> Stored for V {}

@@ -19,13 +19,15 @@ pub trait Total: Encode + Decode + Send + Sync + 'static {
     /// Merges another accumulator into this one.
     fn merge(&mut self, other: Self);
 
-    /// Decodes an accumulator with another fingerprint, if that is this one's with the functions in another [order](function_order).
+    /// Decodes an accumulator with another fingerprint, if that fingerprint differs only in the [order](function_order)
+    /// of the functions.
     fn decode_reordered(_form: u32, _cursor: &mut Cursor<'_>) -> Option<Self> {
         None
     }
 }
 
-/// The order of some functions that has the fingerprint `form`. That is the FNV-1a hash of `stage` and of one line for each function.
+/// The order of `functions` that has the fingerprint `form`, which is the FNV-1a hash of `stage` and of one line for
+/// each function.
 pub fn function_order(form: u32, stage: &str, functions: &[&str]) -> Option<Vec<usize>> {
     let hash = |hash: u32, text: &str| {
         text.bytes().fold(hash, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))

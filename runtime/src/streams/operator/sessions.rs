@@ -110,7 +110,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         Some(session(first, last)).into_iter()
     }
 
-    /// Whether a session that would have been merged with this one, by a record with this event time, can have closed.
+    /// Whether a record with this event time might have merged this session with one that has already closed.
     pub fn has_closed(&self, window: Window, time: i64) -> bool {
         window.start.0 == time && time < self.store.now().saturating_sub(self.gap.grace)
     }

@@ -68,7 +68,7 @@ pub struct Sliding<K, V> {
 struct Around {
     /// The starts of the windows that contain the record.
     starts: Vec<i64>,
-    /// Whether the window that ends with the record exists. `has_right` is for the one that starts after it.
+    /// Whether the window that ends with the record exists, and whether the window that starts after it exists.
     has_left: bool,
     has_right: bool,
     /// The last window that ends before the record. `later` is the latest that contains the record, and perhaps later
@@ -181,7 +181,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
         None
     }
 
-    /// A time before which none of its windows starts.
+    /// A lower bound on the starts of its windows.
     pub(super) fn first_start(&self) -> Option<i64> {
         self.store.first_due(i64::MIN)
     }

@@ -192,12 +192,13 @@ where
         self.was_late
     }
 
-    /// Whether records that match one with this event time can have expired. Their keys are not retained, so there may be none.
+    /// Whether records that match a record with this event time may have expired. Expired keys are not retained, so
+    /// there may have been none.
     pub fn has_expired(&self, time: i64) -> bool {
         time < self.left.now().saturating_sub(self.within.grace)
     }
 
-    /// A time that no buffered left record precedes.
+    /// A lower bound on the times of the buffered left records.
     pub fn earliest_left(&self) -> i64 {
         self.left.first_due(i64::MIN).unwrap_or(i64::MAX)
     }

@@ -99,7 +99,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         self.row_at(key, i64::MAX)
     }
 
-    /// Whether the version of a key that was valid at a time can have expired. Nothing remains of it, so there may have been none.
+    /// Whether the version of a key that was valid at a time may have expired. An expired version leaves no trace, so
+    /// there may have been none.
     #[inline]
     pub fn has_expired(&mut self, key: &K::Borrowed, time: i64) -> bool {
         time < self.horizon() && self.first_version(key).is_none_or(|first| time < first)

@@ -27,7 +27,7 @@ const CLOCK_WINDOW: i64 = i64::MIN;
 /// Values by key and window.
 pub struct Windows<K, V> {
     grid: WindowGrid,
-    /// The first of them can have closed, if the limit has delayed their removal.
+    /// The windows by their start. The first ones may have closed already, if the limit has delayed their removal.
     open: BTreeMap<i64, KeyedStore<V>>,
     /// Has a section for each window, if the store is on disk.
     disk: Option<Disk>,
@@ -94,7 +94,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         self.fingerprint
     }
 
-    /// Shifts the starts of the windows by so many milliseconds.
+    /// Shifts the starts of the windows by `offset` milliseconds.
     #[must_use]
     pub fn with_offset(mut self, offset: i64) -> Self {
         self.grid.local.shift = offset;
@@ -169,7 +169,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         self.open.keys().next().copied()
     }
 
-    /// The start of the first window, if it is to be removed and the limit allows some of that.
+    /// The start of the first window, if that window has closed and the limit is not exhausted.
     #[inline]
     fn first_expired(&self) -> Option<i64> {
         self.first_start().filter(|start| self.limit > 0 && self.is_over(*start))
@@ -253,7 +253,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         if self.disk.as_ref().is_some_and(|disk| cached_bytes > disk.cache_limit()) {
             self.open.values_mut().for_each(KeyedStore::empty_cache);
         }
-        // Each step would sort the cached keys of a window that is being removed.
+        // Empty the cache of a window that is being removed, or each step would sort its cached keys.
         expired.and_then(|start| self.open.get_mut(&start)).into_iter().for_each(KeyedStore::empty_cache);
         for Closed { start, slots, time } in self.closed.drain(..) {
             slots.delete(|key| sink(in_window(whole, key, start), None, time));

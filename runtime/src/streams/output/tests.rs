@@ -1,4 +1,4 @@
-//! State and due results that are too large, through the test harness.
+//! Tests of state and due results that are too large, using the test harness.
 
 use crate::engine::failure_router::FailureTopics;
 use crate::engine::output::Output;

@@ -43,11 +43,11 @@ impl StoreCatalog {
     }
 }
 
-/// The queryable tasks of this instance.
+/// The registry of the queryable tasks of this instance.
 #[derive(Default)]
 pub(crate) struct Queries {
     begun: OnceLock<(Vec<StoreCatalog>, InstanceAddress)>,
-    /// Set when the processor is about to join its group.
+    /// Set just before the processor joins its group.
     pub(crate) group: Arc<OnceLock<GroupHandle>>,
     /// Cached partition counts, and when they were fetched.
     counts: Mutex<BTreeMap<&'static str, (i32, Instant)>>,
@@ -55,7 +55,7 @@ pub(crate) struct Queries {
     channels: Mutex<BTreeMap<(usize, i32), UnboundedSender<PendingQuery>>>,
 }
 
-/// A query that waits for its answer.
+/// A query that a task has not answered yet.
 #[derive(Debug)]
 pub(crate) struct PendingQuery {
     wanted: Option<QueryFilter>,
@@ -70,10 +70,10 @@ pub(crate) struct PartitionAnswer {
     pub(crate) found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>,
 }
 
-/// Why a task has no answer.
+/// Why a task could not answer a query.
 #[derive(Debug)]
 pub(crate) enum QueryFailure {
-    /// An expression of the flow has panicked, with this message.
+    /// An expression of the flow panicked with this message.
     Panic(String),
     /// A store on disk is faulty.
     Disk(std::io::Error),

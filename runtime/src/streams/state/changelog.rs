@@ -65,7 +65,7 @@ impl MemoryChangelogs {
     }
 }
 
-/// Changes that wait for the producer, in one buffer.
+/// Buffers changelog records until they are produced, in a single allocation.
 #[derive(Debug, Default)]
 pub(crate) struct ChangelogBuffer {
     bytes: Vec<u8>,

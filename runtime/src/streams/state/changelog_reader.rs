@@ -51,7 +51,7 @@ pub(crate) trait ChangelogStream: Send + Sync {
     /// nothing was available.
     fn take(&mut self, visit: ChangeSink<'_>) -> Option<i64>;
 
-    /// Resolves when there may be more.
+    /// Resolves when more records may be available.
     fn filled(&self) -> BoxFuture<'_, ()>;
 }
 

@@ -32,8 +32,9 @@ impl Clock {
         }
     }
 
-    /// The timestamp of the changelog record for a value of this time. A restore takes the clock from it, unless a checkpoint has the
-    /// watermark, so a value that is ahead must not raise it. The client replaces a timestamp that is not positive.
+    /// The timestamp of the changelog record for a value with event time `time`. A restore sets the clock from these
+    /// timestamps unless a checkpoint has the watermark, so a value that is ahead of the clock must not raise the
+    /// timestamp. The Kafka client replaces a timestamp that is not positive.
     pub(crate) fn timestamp(self, time: i64) -> i64 {
         self.now.max(if self.follows_watermark { time } else { time.min(1) })
     }

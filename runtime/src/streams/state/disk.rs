@@ -46,7 +46,8 @@ pub(crate) const ENTRIES: u8 = 1;
 pub(crate) const TIME_INDEX: u8 = 2;
 pub(crate) const ELEMENTS: u8 = 3;
 
-/// The longest key that is its own local name. The tree accepts at most 64 KiB, and Kafka much more.
+/// The maximum length of a key that is used unchanged as its local name. The tree accepts keys of at most 64 KiB, and
+/// Kafka much larger ones.
 pub(crate) const MAX_NAME: usize = if cfg!(test) { 24 } else { 4096 };
 
 /// The keys of a tree that start with one prefix.
@@ -65,7 +66,7 @@ impl Disk {
         Self { tree: Arc::clone(tree), prefix: vec![STORE] }
     }
 
-    /// The keys that continue with `prefix`.
+    /// The sub-section of the keys that start with `prefix`.
     pub(crate) fn section(&self, prefix: &[u8]) -> Self {
         Self { tree: Arc::clone(&self.tree), prefix: self.key(prefix) }
     }
@@ -128,7 +129,7 @@ impl Disk {
         Cow::Owned([&key[..MAX_NAME], &number.to_be_bytes()].concat())
     }
 
-    /// The key that has a local name.
+    /// The inverse of [`name`](Self::name).
     pub(crate) fn key_of<'n>(&self, name: &'n [u8]) -> Cow<'n, [u8]> {
         let Some(number) = name.get(MAX_NAME..).filter(|number| !number.is_empty()) else { return Cow::Borrowed(name) };
         self.check(self.long_keys().get(number)).map_or(Cow::Borrowed(name), |key| Cow::Owned(key.to_vec()))
@@ -138,7 +139,7 @@ impl Disk {
         Self { tree: Arc::clone(&self.tree), prefix: vec![LONG_KEYS] }
     }
 
-    /// Marks the tree as corrupt if something that it must contain is missing or cannot be decoded.
+    /// Marks the tree as corrupt if `found` is `None`: a required record is missing or cannot be decoded.
     pub(crate) fn check<T>(&self, found: Option<T>) -> Option<T> {
         if found.is_none() {
             self.tree.fail(&tree::corrupt("a record is missing or cannot be decoded"));
@@ -146,7 +147,7 @@ impl Disk {
         found
     }
 
-    /// Saves what a store knows about its records as a whole, such as their number.
+    /// Saves a store's metadata, such as its number of records.
     pub(crate) fn write_summary(&self, fingerprint: StateFingerprint, summary: &impl Encode) {
         let mut bytes = Vec::new();
         fingerprint.write(summary, &mut bytes);

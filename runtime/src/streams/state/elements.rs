@@ -23,11 +23,11 @@ const SUMMARY: StateFingerprint = StateFingerprint(1);
 #[doc(hidden)]
 #[derive(Default)]
 pub struct ElementStore {
-    /// What the changelog has.
+    /// The elements that have been written to the changelog.
     logged: Backend,
     /// The changes since the last write to the changelog.
     changed: BTreeMap<Vec<u8>, Change>,
-    /// What `changed` had before each change of the record in flight, oldest first.
+    /// The previous entry in `changed` for each change of the record in flight, oldest first.
     undo_log: Vec<(Vec<u8>, Option<Change>)>,
     /// How many elements the changelog has.
     len: usize,
@@ -48,17 +48,18 @@ struct Change {
 pub(crate) type Element = (Vec<u8>, Vec<u8>);
 
 impl ElementStore {
-    /// Whether a changelog key is that of an element.
+    /// Whether a changelog key belongs to an element.
     pub(crate) fn owns(key: &[u8]) -> bool {
         key.starts_with(ELEMENT_KEY)
     }
 
-    /// The name of the element that has a changelog key.
+    /// The element name in a changelog key.
     pub(crate) fn name_of(key: &[u8]) -> Option<&[u8]> {
         key.strip_prefix(ELEMENT_KEY)
     }
 
-    /// The key of the accumulator that a changelog key is an element of. It follows the origin in the name.
+    /// The key of the accumulator that owns the element with this changelog key. In the element name, it follows the
+    /// origin.
     pub(crate) fn record_key(key: &[u8]) -> Option<&[u8]> {
         Cursor::new(Self::name_of(key)?.get(size_of::<i64>()..)?).byte_slice().ok()
     }
@@ -116,7 +117,7 @@ impl ElementStore {
         self.len
     }
 
-    /// Whether it certainly has no elements.
+    /// Whether the store is known to have no elements.
     pub(crate) fn is_unused(&self) -> bool {
         self.len == 0 && self.changed.is_empty()
     }
@@ -221,7 +222,7 @@ impl Backend {
             Self::Disk { entries, .. } => entries,
         };
         let mut local = entries.scan_from(sorted_part(prefix), sorted_part(first)).peekable();
-        // Long names that start alike are adjacent on disk, but in no order.
+        // On disk, long names with a common prefix are adjacent, but not sorted.
         let runs = from_fn(move || {
             let mut run = vec![local.next()?];
             while let Some(next) = local.next_if(|(name, _)| sorted_part(name) == sorted_part(&run[0].0)) {

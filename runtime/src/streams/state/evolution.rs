@@ -1,15 +1,20 @@
-//! Schema evolution of state: a store reads the values that other versions of its schemas have written.
+//! Schema evolution of state: a store reads values that were written with other versions of its schemas.
 //!
-//! Every changelog partition [records](topology_codec::state_schema) the schemas of its writers. A restore converts each value with
-//! another fingerprint by Avro's schema resolution. The changelog retains that value until its key changes, so a deployment rewrites
-//! nothing. Local files of another fingerprint are discarded instead, because they may lack fields that the changelog has.
+//! Every changelog partition [records](topology_codec::state_schema) the schemas of its writers. A restore converts
+//! each value with
+//! another fingerprint by Avro's schema resolution. The changelog retains the old value until its key changes, so a
+//! deployment
+//! rewrites nothing. Local files with another fingerprint are discarded instead, because they may lack fields that the
+//! changelog has.
 //!
-//! Two kinds of values do not say which schema they have: a whole record that release 0.1.0 has accumulated, and format 1 of the chunks
-//! of `collect`. They have the [initial](INITIAL_ID) schemas of their changelog partition, or the store's own if it has none yet.
+//! Two kinds of values carry no schema version: whole records that release 0.1.0 accumulated, and `collect` chunks in
+//! format 1. They
+//! are read with the [initial](INITIAL_ID) schemas of their changelog partition, or with the store's own if it has none
+//! yet.
 //!
 //! * [`declaration`], [`function`]: the schemas that generated code declares for a store.
 //! * [`conversion`]: rewrites the rows inside one value.
-//! * [`order`]: moves the functions of an accumulator to the positions that they have in the changelog, and back.
+//! * [`order`]: reorders the functions of an accumulator between manifest order and changelog order.
 
 mod conversion;
 mod declaration;
@@ -36,28 +41,29 @@ use order::FunctionOrder;
 #[derive(Debug)]
 pub(crate) struct SchemaCatalog {
     declared: StoreSchema,
-    /// The same with the functions in the order of the changelog, and the translation if that is another order.
+    /// `declared` with its functions in changelog order. `order` translates between the two orders if they differ.
     own: StoreSchema,
     order: Option<FunctionOrder>,
-    /// The records by their keys, each with its schemas if this release can parse them.
+    /// The schema records by key, each with its parsed schemas if this release can parse them.
     recorded: BTreeMap<Vec<u8>, (Vec<u8>, Option<StateSchema>)>,
-    /// How the values of each version are read, if they can be. Compiled on first use.
+    /// The conversion for the values of each version; `None` if they cannot be read. Compiled on first use.
     conversions: BTreeMap<Version, Option<Conversion>>,
     /// Whether the rest of the changelog has no other schemas.
     is_complete: bool,
-    /// Every schema that it has seen. Their aliases are the history of the field names.
+    /// Every schema seen so far. Their aliases give the history of the field names.
     history: Vec<StateSchema>,
-    /// The schemas whose values it has converted, and whether a later one shows that those have lost a renamed field.
+    /// The schemas whose values have been converted. `has_lost_fields` is set if a later schema shows that a conversion
+    /// dropped a renamed field.
     converted: Vec<StateSchema>,
     has_lost_fields: bool,
-    /// Whether it has checked the record of the store's own schemas.
+    /// Whether `announce` has checked the changelog record of the store's own schemas.
     is_announced: bool,
 }
 
 /// The fingerprint of a value; `None` if it has the initial schemas.
 type Version = Option<u32>;
 
-/// Whether a changelog key is that of a schema, or of the id of one.
+/// Whether a changelog key belongs to a schema record, or to the record with the writer's schema id.
 pub(crate) fn is_schema_key(key: &[u8]) -> bool {
     key.starts_with(SCHEMA_KEY) || key == WRITER_KEY
 }
@@ -78,19 +84,20 @@ impl SchemaCatalog {
         }
     }
 
-    /// Sets the position in this version of each function of a stored accumulator. An empty order is that of this version.
+    /// Sets the order of the functions in stored accumulators, as their positions in this version. An empty `order`
+    /// means the order of this version.
     pub(crate) fn reorder(&mut self, order: &[usize]) {
         let (order, own) = (!order.is_empty()).then(|| FunctionOrder::new(&self.declared, order)).unzip();
         (self.order, self.own) = (order, own.unwrap_or_else(|| self.declared.clone()));
         self.conversions.clear();
     }
 
-    /// The translation of accumulators, unless the changelog has them in the order of this version.
+    /// The translation of accumulators; `None` if the changelog has them in the order of this version.
     pub(crate) fn order(&self) -> Option<&FunctionOrder> {
         self.order.as_ref()
     }
 
-    /// Whether it has converted values before it saw that one of their fields was renamed.
+    /// Whether values were converted before a later schema showed that one of their fields had been renamed.
     pub(crate) fn has_lost_fields(&self) -> bool {
         self.has_lost_fields
     }
@@ -104,14 +111,14 @@ impl SchemaCatalog {
         self.own.changelog
     }
 
-    /// Notes that the changelog has been searched for schemas up to its end.
+    /// Records that the changelog has been searched for schemas up to its end.
     pub(crate) fn mark_complete(&mut self) {
         self.is_complete = true;
         self.conversions.clear();
     }
 
-    /// Applies a changelog record with a [schema key](is_schema_key). Fails if values have the store's own fingerprint and another
-    /// meaning, such as timestamps in another unit.
+    /// Applies a changelog record with a [schema key](is_schema_key). Fails if values have the store's own fingerprint
+    /// but a different meaning, such as timestamps in another unit.
     pub(crate) fn restore(&mut self, key: &[u8], value: Option<&[u8]>) -> Result<(), IncompatibleState> {
         if key == WRITER_KEY {
             return Ok(());
@@ -135,7 +142,7 @@ impl SchemaCatalog {
         sibling.transpose().map(drop).map_err(|reason| self.refuse(&reason))
     }
 
-    /// A value of the changelog in the store's own schema.
+    /// Converts a changelog value to the store's own schema.
     #[inline]
     pub(crate) fn convert<'v>(&mut self, key: &[u8], value: &'v [u8]) -> Result<Cow<'v, [u8]>, IncompatibleState> {
         if key.starts_with(RESERVED_PREFIX) {
@@ -189,7 +196,8 @@ impl SchemaCatalog {
         Ok(Some((self.conversions[&version].as_ref().ok_or(IncompatibleState)?, &self.own)))
     }
 
-    /// Emits what precedes the changes of a commit: the store's schemas unless the changelog has them, and their id.
+    /// Emits the records that precede the changes of a commit: the store's schemas, unless the changelog already has
+    /// them, and their id.
     pub(crate) fn announce(&mut self, sink: &mut dyn FnMut(&[u8], &[u8])) {
         if !std::mem::replace(&mut self.is_announced, true) {
             // The record is outdated if the accumulators had another order when this version last ran.
@@ -230,7 +238,7 @@ impl SchemaCatalog {
         self.recorded.keys().filter(|key| **key != self.own.key()).map(Vec::as_slice)
     }
 
-    /// The error says why the writer's values cannot be read.
+    /// Compiles the conversion from a writer's schemas. The error explains why its values cannot be read.
     fn conversion_from(&self, writer: &StateSchema) -> Result<Conversion, String> {
         let (own, conversion) = (self.own.describe(), Conversion::new(writer, &self.own)?);
         let mut renamers = self.history.iter().chain([&own]);
@@ -246,7 +254,8 @@ impl SchemaCatalog {
         })
     }
 
-    /// A value does not say which of the versions with its fingerprint has written it, so all of them must be readable.
+    /// Compiles the conversion for a fingerprint. A value does not identify which of the versions with that fingerprint
+    /// wrote it, so all of them must be readable.
     fn compile(&self, version: Version) -> Option<Conversion> {
         let conversions = self.with_version(version).map(|(_, writer)| match writer.can_evolve {
             true => self.conversion_from(writer),
@@ -268,7 +277,7 @@ impl SchemaCatalog {
         Some(conversion)
     }
 
-    /// Later records may replace the values, so this is not fatal yet.
+    /// Logs why values cannot be read. Later records may replace them, so this is not fatal yet.
     fn refuse(&self, reason: &str) -> IncompatibleState {
         tracing::warn!(topic = self.own.changelog, "cannot read the values of another schema: {reason}");
         IncompatibleState
@@ -280,8 +289,8 @@ fn follows_renames(own: &StateSchema, writer: &StateSchema, renamer: &StateSchem
     rows.try_for_each(|((own, written), renamed)| own.follows_renames(written, renamed))
 }
 
-/// Removes the fingerprint of a record schema from an [unversioned](declaration::Unversioned) value, and returns both. Builds after
-/// release 0.1.0 wrote it after a marker, which is no index of an `Option`.
+/// Splits an [unversioned](declaration::Unversioned) value into the fingerprint of its record schema, if it has one,
+/// and the rest. Builds after release 0.1.0 wrote the fingerprint after a marker that is not a valid `Option` index.
 fn without_record_schema(body: &[u8], layout: Layout) -> Option<(Option<u64>, Vec<u8>)> {
     const MARKER: u8 = 4;
     let (age, accumulator) = body.split_at(if layout == Layout::DatedAggregation { measure::<i64>(body)? } else { 0 });

@@ -1,10 +1,14 @@
-//! Checks that a flow can continue with its state, by the [identity](topology_codec::state_identity) in each changelog partition.
+//! Checks that a flow is compatible with its state, using the [identity](topology_codec::state_identity) in each
+//! changelog partition.
 //!
-//! A task compares it after the restore, before it processes a record, and records its own with its first commit. State without an
-//! identity is adopted: an earlier release has written it.
+//! A task compares identities after the restore and before it processes a record, and writes its own with its first
+//! commit. State
+//! without an identity was written by an earlier release, and is adopted.
 //!
-//! The identity also fixes the order of the functions in stored accumulators, so every version of a manifest writes the same bytes. A
-//! version with another order [translates](super::evolution) them. The last identity applies to all values, including those before it.
+//! The identity also fixes the order of the functions in stored accumulators, so every version of a manifest writes the
+//! same bytes. A
+//! version with another order [translates](super::evolution) them. The last identity applies to all values, including
+//! earlier ones.
 //! A restore that has read values in another order therefore starts again.
 
 use std::sync::Once;
@@ -25,13 +29,13 @@ pub(crate) const LOCAL_ORDER_KEY: &[u8] = b"\xff\xfftopology-order\x01";
 
 /// After how many offsets the identity is written again, so that `plan` finds it at the end of the changelog.
 const REPEAT_INTERVAL: usize = 100;
-/// How many offsets a commit takes beside its changes: checkpoints, the id of the schemas, and the transaction marker.
+/// The offsets that a commit uses in addition to its changes: checkpoints, the schema id, and the transaction marker.
 const OFFSETS_PER_COMMIT: usize = 4;
 
-/// A digest of 16 bits is useless for finding a random secret of this length.
+/// A 16-bit digest does not help to guess a random secret of at least this length.
 const MIN_SECRET_BYTES: usize = 16;
 
-/// What the content of a state store depends on, as generated code declares it.
+/// The identity of a state store: everything that its content depends on, as generated code declares it.
 #[derive(Clone, Debug)]
 pub struct StoreIdentity {
     pub(crate) changelog: &'static str,
@@ -47,17 +51,17 @@ type ReadSetting = fn() -> String;
 pub(crate) struct IdentityRecord {
     own: StoreIdentity,
     recorded: Option<Vec<u8>>,
-    /// For each function of a stored accumulator, its position in this version; empty if those are the same.
+    /// For each function of a stored accumulator, its position in this version; empty if the orders are equal.
     recorded_order: Vec<usize>,
     /// The order in which values have been read, and whether an earlier restore has determined it.
     order: Vec<usize>,
     is_order_known: bool,
-    /// What the task records, once it has verified the state.
+    /// The identity that the task writes, set once it has verified the state.
     adopted: Option<StateIdentity>,
     offsets_since_record: usize,
 }
 
-/// Whether a changelog key is that of a record that says how to read the values.
+/// Whether a changelog key belongs to a record that describes how to read the values: the identity or a schema.
 pub(crate) fn describes_values(key: &[u8]) -> bool {
     key == KEY || is_schema_key(key)
 }
@@ -150,7 +154,7 @@ impl IdentityRecord {
         self.recorded.iter().for_each(|recorded| sink(KEY, Some(recorded), 0));
     }
 
-    /// The record that follows so many changes in a commit, if one is due.
+    /// The identity record to write after a commit of `changes` changes, if one is due.
     fn announce(&mut self, changes: usize, is_empty: bool) -> Option<&[u8]> {
         let adopted = self.adopted.as_mut()?;
         self.offsets_since_record += changes + OFFSETS_PER_COMMIT;
@@ -174,7 +178,7 @@ impl IdentityRecord {
 }
 
 impl Checkpointed {
-    /// Checks that the flow can continue with the restored state, whose identity each commit records from then on.
+    /// Checks that the flow is compatible with the restored state. Later commits record its identity.
     pub(crate) fn verify_identities(&mut self, service: &str, settings: &FlowSettings) -> Result<(), ServiceError> {
         let mut sizes = Vec::new();
         self.state.each(&mut |_, store| sizes.push(store.logged_len()));
@@ -194,7 +198,7 @@ impl Checkpointed {
         Ok(())
     }
 
-    /// Emits the changes of each store, with its index, as its changelog has them.
+    /// Emits the changes of each store in changelog form, with the index of the store.
     pub(crate) fn emit_changes(&mut self, mut sink: impl FnMut(usize, &[u8], Option<&[u8]>, i64)) {
         let mut stores = self.catalogs.iter().zip(&mut self.identities).enumerate();
         self.state.each(&mut |_, store| {
@@ -223,13 +227,14 @@ impl Checkpointed {
         self.identities.iter().flatten().any(|one| one.own.changelog == changelog && one.recorded.is_none())
     }
 
-    /// Whether later records of a changelog show that its earlier values were not read as they had to be.
+    /// Whether later records of a changelog show that its earlier values were read incorrectly.
     pub(crate) fn is_misread(&self, changelog: &str) -> bool {
         self.identities.iter().flatten().any(|one| one.own.changelog == changelog && one.order != one.recorded_order)
             || self.catalogs.iter().flatten().any(|one| one.changelog() == changelog && one.has_lost_fields())
     }
 
-    /// An empty state that reads its changelogs with what this one knows, after it has read all of `changelog`.
+    /// An empty state for a second restore, which reuses the schemas and identities that this state found in
+    /// `changelog`.
     pub(crate) fn restarted(&self, changelog: &str) -> Self {
         let mut state = Self::new(self.state_type);
         for (catalog, known) in state.catalogs.iter_mut().flatten().zip(self.catalogs.iter().flatten()) {
@@ -247,7 +252,8 @@ impl Checkpointed {
     }
 }
 
-/// Whatever lets the service notice a changed secret also lets a reader of the changelog test guesses.
+/// Warns about short secrets: the digest that lets the service detect a changed secret also lets a reader of the
+/// changelog test guesses.
 fn warn_of_short_secrets(short: &[String], identity: &StateIdentity) {
     static WARNING: Once = Once::new();
     let recorded = || identity.dependencies.values().flat_map(|dependency| dependency.properties.keys());

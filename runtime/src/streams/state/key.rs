@@ -104,7 +104,7 @@ macro_rules! keys_with_schemas {
 
 keys_with_schemas!(Avro Protobuf Json OneOf);
 
-/// Where the key of a record is in the changelog keys of a store.
+/// The position of the record key within the changelog keys of a store.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct KeyLayout {
@@ -114,12 +114,12 @@ pub struct KeyLayout {
 }
 
 impl KeyLayout {
-    /// The key, followed by so many bytes.
+    /// The key, followed by a suffix of `length` bytes.
     pub(crate) fn with_suffix<K: Key>(length: usize) -> Self {
         Self { kind: K::KIND, suffix: Some(length) }
     }
 
-    /// The length of the key in four bytes, the key, and then anything.
+    /// The length of the key in four bytes, then the key, then any suffix.
     pub(crate) fn with_length<K: Key>() -> Self {
         Self { kind: K::KIND, suffix: None }
     }

@@ -147,7 +147,8 @@ impl<V: Clone> KeyValueStore<V> {
             self.len -= usize::from(slot.value.is_some());
             (slot.value, slot.time) = (value, time);
         }
-        // The changelog has these values already, and may no longer accept them. An empty slot stays listed until it is freed.
+        // The changelog already has the restored values, so they are not written again: it may no longer accept them.
+        // An empty slot stays listed until it is freed.
         for place in self.changed.split_off(self.changed_before) {
             let slot = &mut self.slots[place as usize];
             slot.is_changed = slot.value.is_none();

@@ -31,7 +31,7 @@ struct Backing {
     uncached: usize,
     /// The estimated size of the cache.
     cached_bytes: usize,
-    /// Once [`KeyedStore::pop`] is used: the name before which the disk has only tombstones, which a scan need not pass again.
+    /// Set once [`KeyedStore::pop`] is used. Before this name the disk has only tombstones, so scans start here.
     popped: Option<Vec<u8>>,
 }
 
@@ -47,7 +47,7 @@ pub(crate) struct Position {
 
 /// The remaining entries of a store on disk.
 struct Merge {
-    /// The local names and slots of the cached entries, the first one last.
+    /// The local names and slots of the cached entries, in reverse order.
     cached: Vec<(Vec<u8>, usize)>,
     on_disk: Peekable<Scan>,
 }
@@ -198,7 +198,8 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
         while self.next(&mut position, |key, value, _| visit(key, value)).is_some() {}
     }
 
-    /// Visits the entry at a position, and advances that. On disk the order is that of the keys, whatever is cached.
+    /// Visits the entry at `position`, and advances the position. A store on disk yields its entries in key order,
+    /// whether or not they are cached.
     pub(crate) fn next<T>(&self, position: &mut Position, visit: impl FnOnce(&[u8], &V, i64) -> T) -> Option<T> {
         let Some(backing) = &self.backing else {
             let (slot, (key, value, time)) =
@@ -342,7 +343,7 @@ impl Backing {
         self.popped.take_if(|popped| name[..] < popped[..]);
     }
 
-    /// Advances `popped` to the first entry. A removed name says nothing about those before it, unless it was popped.
+    /// Advances `popped` to the first entry. Only popping proves that no entries precede a removed name.
     fn skip_tombstones(&mut self) {
         if self.popped.is_some()
             && let Some((first, _)) = self.scan().next()

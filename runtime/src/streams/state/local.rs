@@ -21,8 +21,8 @@ impl Checkpointed {
         needs_disk
     }
 
-    /// Opens the stores that belong on disk and are not open yet. Each starts from its checkpoint if `changelogs` has the extent of
-    /// its changelog and completes that checkpoint; their positions are returned.
+    /// Opens the stores that belong on disk and are not open yet. A store starts from its checkpoint if its extent in
+    /// `changelogs` contains all later records. Returns the positions of those checkpoints.
     ///
     /// After an error the state must be dropped.
     pub(crate) fn open_disks(
@@ -80,15 +80,16 @@ impl Checkpointed {
         self.disks.iter().flatten().for_each(LocalStore::discard);
     }
 
-    /// Records that the store of a changelog has all of it now.
+    /// Records that the store of a changelog is now caught up with it.
     pub(crate) fn mark_complete(&mut self, changelog: &str) {
         self.each_with_disk(|own, _, disk| {
             disk.iter_mut().filter(|_| own == changelog).for_each(LocalStore::mark_complete)
         });
     }
 
-    /// Starts a checkpoint of each store that is due for one, unless `position` returns `None` for its changelog. Otherwise that
-    /// returns how much of the changelog the store contains, if a restore may continue from there.
+    /// Seals a checkpoint of each store that is due for one. For the changelog of a store, `position` returns `None` to
+    /// skip the store, `Some(None)` if a restore must not continue from the checkpoint, and otherwise the position that
+    /// the store has reached.
     pub(crate) fn seal_due(
         &mut self,
         mut position: impl FnMut(&'static str) -> Option<Option<ChangelogPosition>>,
@@ -144,7 +145,7 @@ pub(crate) fn position_of(positions: &RestorePositions, changelog: &str) -> Opti
     positions.iter().find(|(topic, _)| *topic == changelog).map(|(_, position)| *position)
 }
 
-/// Distinguishes a store that a rebuild repairs from a disk that cannot be used.
+/// Converts a disk error, distinguishing a corrupt store, which a rebuild repairs, from an unusable disk.
 pub(crate) fn service_error(error: io::Error) -> ServiceError {
     if is_repaired_by_rebuild(&error) { ServiceError::CorruptStore(error) } else { ServiceError::Disk(error) }
 }

@@ -72,7 +72,7 @@ pub(crate) struct ClusterChangelogs {
     pub(crate) guard: Option<Arc<CheckpointGuard>>,
     permits: Semaphore,
     readiness: Arc<Readiness>,
-    /// How many partitions are being restored or wait for it.
+    /// How many partitions are being restored or are queued for a restore.
     waiting: AtomicUsize,
 }
 
@@ -231,11 +231,11 @@ struct Origin {
     /// The changelog positions of a standby replica, or of checkpoints on disk.
     positions: RestorePositions,
     has_replica: bool,
-    /// Whether local state has turned out to be unusable, so that none is used.
+    /// Set once local state has proved unusable. No local state is used after that.
     is_discarded: bool,
 }
 
-/// The error that makes a restore start again, with what it has learned.
+/// Makes a restore start again, with the schemas and the identity that it has found.
 #[derive(Debug, thiserror::Error)]
 #[error("restoring the state again, because later records of `{0}` say how to read its earlier values")]
 struct Misread(&'static str);
@@ -245,7 +245,7 @@ fn unusable(reason: impl ToString) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, reason.to_string())
 }
 
-/// Lets `put` change the store of a changelog.
+/// Calls `put` with the store of a changelog.
 pub(crate) fn of_store(
     state: &mut Checkpointed,
     changelog: &str,
@@ -292,12 +292,12 @@ struct Reading {
     logs: Vec<ChangelogRead>,
     /// The result once all changelogs are read.
     restored: Restored,
-    /// What the state starts from, unless that is nothing or snapshots.
+    /// The kind of local state that the restore starts from, for the log; `None` for snapshots or an empty state.
     origin: Option<&'static str>,
 }
 
 impl Reading {
-    /// The inner error is that of the local state.
+    /// The inner error means that the local state is unusable.
     async fn begin(
         cluster: &ClusterChangelogs,
         (topics, partition): (&[&'static str], i32),
@@ -383,7 +383,7 @@ impl Reading {
         if partition_state.is_halted() {
             return Ok(Ok(Restored::default()));
         }
-        // Local state would hide the loss of changelog records, until an instance without one gets the
+        // Local state would hide the loss of changelog records until an instance without local state is assigned the
         // partition.
         if (found > 0 || self.origin.is_some()) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
             return Ok(Err(unusable("changelog records were deleted after it was saved")));

@@ -46,10 +46,10 @@ pub(crate) struct StandbyReplicas {
     slots: Mutex<ReplicaSlots>,
 }
 
-/// Whether each partition is active here or a standby.
+/// For each partition, whether it is active in this instance or a standby.
 struct ReplicaSlots {
     of: HashMap<i32, ReplicaSlot>,
-    /// Incremented whenever that changes.
+    /// Incremented whenever a partition changes between active and standby.
     generation: u64,
     /// When the cluster last responded.
     last_response: Instant,
@@ -216,7 +216,7 @@ struct FollowedLog {
     id: TopicId,
     partition: i32,
     queue: PartitionQueue,
-    /// Whether it is read only for its schemas. The position of the replica stays at the value that needs one.
+    /// Whether it is read only to find schemas. Meanwhile the replica stays at the first value that it could not read.
     is_searching: bool,
 }
 
@@ -306,7 +306,7 @@ impl StandbyFollower {
 }
 
 impl Replica {
-    /// A replica with what the checkpoints of its stores on disk contain.
+    /// Opens a replica, starting from the checkpoints of its on-disk stores.
     fn open(replicas: &StandbyReplicas, partition: i32, changelogs: &[LogExtent]) -> Result<Self, ServiceError> {
         let open = |changelogs| {
             let mut state = Checkpointed::new(replicas.state_type);
@@ -320,7 +320,7 @@ impl Replica {
         open(changelogs).or_else(|_| open(&[]))
     }
 
-    /// Empties the replica, which then reads its changelogs again with what it has learned about them.
+    /// Empties the replica, which then reads its changelogs again with the schemas and identities found so far.
     fn restart(&mut self, replicas: &StandbyReplicas, log: &FollowedLog) -> Result<(), ServiceError> {
         self.state.discard_disks();
         *self = Self { state: self.state.restarted(log.topic), marks: RestorePositions::new(), searched: Vec::new() };
@@ -328,7 +328,7 @@ impl Replica {
         self.state.open_disks(directory, log.partition, &[]).map(drop).map_err(ServiceError::Disk)
     }
 
-    /// Returns whether it has reached the end of the changelog, or that of a search.
+    /// Applies a batch. Returns whether the end of the changelog, or of a search for schemas, has been reached.
     fn put(&mut self, log: &mut FollowedLog, batch: &Batch) -> Result<bool, ServiceError> {
         let FollowedLog { topic, id, .. } = *log;
         let place = self.marks.iter().position(|(of, _)| *of == topic).unwrap_or_else(|| {

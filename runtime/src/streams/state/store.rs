@@ -71,13 +71,14 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Puts an empty store on a disk, and adopts what a checkpoint has left there.
+    /// Attaches an empty store to a disk, and adopts the content of the checkpoint there.
     #[doc(hidden)]
     fn attach(&mut self, _disk: Disk) -> Result<(), IncompatibleState> {
         Ok(())
     }
 
-    /// Writes to its disk what [`attach`](Self::attach) needs beside the entries. It must have emitted all its changes.
+    /// Writes the metadata that [`attach`](Self::attach) needs to its disk. The store must have emitted all its
+    /// changes.
     #[doc(hidden)]
     fn checkpoint(&mut self) {}
 
@@ -93,7 +94,8 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
-    /// If the record in flight has advanced such a clock beyond `limit`, lets it advance only to `time` instead.
+    /// If the record in flight has advanced the store's own clock beyond `limit`, advances the clock only to `time`
+    /// instead.
     #[doc(hidden)]
     fn hold_clock(&mut self, _limit: i64, _time: i64) {}
 
@@ -111,13 +113,14 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn reset_clock(&mut self, _watermark: i64) {}
 
-    /// A watermark before which it emits nothing. Emitting what is due there moves this forward.
+    /// A lower bound for the watermark at which the store next emits. Emitting the entries that are due moves it
+    /// forward.
     #[doc(hidden)]
     fn due(&self) -> Option<i64> {
         None
     }
 
-    /// As [`due`](Self::due), and as late as a short search can prove.
+    /// As [`due`](Self::due), but tightened by a bounded search.
     #[doc(hidden)]
     fn pending(&self) -> Option<i64> {
         self.due()
@@ -140,7 +143,8 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn len(&self) -> usize;
 
-    /// How many keys of its changelog have a value. A changelog that has lost records, but none of those, is complete.
+    /// How many keys of its changelog have a value. A changelog that has lost records is still complete if it has all
+    /// of these.
     #[doc(hidden)]
     fn logged_len(&self) -> usize {
         self.len()
@@ -156,7 +160,8 @@ pub trait Store: Send + Sync + fmt::Debug {
 /// The initial [limit](Store::limit) of a store.
 pub(crate) const UNLIMITED: usize = usize::MAX;
 
-/// The start of the changelog keys that are no keys of records: checkpoints, schemas, command ids and the elements of collections.
+/// The prefix of the changelog keys that are not record keys: checkpoints, schemas, command ids and the elements of
+/// collections.
 pub(crate) const RESERVED_PREFIX: &[u8] = b"\xff\xfftopology-";
 
 /// A store that supports interactive queries. Only the stores of this crate implement it.
@@ -165,7 +170,7 @@ pub trait Readable: Store {
     type Key: Key;
     /// The type of its stored values.
     type Kept;
-    /// What distinguishes the values of one key: a window, or nothing.
+    /// The type that distinguishes the values of one key: a window, or `()`.
     type Span: Span;
 
     /// Visits the bytes of each key, once for each of its values.

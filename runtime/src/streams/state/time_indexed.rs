@@ -1,11 +1,13 @@
 //! A store with several values per key: sessions, versions, or the records buffered for a join.
 //!
-//! Each value has a sort key (its "place") within its key, and a time at which it is due, so expired values are found
+//! Each value has a sort key, which orders it within its key, and a time at which it is due, so expired values are
+//! found
 //! without scanning the others. The store has a clock, which is its stream time. Like
 //! [`KeyValueStore`](super::key_value::KeyValueStore), it commits or rolls back the record in flight, and writes each
 //! change to the changelog once per commit.
 //!
-//! On disk, the entries in memory are a write-back cache of those in [`backing`], which [`reads`] fills. [`expiry`] uses the time
+//! On disk, the entries in memory are a write-back cache of those in [`backing`], which [`reads`] fills. [`expiry`]
+//! uses the time
 //! index, and [`store`] writes and restores the changelog.
 
 mod backing;

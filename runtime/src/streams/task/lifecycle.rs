@@ -125,7 +125,7 @@ impl Lifecycle for StreamTask {
     }
 
     fn owes_commit(&self, task_state: &mut StreamTaskState) -> bool {
-        // The attempt to commit is what rebuilds a faulty store.
+        // A faulty store is rebuilt when a commit is attempted.
         task_state.tracker.owes_markers()
             || task_state.tracker.owes_expiry()
             || task_state.stores.check_disks().is_err()

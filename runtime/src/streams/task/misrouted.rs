@@ -1,7 +1,7 @@
-//! Forwards a command that a producer has written to another partition than that of its key.
+//! Forwards a command that was produced to a different partition than the partition of its key.
 //!
 //! An aggregate lives in the murmur2 partition of its key, but librdkafka's default partitioner uses another hash. If
-//! such a command were decided where it arrives, it would create a second aggregate with the same id. An aggregate that
+//! such a command were handled where it arrives, it would create a second aggregate with the same id. An aggregate that
 //! already exists in a partition stays there.
 
 use std::future::pending;

@@ -1,4 +1,4 @@
-//! Answers interactive queries, and the senders of commands that failed.
+//! Answers interactive queries, and replies to commands that failed.
 
 use std::future::pending;
 use std::panic::{AssertUnwindSafe, catch_unwind};

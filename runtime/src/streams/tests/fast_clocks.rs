@@ -23,8 +23,8 @@ impl State for Prices {
     }
 }
 
-/// Stores a positive price. For 0, writes the price that is valid, or -1. A negative price takes a time that is ahead, as the result of an
-/// aggregation does from an earlier record.
+/// Stores a positive price. For 0, writes the valid price, or -1 if there is none. A negative price is stored with a
+/// future timestamp, like an aggregation result that inherits the timestamp of an earlier record.
 fn price(key: &str, price: &i64, Prices(rows): &mut Prices, output: &mut Output) -> Result<(), HandlerError> {
     if *price == 0 {
         let valid = rows.get(key, output.time()).copied();

@@ -89,7 +89,7 @@ fn a_window_is_open_until_its_grace_has_passed() {
 fn a_late_record_counts_in_the_windows_that_are_open() {
     let mut windows = Counts::new(1, TimeWindows { size: 10, every: 2, grace: 0 });
     taken(&mut windows, 24);
-    // It is in those that begin at 10, 12, 14, 16 and 18.
+    // The record falls into the windows that start at 10, 12, 14, 16 and 18.
     assert_eq!(taken(&mut windows, 19), [16, 18]);
 }
 
@@ -135,7 +135,7 @@ fn what_was_late_is_late_after_a_restart() {
     restart(&mut sessions, &mut back);
     assert_eq!(back.of("b", 39, Count::merge).next(), None);
 
-    // A late record came last, and is all that the changelog has.
+    // The last record was late, and it is the only record in the changelog.
     let within = JoinWindow { before: 10, after: 10, grace: 0 };
     let mut pairs = StreamJoin::<Utf8, i64, i64>::new(1, within, Join::Outer);
     pairs.left("a", 50, 1);
@@ -148,14 +148,14 @@ fn what_was_late_is_late_after_a_restart() {
 
 #[test]
 fn stream_time_is_restored_even_if_no_value_carries_it() {
-    // One between two windows,
+    // A record between two windows.
     let pace = TimeWindows { size: 10, every: 100, grace: 0 };
     let (mut windows, mut back) = (Counts::new(1, pace), Counts::new(1, pace));
     assert_eq!([5, 50].map(|time| taken(&mut windows, time)), [vec![0], vec![]]);
     restart(&mut windows, &mut back);
     assert_eq!(taken(&mut back, 7), [0; 0]);
 
-    // a duplicate,
+    // A duplicate.
     let (mut seen, mut back) = (Deduplicate::<Utf8>::new(1, 10), Deduplicate::<Utf8>::new(1, 10));
     assert_eq!([100, 109].map(|time| seen.is_first("a", time)), [true, false]);
     seen.keep();
@@ -165,7 +165,7 @@ fn stream_time_is_restored_even_if_no_value_carries_it() {
         back.keep();
     }
 
-    // and a suppressed value that was emitted at once.
+    // A suppressed value that was emitted immediately.
     let hold = SuppressConfig { wait: 10, most: 100 };
     let (mut held, mut back) = (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
     held.put("a", 0, Some(1));

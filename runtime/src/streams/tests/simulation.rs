@@ -46,14 +46,15 @@ use world::{Fault, World};
 const RECORDS: usize = 60;
 /// How many runs there are of each service.
 const SEEDS: u64 = 12;
-/// After how many failed seeds a test ends.
+/// A test stops after this many failed seeds.
 const MAX_FAILURES: usize = 5;
 
 fn partitions() -> impl Iterator<Item = i32> {
     (0..PARTITIONS).map(|number| i32::try_from(number).unwrap_or_default())
 }
 
-/// Calls `check` with so many seeds, or with those in `TOPOLOGY_SIMULATION`: one as `7`, or many as `0..5000`.
+/// Calls `check` with `count` seeds, or with the seeds in `TOPOLOGY_SIMULATION`: a single one such as `7`, or a range
+/// such as `0..5000`.
 fn with_seeds(count: u64, check: impl Fn(u64) + RefUnwindSafe) {
     let seeds = std::env::var("TOPOLOGY_SIMULATION").ok().map(|seeds| {
         let (first, end) = seeds.split_once("..").unwrap_or((&seeds, ""));

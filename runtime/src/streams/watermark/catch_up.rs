@@ -1,7 +1,8 @@
 //! Tracks the newest snapshot of end offsets that a partition or an upstream task has caught up with.
 //!
-//! A busy input may never be at its latest end offset, and one with overlapping transactions never is. It does reach the end of an
-//! earlier snapshot, and that proves as much for the records that were settled in it.
+//! A busy input may never reach its latest end offset, and an input with overlapping transactions never does. It does
+//! reach the end
+//! offset of an earlier snapshot, which gives the same guarantee for the records that were settled in that snapshot.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,11 +11,11 @@ use super::UNKNOWN;
 use super::ends::{Offsets, Snapshot, end_of};
 use super::plan::Plan;
 
-/// How many snapshots an input that is behind remembers. It skips later ones until it has reached some.
+/// How many unreached snapshots a lagging input remembers. It skips later snapshots until it has reached some of these.
 const MAX_PENDING: usize = 128;
 
-/// What a snapshot says about the inputs of one task. A record is settled if it was written at least `max_producer_delay` before the
-/// snapshot was taken.
+/// The part of a snapshot that concerns the inputs of one task. A record is settled if it was written at least
+/// `max_producer_delay` before the snapshot was taken.
 #[derive(Debug)]
 pub(super) struct Settled {
     /// When the snapshot was taken.
@@ -23,7 +24,8 @@ pub(super) struct Settled {
     pub(super) ends: Vec<Option<i64>>,
     /// For each input, the latest event time of a settled record in any partition of its topic, as far as it is known.
     pub(super) peers: Vec<i64>,
-    /// End offsets that were all received before the snapshot was requested. Its own can be from slightly different moments.
+    /// End offsets that were all received before the snapshot was requested. The snapshot's own offsets can be from
+    /// slightly different moments.
     pub(super) earlier: Option<Arc<Offsets>>,
     /// The wall-clock time by which the settled records were written.
     written_by: Option<i64>,
@@ -76,7 +78,7 @@ struct Goal {
 }
 
 impl CatchUp {
-    /// Takes a new snapshot, in which the input ends at `end` unless its leader has not responded.
+    /// Registers a new snapshot. `end` is the end offset of the input, or `None` if its leader did not respond.
     pub(super) fn observe(&mut self, settled: &Arc<Settled>, end: Option<i64>) {
         // In a fixed snapshot every record is settled, so an earlier one proves nothing about later records.
         if settled.is_fixed {
@@ -90,7 +92,7 @@ impl CatchUp {
         }
     }
 
-    /// Notes that the input is processed up to `position`.
+    /// Records that the input is processed up to `position`.
     pub(super) fn advance(&mut self, position: i64) {
         // A position beyond the latest end can be from before the topic was recreated.
         let Some(latest) = self.latest.as_ref().filter(|latest| position <= latest.end) else { return };
@@ -102,7 +104,7 @@ impl CatchUp {
         }
     }
 
-    /// Where the input ends in the latest snapshot.
+    /// The end offset of the input in the latest snapshot.
     #[inline]
     pub(super) fn end(&self) -> Option<i64> {
         self.latest.as_ref().map(|latest| latest.end)
@@ -114,7 +116,7 @@ impl CatchUp {
         self.reached.as_deref()
     }
 
-    /// Whether that is the latest snapshot.
+    /// Whether the input has reached the latest snapshot.
     pub(super) fn is_current(&self) -> bool {
         self.latest
             .as_ref()

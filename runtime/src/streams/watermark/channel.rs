@@ -10,7 +10,7 @@ use crate::engine::queue::merged::Kind;
 use crate::engine::watermark::{Marker, Stamp, TaskId};
 use crate::record::owned::OwnedRecord;
 
-/// How far a channel is processed.
+/// The processing progress of a channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Progress {
     pub(super) task: TaskId,
@@ -49,7 +49,7 @@ pub(super) fn stamp(kind: &Kind) -> Option<&Stamp> {
     }
 }
 
-/// An item that waits for its turn.
+/// An item that waits to be released.
 #[derive(Debug)]
 pub(super) struct Queued {
     pub(super) offset: i64,
@@ -62,7 +62,7 @@ pub(super) struct Queued {
 }
 
 impl Queued {
-    /// The memory that it takes, roughly.
+    /// Its approximate size in memory.
     pub(super) fn size(&self) -> usize {
         let length = |bytes: &Option<Vec<u8>>| bytes.as_ref().map_or(0, Vec::len);
         let record = self.record.as_deref().map_or(0, |record| {
@@ -75,19 +75,19 @@ impl Queued {
 
 #[derive(Debug)]
 pub(super) struct Channel {
-    /// Up to the last item that left the queue.
+    /// The progress up to the last item that left the queue.
     pub(super) released: Progress,
-    /// Up to the last item that entered it.
+    /// The progress up to the last item that entered the queue.
     pub(super) received: Progress,
-    /// The offset after its furthest item that was read, even if that was dropped.
+    /// The offset after its furthest item that was read, even if the item was dropped.
     pub(super) seen: i64,
     pub(super) queue: VecDeque<Queued>,
     pub(super) bytes: usize,
-    /// The offset of a record from which on its items were not received: the partition has to be read again from there.
+    /// The offset from which its items were dropped instead of queued. The partition must be read again from there.
     pub(super) gap: Option<i64>,
-    /// None for a task that the flow does not have, which nothing waits for.
+    /// `None` for a task that is not part of the flow. Nothing waits for such a task.
     pub(super) upstream: Option<UpstreamTask>,
-    /// If positions are sums: one up to which its task has processed every source partition, or unknown.
+    /// If positions are sums: a position up to which its task has processed every source partition, or unknown.
     complete: i64,
     /// The position when the last snapshot was observed.
     observed: Option<i64>,
@@ -121,10 +121,11 @@ impl Channel {
         }
     }
 
-    /// Takes a new snapshot, in which the input of its task ends at `end`.
+    /// Registers a new snapshot. `end` is the end offset of its task's input.
     pub(super) fn observe(&mut self, upstream: UpstreamTask, settled: &Arc<Settled>, end: Option<i64>) {
         self.upstream = Some(upstream);
-        // No term of a sum that was known before the snapshot exceeds its end, so if the sums are equal, none falls short either.
+        // Each term of a sum that was known before the snapshot is at most its end offset. So if the sums are equal,
+        // all terms are.
         let before = self.observed.replace(self.released.position);
         self.complete = end.filter(|_| before == end).unwrap_or(self.complete);
         self.catch_up.observe(settled, end);
@@ -159,14 +160,14 @@ impl Channel {
         self.queue.is_empty() && self.seen <= self.received.next
     }
 
-    /// Whether its task has processed all its input, and all that it wrote has left the queue.
+    /// Whether its task has processed all its input, and all the task's output has left the queue.
     #[inline]
     pub(super) fn is_caught_up(&self) -> bool {
         self.is_empty() && (self.upstream.is_none() || self.catch_up.end() == Some(self.released.position))
     }
 
-    /// The snapshot that it has caught up with, if it had been without a new record for `max_producer_delay` then. `input` is the index
-    /// of its topic.
+    /// The snapshot that the channel has caught up with, if by then it had received no new record for
+    /// `max_producer_delay`. `input` is the index of its topic.
     #[inline]
     pub(super) fn idle_in(&self, input: usize) -> Option<&Settled> {
         self.catch_up.reached().filter(|settled| self.is_empty() && settled.covers(input, self.recency.active_until))

@@ -23,7 +23,7 @@ const VERSION: u8 = 1;
 /// The version of an interrupted checkpoint, which has the same fields.
 const INTERRUPTED: u8 = 2;
 
-/// The copy in one changelog.
+/// The copy of the checkpoint in one changelog.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Checkpoint {
     /// The watermark of this changelog's store, if it has one.
@@ -31,13 +31,13 @@ pub(crate) struct Checkpoint {
     /// Whether results were due and not yet emitted, because there were too many for one commit.
     pub(crate) is_interrupted: bool,
     pub(super) sequence: i64,
-    /// By topic.
+    /// The progress of each input, by topic.
     pub(super) inputs: Vec<(String, InputProgress)>,
     /// The last marker of each output, by topic, with the number of partitions that it was written to.
     pub(super) markers: Vec<(String, (Vec<u8>, i64))>,
 }
 
-/// How far one input is processed.
+/// The processing progress of one input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct InputProgress {
     /// The latest event time.
@@ -80,7 +80,7 @@ impl Checkpoint {
         cursor.finish().map(|()| checkpoint).map_err(|_| IncompatibleState)
     }
 
-    /// The same for a task that starts at the end of its shuffles, as it does after a replay.
+    /// Adapts the checkpoint for a task that starts at the end of its shuffles, as it does after a replay.
     pub(crate) fn without_offsets(mut self) -> Self {
         self.markers.clear();
         for (_, input) in self.inputs.iter_mut().filter(|(_, input)| !input.channels.is_empty()) {
@@ -90,7 +90,8 @@ impl Checkpoint {
         self
     }
 
-    /// The same for a new partition that takes over some of the keys, and starts at the beginning of its inputs.
+    /// Adapts the checkpoint for a new partition, which takes over some of the keys and starts at the beginning of its
+    /// inputs.
     pub(crate) fn for_added_partition(self) -> Self {
         let mut checkpoint = self.without_offsets();
         checkpoint.inputs.iter_mut().for_each(|(_, input)| input.position = 0);
@@ -172,7 +173,7 @@ impl Checkpointed {
         self.catalogs.iter().flatten().any(|catalog| catalog.changelog() == changelog)
     }
 
-    /// Notes that a changelog has been searched for schemas up to its end.
+    /// Records that a changelog has been searched for schemas up to its end.
     pub(crate) fn end_schema_search(&mut self, changelog: &str) {
         self.catalogs
             .iter_mut()
@@ -205,7 +206,7 @@ struct WithCheckpoint<'a> {
 }
 
 impl WithCheckpoint<'_> {
-    /// Applies a changelog record of the store itself, in its schemas and its order of functions.
+    /// Applies a regular changelog record to the store, converted to its schemas and function order.
     fn restore_entry(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         let Some(catalog) = self.catalog.as_mut() else { return self.store.restore(key, value, time) };
         let value = value.map(|value| catalog.convert(key, value)).transpose()?;
@@ -232,7 +233,7 @@ impl Store for WithCheckpoint<'_> {
         self.store.all(sink);
         self.checkpoint.iter().for_each(|checkpoint| sink(KEY, Some(&checkpoint.to_bytes()), 0));
         self.offsets.iter().for_each(|offsets| sink(STORE_KEY, Some(offsets), 0));
-        // The schemas are compared in the order that it records.
+        // The identity comes first, because schemas are compared in the function order that it records.
         self.identity.iter().for_each(|identity| identity.emit_all(sink));
         self.catalog.iter().for_each(|catalog| catalog.emit_all(sink));
         self.placement.iter().for_each(|placement| sink(placement::KEY, Some(&placement.to_bytes()), 0));
@@ -265,7 +266,7 @@ impl Store for WithCheckpoint<'_> {
 
     fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
         if key == identity::KEY {
-            // The values are loaded before it, though the store may not count them yet.
+            // The values were loaded before the identity, although the store may not count them yet.
             self.identity.iter_mut().for_each(|identity| identity.restore(Some(value), false, self.catalog));
             Ok(())
         } else if key == KEY || key == LOCAL_ORDER_KEY || is_reserved(key) || is_schema_key(key) {

@@ -27,25 +27,26 @@ pub(super) struct Direct {
     input: usize,
     records: Arc<Records>,
     index: usize,
-    /// The records before `head` whose time is only an upper bound: the tombstones of a table with a `time` expression, which have only a
-    /// Kafka timestamp, and the first records of a stream of lookups, if their clock is ahead. That time can be much later than the
-    /// event times around it, so each takes effect no later than the next record, unless that is out of order.
+    /// The records before `head` whose time is only an upper bound. These are the tombstones of a table with a `time`
+    /// expression, which have only a Kafka timestamp, and the first records of a stream of lookups, if their clock is
+    /// ahead. The bound can be much later than the surrounding event times, so each record takes effect no later than
+    /// the next record, unless that record is out of order.
     deferred: VecDeque<(Head, Payload)>,
     has_overflowed: bool,
     head: Option<Head>,
-    /// Whether the next record has been a probe.
+    /// Whether a probe has been released for the next record.
     is_probed: bool,
     /// Whether the partition has reported its end, and has had no record since.
     pub(super) is_at_end: bool,
     /// The offset after the last item.
     position: Option<i64>,
-    /// Where the partition last reported its end.
+    /// The offset at which the partition last reported its end.
     end: Option<i64>,
-    /// The latest event time of its items, and of those that are not deferred.
+    /// The latest event time of all its items, and of the items that were not deferred.
     pub(super) latest: i64,
     latest_row: i64,
     pub(super) recency: Recency,
-    /// The snapshots up to which it is read, and those up to which its items are released.
+    /// The snapshots that reading has caught up with, and those that releasing has caught up with.
     pub(super) catch_up: CatchUp,
     pub(super) processed: CatchUp,
     /// The latest snapshot.
@@ -88,7 +89,7 @@ impl Direct {
         }
     }
 
-    /// Takes a new snapshot, in which the partition ends at `end`.
+    /// Registers a new snapshot. `end` is the end offset of the partition.
     pub(super) fn observe(&mut self, settled: &Arc<Settled>, end: Option<i64>) {
         self.catch_up.observe(settled, end);
         self.processed.observe(settled, end);
@@ -110,8 +111,8 @@ impl Direct {
         }
     }
 
-    /// Whether no record has followed that could give a deferred one its time. A lookup waits `max_producer_delay` for it, because a
-    /// busy partition never reports its end.
+    /// Whether no later record has arrived that could determine the time of a deferred record. A lookup waits
+    /// `max_producer_delay` for one, because a busy partition never reports its end.
     fn is_last(&self, deferred: &Head) -> bool {
         if self.skew.needs_time && self.settled.as_ref().is_some_and(|settled| !settled.is_fixed) {
             self.catch_up.reached().is_some_and(|settled| settled.covers(self.input, deferred.offset + 1))
@@ -120,13 +121,14 @@ impl Direct {
         }
     }
 
-    /// The time of the next item. While it [needs records](Self::needs_records), one that is still to come can make that earlier.
+    /// The time of the next item. While the input [needs records](Self::needs_records), a later record can still lower
+    /// this time.
     #[inline]
     pub(super) fn next_time(&self) -> Option<i64> {
         self.head().or_else(|| self.deferred.front().map(|(first, _)| *first)).map(|head| head.time)
     }
 
-    /// Whether it has to read on to know what comes next.
+    /// Whether more records must be read to determine the next item.
     #[inline]
     pub(super) fn needs_records(&self) -> bool {
         self.head.is_none() && self.deferred.len() < MAX_DEFERRED
@@ -138,7 +140,7 @@ impl Direct {
         if head.time > self.latest { head.offset } else { self.recency.advanced_at }
     }
 
-    /// The snapshot that it has caught up with, if it had been without a record for `max_producer_delay` then.
+    /// The snapshot that the input has caught up with, if by then it had received no record for `max_producer_delay`.
     #[inline]
     pub(super) fn idle_in(&self) -> Option<&Settled> {
         self.catch_up.reached().filter(|settled| settled.covers(self.input, self.recency.active_until))
@@ -209,7 +211,7 @@ impl Direct {
         }
     }
 
-    /// Forgets the offsets of a topic that has been recreated, which no snapshot would reach.
+    /// Resets the offsets if the topic has been recreated, because no snapshot would reach the old offsets.
     #[inline]
     fn note_offset(&mut self, offset: i64) {
         if offset < self.recency.active_until {
@@ -226,8 +228,8 @@ impl Direct {
         self.head = end.map(|offset| Head { time: UNKNOWN, offset, kind: Kind::End });
     }
 
-    /// Compares what was read with the snapshots. The client reports an end once, and is silent while it fetches the next record or
-    /// cannot fetch at all, so only they prove that nothing is missing.
+    /// Compares the read position with the snapshots. The client reports an end only once, and is silent both while it
+    /// fetches the next record and while it cannot fetch at all, so only snapshots prove that nothing is missing.
     fn note_progress(&mut self) {
         let buffered = self.deferred.back().map(|(last, _)| last.offset + 1);
         // The queue of a test has no offset for its end.

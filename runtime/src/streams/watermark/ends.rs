@@ -1,8 +1,10 @@
 //! The end offsets of a processor's topics, which decide whether an upstream task is idle.
 //!
-//! A record may go ahead of a task that has processed all that its source partitions held `max_producer_delay` after that record was
-//! written. The downstream task checks this itself, so a dead or restoring task with unread input holds it back, and no clocks of
-//! different machines are compared.
+//! A record may overtake an upstream task once that task has processed everything that its source partitions held
+//! `max_producer_delay`
+//! after the record was written. The downstream task checks this itself, so a dead or restoring task with unread input
+//! holds it back,
+//! and no clocks of different machines are compared.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,7 +21,7 @@ use crate::record::time;
 /// The end offset of each partition, by topic; `None` if its leader has not responded.
 pub(crate) type Offsets = HashMap<&'static str, Vec<Option<i64>>>;
 
-/// What the tasks of an instance share about event time.
+/// The event-time state that the tasks of an instance share.
 pub(crate) struct Ends {
     pub(crate) declared: Declared,
     /// How many bytes of records a task buffers for each partition of a shuffle.
@@ -33,7 +35,7 @@ pub(crate) struct Ends {
     pub(super) has_explained: AtomicBool,
     /// Whether any task needs snapshots at all.
     pub(crate) is_needed: AtomicBool,
-    /// The thread that fetches them.
+    /// The thread that fetches the end offsets.
     pub(super) poller: OnceLock<Thread>,
 }
 
@@ -41,7 +43,7 @@ pub(crate) struct Ends {
 #[derive(Debug)]
 pub(crate) struct Snapshot {
     pub(super) latest: Arc<Offsets>,
-    /// From at least `max_producer_delay` earlier.
+    /// The end offsets from at least `max_producer_delay` earlier.
     pub(crate) settled: Arc<Offsets>,
     /// The wall-clock time at which `settled` was received.
     pub(super) written_by: Option<i64>,
@@ -52,12 +54,12 @@ pub(crate) struct Snapshot {
     /// When `latest` was requested, in milliseconds on a monotonic clock.
     pub(super) at: i64,
     pub(super) received: Instant,
-    /// Whether no later snapshot follows by itself.
+    /// Whether the offsets are final, so that no later snapshot is polled.
     pub(super) is_fixed: bool,
 }
 
 impl Ends {
-    /// The buffer of a service.
+    /// The value of `buffer` in a service.
     pub(crate) const BUFFER: usize = 8 << 20;
 
     pub(crate) fn new(declared: Declared, buffer: usize) -> Self {
@@ -118,13 +120,13 @@ impl Ends {
     }
 }
 
-/// How many tasks of a kind there are.
+/// The number of tasks of a writer.
 pub(super) fn tasks(offsets: &Offsets, writer: &Writer) -> usize {
     writer.inputs.iter().map(|topic| offsets.get(topic).map_or(0, Vec::len)).min().unwrap_or_default()
 }
 
 impl Snapshot {
-    /// For topics that nothing else writes meanwhile: those of a test or a replay.
+    /// A snapshot for topics that have no concurrent writers, as in a test or a replay.
     pub(crate) fn fixed(offsets: Offsets) -> Self {
         let (writable, latest) = (counts(&offsets), Arc::new(offsets));
         let (settled, peers, received) = (Arc::clone(&latest), HashMap::new(), Instant::now());
@@ -146,17 +148,17 @@ fn counts(offsets: &Offsets) -> HashMap<&'static str, usize> {
 pub(crate) struct History {
     /// `max_producer_delay` in milliseconds.
     delay: i64,
-    /// The oldest first.
+    /// The received end offsets, oldest first.
     offsets: VecDeque<Received>,
-    /// The partition counts whenever they changed, the oldest first.
+    /// The partition counts at each change, oldest first.
     counts: VecDeque<(i64, HashMap<&'static str, usize>)>,
-    /// When the first request was sent that has failed since the last complete response.
+    /// When the first failed request since the last complete response was sent.
     failing_since: Option<i64>,
 }
 
 #[derive(Debug)]
 struct Received {
-    /// On the monotonic clock, and on the wall clock.
+    /// When they were received: `at` on the monotonic clock, and `time` on the wall clock.
     at: i64,
     time: i64,
     offsets: Arc<Offsets>,
@@ -165,10 +167,10 @@ struct Received {
 impl History {
     /// How many snapshots are taken during `max_producer_delay`, at most.
     pub(super) const RESOLUTION: i64 = 50;
-    /// After how long every producer knows a new partition, in milliseconds: three metadata refreshes. Writing to a partition that it
-    /// does not know is fatal.
+    /// The milliseconds after which every producer knows a new partition: three metadata refreshes. Writing to a
+    /// partition that a producer does not know is fatal.
     const METADATA_AGE: i64 = 15_000;
-    /// For how many milliseconds requests may fail without an effect, unless that is more than a fifth of the delay.
+    /// The milliseconds for which requests may fail without effect, capped at a fifth of the producer delay.
     const OUTAGE: i64 = 2000;
 
     pub(crate) fn new(ends: &Ends) -> Self {
@@ -176,14 +178,14 @@ impl History {
         Self { delay, offsets: VecDeque::new(), counts: VecDeque::new(), failing_since: None }
     }
 
-    /// Notes that a request, which started and ended at these times, got no complete response.
+    /// Records that a request, which started and ended at these times, got no complete response.
     pub(super) fn fail(&mut self, [requested, received]: [i64; 2]) {
         let since = *self.failing_since.get_or_insert(requested);
         self.restart_after(received - since);
     }
 
-    /// Lets `max_producer_delay` start over after an outage of this length. Producers could not write either, and the election after a
-    /// crash can take all of their time. A clean change of leaders is too short to count.
+    /// Restarts `max_producer_delay` after an outage of this length. Producers could not write either, and the leader
+    /// election after a crash can use up their whole delay. A clean leader change is too short to count.
     fn restart_after(&mut self, outage: i64) {
         if outage >= Self::OUTAGE.min(self.delay / 5) && !self.offsets.is_empty() {
             tracing::info!("an input partition is unavailable; `max_producer_delay` starts over once it is back");

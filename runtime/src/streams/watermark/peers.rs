@@ -1,7 +1,11 @@
-//! Finds how far event time has advanced in the other partitions of a source topic, by reading the last committed records of each.
+//! Finds how far event time has advanced in the other partitions of a source topic, by reading the last committed
+//! records of each.
 //!
-//! An idle task that still has results to emit holds back all downstream tasks. It follows this time, so that it emits them although
-//! its own partition gets no record. The other partitions can belong to any instance, so only the topic itself has the answer.
+//! An idle task that still has results to emit holds back all downstream tasks. It follows the event time of its peers,
+//! so that it emits
+//! those results although its own partition gets no records. The other partitions can belong to any instance, so their
+//! time has to be
+//! read from the topic.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -21,9 +25,10 @@ use crate::streams::state::restore::StandaloneConsumer;
 
 /// How many offsets are read at the end of each partition. Some of them can be transaction markers.
 const TAIL: i64 = 16;
-/// By which factor that grows after a round without a record, because all offsets were aborted or in an open transaction.
+/// The factor by which the tail grows after a round without a record, which happens if all its offsets were aborted or
+/// in an open transaction.
 const TAIL_GROWTH: i64 = 8;
-/// The shortest time between two rounds, and the longest that one takes.
+/// The minimum time between two rounds, and the maximum duration of a round.
 const ROUND: Duration = Duration::from_secs(2);
 
 /// The topics whose event time a task needs, each as an input of that task.
@@ -39,8 +44,8 @@ pub(super) struct PeerReader {
     read: HashMap<(&'static str, i32), i64>,
     /// How many offsets are read of each partition for which [`TAIL`] was too few.
     tails: HashMap<(&'static str, i32), i64>,
-    /// The event time of a record that was ahead of the wall clock, unless its topic has had another kind since. It counts once it has
-    /// passed, as it does for the task that processes it.
+    /// By topic, the event time of a record that was ahead of the wall clock, unless a normal record has followed. It
+    /// counts once the wall clock has passed it, as it does for the task that processes the record.
     ahead: HashMap<&'static str, i64>,
     round: Option<Round>,
     began: Option<Instant>,
@@ -53,7 +58,7 @@ struct Round {
     sources: Sources,
     /// The settled end of each partition that is still being read.
     ends: HashMap<(&'static str, i32), i64>,
-    /// Later event times are from a wrong clock.
+    /// Event times after this limit come from a wrong clock.
     limit: i64,
 }
 
@@ -95,7 +100,7 @@ impl PeerReader {
         Ok(())
     }
 
-    /// Serves the client, and takes the records that have arrived.
+    /// Polls the client, and takes the records that have arrived.
     pub(super) fn poll(&mut self, client: &StandaloneConsumer) -> KafkaResult<()> {
         while let Some(polled) = client.poll(Duration::ZERO) {
             if let Ok(message) = polled

@@ -1,4 +1,4 @@
-//! What generated code declares about event time, and the resolved form that one kind of task works with.
+//! The event-time declarations of generated code, and their resolved form for one kind of task.
 
 use std::fmt;
 use std::hash::Hasher as _;
@@ -30,13 +30,14 @@ pub struct Watermark<S> {
     pub changelog: Option<&'static str>,
     /// The topics of its sub-topology whose records reach it. Its watermark is the minimum over them.
     pub inputs: &'static [&'static str],
-    /// The longest time for which upstream stages delay a record, in milliseconds. The watermark trails the inputs by that.
+    /// The longest time by which upstream stages delay a record, in milliseconds. The watermark trails the inputs by
+    /// this delay.
     pub delay: i64,
     /// The upstream stages of its sub-topology that delay records.
     pub after: &'static [&'static str],
     /// Whether it drops late records.
     pub drops_late: bool,
-    /// Emits what is due at a watermark, if the stage delays records.
+    /// Emits the results that are due at a watermark, if the stage delays records.
     pub fire: Option<Tick<S>>,
 }
 
@@ -104,7 +105,7 @@ impl Writer {
 pub(crate) type Extractor =
     Arc<dyn Fn(&RawRecord<'_>, &TopicSchemas, i64) -> Result<Option<i64>, Failure> + Send + Sync>;
 
-/// What a processor assumes about its producers, in milliseconds.
+/// The limits that a processor assumes for its producers, in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ProducerLimits {
     /// `max_producer_delay`: how long after its peers in other partitions a record may reach Kafka.
@@ -120,7 +121,7 @@ impl Default for ProducerLimits {
     }
 }
 
-/// All that a processor declares about its topics.
+/// The event-time declarations of a processor.
 #[derive(Clone, Default)]
 pub(crate) struct Declared {
     pub(crate) limits: ProducerLimits,
@@ -173,7 +174,7 @@ impl fmt::Debug for Declared {
 /// Event time in one kind of task, with names resolved to positions.
 pub(crate) struct Plan {
     pub(super) inputs: Vec<InputPlan>,
-    /// In the order of the flow.
+    /// The stages in flow order.
     pub(super) stages: Vec<StagePlan>,
     pub(super) outputs: Vec<OutputPlan>,
     /// The idle timeout in milliseconds, or 0.
@@ -187,7 +188,8 @@ pub(super) struct InputPlan {
     pub(super) extractor: Option<Extractor>,
     /// Whether records look up a table that it updates.
     pub(super) is_table: bool,
-    /// The same, in this task or downstream. A stream that looks up a table itself does not count, because later rows must wait for it.
+    /// Whether it updates a table that is looked up in this task or downstream. A stream that looks up a table itself
+    /// does not count, because later rows must wait for it.
     pub(super) feeds_table: bool,
     /// Among records of the same event time, those of the lowest rank come first.
     pub(super) rank: usize,
@@ -226,13 +228,13 @@ pub(super) struct StagePlan {
 pub(super) struct OutputPlan {
     pub(super) topic: &'static str,
     pub(super) writer: u32,
-    /// Its writer, if the position of that is a sum.
+    /// Its writer, if the writer's position is a sum.
     pub(super) summing: Option<Writer>,
     pub(super) upstream: Upstream,
     pub(super) is_timed: bool,
 }
 
-/// What the watermark of a stage or an output depends on.
+/// The inputs and stages on which the watermark of a stage or an output depends.
 pub(super) struct Upstream {
     pub(super) inputs: Vec<usize>,
     /// The stages that delay records.

@@ -13,12 +13,12 @@ pub(super) use crate::service::metrics::watermarks::{Cause, Holder, WaitReason};
 pub(crate) struct Report {
     plan: Arc<Plan>,
     partition: i32,
-    /// By stage.
+    /// The watermark of each stage.
     watermarks: Vec<AtomicI64>,
-    /// By input.
+    /// For each input, the upstream task that holds back its watermark.
     holders: Mutex<Vec<Option<Holder>>>,
     waits: Mutex<Vec<Wait>>,
-    /// The event time at which a stage next has something to emit.
+    /// The next event time at which a stage has a result to emit.
     pub(super) due: AtomicI64,
     /// By output, the complete position for its next marker, or unknown.
     pub(super) complete: Vec<AtomicI64>,

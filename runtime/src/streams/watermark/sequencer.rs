@@ -48,7 +48,7 @@ pub(crate) struct Sequencer {
     waiting: Vec<Waiting>,
     /// Whether items are released without waiting. Watermarks still wait.
     is_forced: bool,
-    /// How far the last item let all watermarks advance.
+    /// The event time to which the last item let all watermarks advance.
     reached: i64,
 }
 
@@ -75,16 +75,17 @@ struct Candidate {
     is_unstamped: bool,
 }
 
-/// Where an item is in its partition, which tells when it was written.
+/// The position of an item in its partition, which shows when it was written.
 #[derive(Clone, Copy, Debug)]
 struct Offsets {
     own: i64,
-    /// That of the first item of its partition or channel that has reached its event time.
+    /// The offset of the first item of its partition or channel that reached its event time.
     first: i64,
 }
 
 impl Sequencer {
-    /// Continues where `tracker` was restored to. A task with a memory budget buffers less, and reads more records twice.
+    /// Continues from the restored position of `tracker`. A task with a memory budget buffers less, and reads more
+    /// records twice.
     pub(crate) fn new(record_queues: Vec<RecordQueue>, tracker: &Tracker, has_budget: bool) -> Self {
         let (plan, ends) = (Arc::clone(&tracker.plan), Arc::clone(&tracker.ends));
         let buffer = if has_budget { ends.buffer.min(MAX_BUFFER_WITH_BUDGET) } else { ends.buffer };
@@ -157,7 +158,7 @@ impl Sequencer {
         next
     }
 
-    /// The order of items: a table has its row before a stream record of the same time looks it up.
+    /// The sort key of an item. A table row precedes a stream record with the same time that looks it up.
     #[inline]
     fn rank(&self, input: usize, time: i64) -> (i64, usize, usize) {
         (time, self.plan.inputs[input].rank, input)
@@ -186,13 +187,13 @@ impl Sequencer {
             let Some(Offsets { own, first }) = candidate.offsets else {
                 return candidate.time <= settled.peers[candidate.input];
             };
-            // A lookup needs the rows that were written before its own record, also if that is out of order.
+            // A lookup needs the rows that were written before its own record, even if that record is out of order.
             let is_lookup = self.plan.inputs[input].is_table && !self.plan.inputs[candidate.input].is_table;
             Some(if is_lookup { own } else { first }) < settled.ends[candidate.input]
         })
     }
 
-    /// Whether nothing that belongs before an item can still come from an input.
+    /// Whether an input can no longer deliver anything that sorts before an item.
     #[inline]
     fn allows(&self, input: usize, candidate: &Candidate) -> bool {
         let is_later = |time: i64| self.rank(input, time) >= self.rank(candidate.input, candidate.time);
@@ -204,7 +205,7 @@ impl Sequencer {
             Reader::Shuffled(shuffled) => {
                 let is_settled = self.is_settled(candidate, input, shuffled.idle_in());
                 let awaited = shuffled.summary.awaited[usize::from(is_settled)];
-                // Equal times have no order, and a busy channel can stay at one time for long.
+                // Equal times have no order, and a busy channel can stay at the same time for a long while.
                 let wins_ties = self.plan.inputs[input].rank < self.plan.inputs[candidate.input].rank;
                 let has_passed = awaited > candidate.time || (awaited == candidate.time && !wins_ties);
                 (has_passed || candidate.is_unstamped) && shuffled.summary.head.is_none_or(|head| is_later(head.time))
@@ -314,7 +315,7 @@ impl MergedInputs for Sequencer {
     fn take(&mut self, limit: usize) -> MergedBatch {
         let mut batch = MergedBatch { partition: self.partition, ..MergedBatch::default() };
         let is_new = self.observe();
-        // Neither the upstream tasks nor the partitions for markers are known before.
+        // The upstream tasks and the partitions for markers are unknown until the first snapshot.
         if self.snapshot.is_none() && self.plan.needs_snapshots() {
             return batch;
         }

@@ -1,8 +1,11 @@
-//! An input that is one partition of a shuffle: its records are separated by upstream task, and released in event-time order.
+//! An input that is one partition of a shuffle: its records are separated by upstream task, and released in event-time
+//! order.
 //!
-//! The topic itself is the buffer. The committed offset stays at the oldest record that is not processed, and the checkpoint says
-//! which later ones are. Memory is bounded too: the records of a channel that is far ahead are dropped as they are read, and read
-//! again when their turn comes.
+//! The topic itself is the buffer. The committed offset stays at the oldest unprocessed record, and the checkpoint
+//! records which later
+//! records are processed. Memory is bounded too: the records of a channel that is far ahead are dropped as they are
+//! read, and read
+//! again when they are needed.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -24,11 +27,11 @@ use crate::engine::watermark::{self, Framing, TaskId};
 
 /// How many records are read from the client in one batch.
 const BATCH_SIZE: usize = 256;
-/// How many batches are read before the task may do something else.
+/// How many batches are read before the task yields.
 const MAX_READS: usize = 64;
-/// How often the partition may answer a seek with other records.
+/// How often a seek is retried if the partition returns a different record.
 const MAX_SEEKS: u32 = 100;
-/// After how long a seek without any answer is repeated.
+/// A seek that returns no record within this time is repeated.
 const SEEK_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -39,7 +42,7 @@ pub(super) struct Shuffled {
     input: usize,
     /// Whether it feeds a table that is looked up, and advances no clock. A channel then yields to settled records even while it is active.
     yields: bool,
-    /// The first one has the records without a stamp.
+    /// The first channel holds the records without a stamp.
     channels: Vec<Channel>,
     /// The buffered bytes of all channels, and their limit.
     bytes: usize,
@@ -58,17 +61,17 @@ pub(super) struct Shuffled {
     pub(super) fault: Option<String>,
 }
 
-/// Where the partition is being read.
+/// The read position in the partition.
 #[derive(Debug, Default)]
 struct Cursor {
-    /// The offset of the last record that was read, and of the furthest one.
+    /// The offset of the last record that was read, and the highest offset so far.
     last: Option<i64>,
     furthest: Option<i64>,
-    /// Where the partition last reported its end.
+    /// The offset at which the partition last reported its end.
     end: Option<i64>,
     /// The last offset that was returned for committing.
     committed: i64,
-    /// The record that has to come next after a seek, and how often that was tried.
+    /// The offset of the record that must come next after a seek, and the number of attempts.
     seeking: Option<(i64, u32)>,
     sought_at: Option<Instant>,
     /// The channel that is being read again.
@@ -91,7 +94,7 @@ pub(super) struct Summary {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Head {
     pub(super) time: i64,
-    /// For a marker, this is `first_offset` too: it has no record that could miss a row.
+    /// For a marker, this equals `first_offset`: a marker has no record that could miss a row.
     pub(super) offset: i64,
     /// The offset of the first item of its channel that has reached its event time.
     pub(super) first_offset: i64,
@@ -143,7 +146,7 @@ impl Shuffled {
         })
     }
 
-    /// Learns which upstream tasks there are, and where their input ends.
+    /// Updates the set of upstream tasks, and the end offsets of their inputs.
     pub(super) fn observe(&mut self, snapshot: &Snapshot, settled: &Arc<Settled>, writers: &[Writer], ends: &Ends) {
         if self.cursor.sought_at.is_some_and(|at| at.elapsed() > SEEK_TIMEOUT) {
             self.seek_again();
@@ -159,7 +162,7 @@ impl Shuffled {
         }
     }
 
-    /// Reads on for as long as a channel needs items and some have arrived.
+    /// Reads while a channel needs items and records are available.
     pub(super) fn refill(&mut self) {
         self.has_more = false;
         for reads in 1.. {
@@ -198,7 +201,8 @@ impl Shuffled {
         self.seek_again();
     }
 
-    /// The client can lose a seek that meets a rebalance, so it counts only once the record has come.
+    /// Repeats the pending seek. The client can lose a seek during a rebalance, so a seek counts only once its record
+    /// has arrived.
     fn seek_again(&mut self) {
         let Some((offset, _)) = self.cursor.seeking else { return };
         self.cursor.sought_at = Some(Instant::now());
@@ -334,7 +338,7 @@ impl Shuffled {
                 bound.active = bound.active.min(watermark);
             }
         }
-        // Releasing the first items would send the cursor elsewhere before the seek has paid off.
+        // Releasing the first items would move the cursor elsewhere before the channel has been refilled.
         if self.cursor.refilling.is_some() {
             (summary.head, summary.awaited) = (None, [UNKNOWN; 2]);
         }
@@ -397,12 +401,12 @@ impl Shuffled {
         self.cursor.last.map(|last| last + 1).max(self.cursor.end.filter(|_| is_at_front))
     }
 
-    /// Whether every upstream task has processed all its input, and all that they wrote is released.
+    /// Whether every upstream task has processed all its input, and all their output is released.
     pub(super) fn is_drained(&self) -> bool {
         self.has_snapshot && self.channels.iter().all(|channel| channel.is_idle(self.input))
     }
 
-    /// The offset after its last item that shows a new source record.
+    /// The offset after its last item that stems from a new source record.
     pub(super) fn active_until(&self) -> i64 {
         self.channels.iter().map(|channel| channel.recency.active_until).max().unwrap_or_default()
     }
@@ -413,7 +417,8 @@ impl Shuffled {
         oldest(channels.map(|channel| channel.catch_up.reached()))
     }
 
-    /// The upstream task that an item of this event time waits for. One with unread input comes first, because that wait has no limit.
+    /// The upstream task that an item of this event time waits for. A task with unread input is preferred, because that
+    /// wait has no limit.
     pub(super) fn awaited(&self, time: i64) -> Option<Cause> {
         let behind = self.channels.iter().filter(|channel| channel.queue.is_empty() && channel.released.time <= time);
         let channel = behind

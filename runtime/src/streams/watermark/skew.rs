@@ -1,7 +1,9 @@
-//! Keeps records from producers with a fast clock from advancing a watermark.
+//! Prevents records from producers with a fast clock from advancing a watermark.
 //!
-//! Such a record is processed at its place in the partition, and has no effect on event time. A partition that gets no other records
-//! would then never emit a result. So once the wall clock has passed the first of them, they count with their clock corrected.
+//! Such a record is processed in offset order, and has no effect on event time. A partition that gets no other records
+//! would then never
+//! emit a result. So once the wall clock has passed the first of these records, they advance event time with a
+//! corrected clock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -24,7 +26,7 @@ pub(super) struct SkewGuard {
     /// Whether a record that is ahead gets the time of the wall clock. A stream that only looks up tables needs a time to find their
     /// rows, unless an earlier record has given it one.
     pub(super) needs_time: bool,
-    /// The records that were ahead since the last one that was not.
+    /// The current run of consecutive records that were ahead.
     run: Option<Run>,
     /// How many records of its topic were ahead.
     count: Arc<AtomicU64>,
@@ -45,8 +47,8 @@ impl SkewGuard {
         Self { topic, partition, limit, now: 0, needs_time, run: None, count: metrics.ahead(topic) }
     }
 
-    /// The time by which a record advances event time; unknown if it does not. `written_by` is a wall-clock time at which the record
-    /// existed, if one before the present is known.
+    /// The time to which a record advances event time; unknown if it does not advance it. `written_by` is an earlier
+    /// wall-clock time at which the record already existed, if one is known.
     #[inline]
     pub(super) fn admit(&mut self, time: i64, written_by: Option<i64>) -> i64 {
         if written_by.is_none() && time > self.now.saturating_add(self.limit) {
@@ -89,7 +91,8 @@ impl SkewGuard {
 mod tests {
     use super::*;
 
-    /// What a guard with a limit of 10 makes of records, each with its event time and the time when it is written.
+    /// The times that a guard with a limit of 10 admits for these records, each given as its event time and its write
+    /// time.
     fn admitted<const N: usize>(records: [(i64, i64); N], needs_time: bool) -> [i64; N] {
         let count = Arc::default();
         let mut guard = SkewGuard { topic: "t", partition: 0, limit: 10, now: 0, needs_time, run: None, count };

@@ -22,7 +22,7 @@ use crate::streams::resources::StreamResources;
 use crate::streams::state::changelog::{Changelogs, MemoryChangelogs};
 
 const PARTITIONS: i32 = 2;
-/// The time between two snapshots, and `max_producer_delay` as a number of those.
+/// The time between two snapshots, and `max_producer_delay` in rounds.
 const ROUND: i64 = 100;
 const DELAY: i64 = 5;
 

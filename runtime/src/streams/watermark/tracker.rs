@@ -1,6 +1,7 @@
-//! Advances the watermarks of one task, fires what becomes due, and reports progress to downstream tasks.
+//! Advances the watermarks of one task, emits the results that become due, and reports progress to downstream tasks.
 //!
-//! A watermark advances from one due time to the next, never past the due time of an upstream stage. So delayed records are emitted
+//! A watermark advances from one due time to the next, never past the due time of an upstream stage. So delayed records
+//! are emitted
 //! in the same order, however far a single step of the input jumps.
 
 mod history;
@@ -43,7 +44,7 @@ pub(crate) struct Tracker {
     snapshots: watch::Receiver<Option<Arc<Snapshot>>>,
     stages: Vec<StageState>,
     outputs: Vec<OutputState>,
-    /// For each store, the stage that it belongs to, if that follows a watermark.
+    /// For each store, the stage that it belongs to, if the stage follows a watermark.
     stores: Vec<Option<usize>>,
     /// For each input, the event time that the idle timeout had reached before the task was restored.
     idle_floors: Vec<i64>,
@@ -57,7 +58,7 @@ pub(crate) struct Tracker {
     skew: Option<SkewGuard>,
     /// A recent reading of the wall clock, plus `max_clock_skew`.
     skew_limit: i64,
-    /// For each input, whether it has shown a new source record since the last markers.
+    /// For each input, whether it has delivered a new source record since the last markers.
     has_news: Vec<bool>,
     /// The stage that fired last.
     fired: &'static str,
@@ -68,9 +69,9 @@ pub(crate) struct Tracker {
 struct StageState {
     /// How far the inputs let the watermark advance for the item in flight, before the stage's delay.
     target: i64,
-    /// The input watermark at which the stage next has something to emit.
+    /// The next input watermark at which the stage has a result to emit.
     due: i64,
-    /// The watermark of the stage, with the item in flight and without.
+    /// The watermark of the stage with the item in flight, and without it.
     next: i64,
     watermark: i64,
 }
@@ -78,7 +79,7 @@ struct StageState {
 #[derive(Clone, Debug)]
 struct OutputState {
     target: i64,
-    /// The progress that is reported downstream, with the item in flight and without.
+    /// The progress that is reported downstream with the item in flight, and without it.
     next: Stamp,
     stamp: Stamp,
     sent: Option<markers::Sent>,
@@ -116,7 +117,7 @@ impl Tracker {
         }
     }
 
-    /// In milliseconds. A test may use any time.
+    /// `max_clock_skew` in milliseconds. It is unlimited in tests, which may use any time.
     fn max_clock_skew(&self) -> i64 {
         if self.horizon.is_unlimited() { i64::MAX } else { self.ends.declared.limits.clock_skew }
     }
@@ -126,7 +127,7 @@ impl Tracker {
         SkewGuard::new((&self.plan, input), self.partition, self.max_clock_skew(), &self.metrics)
     }
 
-    /// The time by which a record advances the watermarks of a task without a sequencer.
+    /// The time to which a record advances the watermarks of a task without a sequencer.
     #[inline]
     fn admit(&mut self, timestamp: i64) -> i64 {
         if self.skew.is_none() {
@@ -171,7 +172,7 @@ impl Tracker {
         });
     }
 
-    /// Sets the targets to the watermarks that another task has reached, which `of_store` gives by store.
+    /// Sets the targets to the watermarks that another task has reached. `of_store` has one for each store.
     pub(crate) fn aim_at(&mut self, of_store: &[Option<i64>]) {
         let plan = Arc::clone(&self.plan);
         self.current = None;
@@ -192,7 +193,7 @@ impl Tracker {
         }
     }
 
-    /// A target, held back by what upstream stages still have to emit.
+    /// Limits a target to just before the earliest result that an upstream stage has yet to emit.
     #[inline]
     fn limit(&self, target: i64, upstream: &Upstream) -> i64 {
         upstream.after.iter().fold(target, |limit, stage| limit.min(self.stages[*stage].due.saturating_sub(1)))
@@ -219,7 +220,7 @@ impl Tracker {
             has_fired |=
                 fired.map_err(|error| Failure::Due { stage: self.fired, cause: Box::new(Failure::Handler(error)) })?;
         }
-        // If the item failed, it would take the last part of the results with it.
+        // The remaining results are committed without the item, because a failure of the item would roll them back too.
         if self.pacer.backlog == Backlog::Results {
             return Ok(self.interrupt(Backlog::Nothing));
         }
@@ -231,7 +232,7 @@ impl Tracker {
         Ok(has_fired)
     }
 
-    /// Ends the step in flight before its item. Returns that it has to be committed.
+    /// Ends the step in flight before its item. Returns true, because the step has to be committed.
     fn interrupt(&mut self, backlog: Backlog) -> bool {
         (self.current, self.pacer.interruption) = (None, Some(backlog));
         true
@@ -242,14 +243,14 @@ impl Tracker {
     fn next_due(&self) -> Option<usize> {
         let stages = self.stages.iter().zip(&self.plan.stages).enumerate();
         let due = stages.filter(|(_, (state, plan))| {
-            // A restored store can have something due already, if its stage waits less than it did.
+            // A restored store can already have due entries if the delay of its stage has been shortened.
             let reached = || self.limit(state.target, &plan.upstream).max(state.next.saturating_add(plan.delay));
             state.due < UNBOUNDED && state.due <= reached()
         });
         due.min_by_key(|(_, (state, _))| state.due).map(|(stage, _)| stage)
     }
 
-    /// Emits what is due at the next due time of a stage. `left` is the number of entries that the step may still emit.
+    /// Emits the results at the next due time of a stage. `left` is the number of entries that the step may still emit.
     fn fire(
         &mut self,
         (stage, fire): (usize, Option<&AnyTick>),
@@ -267,7 +268,7 @@ impl Tracker {
             }
         });
         let has_emitted = fire.map_or(Ok(false), |fire| fire(watermark, state, output))?;
-        // What is due at a time precedes the records of that time.
+        // The results that are due at a time precede the records of that time.
         let time = due.saturating_sub(1);
         self.stamp_from(first, output, |upstream| if upstream.after.contains(&stage) { time } else { UNKNOWN })?;
         self.each_store(state, |tracker, of, store| {
@@ -280,7 +281,7 @@ impl Tracker {
         Ok(has_emitted)
     }
 
-    /// Stamps what the stages have emitted for the item in flight, from its record number `first` on.
+    /// Stamps the records that the stages have emitted for the item in flight, starting at index `first`.
     #[inline]
     pub(crate) fn stamp(&mut self, first: usize, output: &mut Output) -> Result<(), HandlerError> {
         let current = self.current;
@@ -309,7 +310,7 @@ impl Tracker {
         Ok(())
     }
 
-    /// The item in flight has succeeded: commits the changes of all stores, and the progress.
+    /// Commits the changes of all stores, and the progress, after the item in flight has succeeded.
     #[inline]
     pub(crate) fn commit(&mut self, state: &mut AnyState) {
         if let Some((input, time)) = self.current {

@@ -1,4 +1,4 @@
-//! Claims about tests as lines: what a crash leaves, and what is told of records that fail.
+//! Tests of the line protocol: the state that survives a crash, and the outcomes of failed records.
 #![cfg(feature = "streams")]
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
@@ -61,14 +61,14 @@ fn counter() -> Processor {
     Processor::new(INFO, "count").part(SubTopology::new().input(WORDS, count)).sink(COUNTS)
 }
 
-/// Never has time.
+/// A processor whose flow always fails as busy.
 fn busy() -> Processor {
     let on_error = OnError { retries: 0, then: Then::DeadLetter, ..OnError::default() };
     let processor = Processor::new(INFO, "count").on_error(on_error).failure_topics(FAILURE_TOPICS);
     processor.flow(WORDS, |_, _, _| Err(HandlerError::retry("busy")))
 }
 
-/// What a new process answers to these lines.
+/// The responses of a new process to these lines.
 fn answers(processor: Processor, lines: &[Value]) -> Vec<Value> {
     let lines: String = [json!({ "ids": {} })].iter().chain(lines).map(|line| format!("{line}\n")).collect();
     let mut output = Vec::new();

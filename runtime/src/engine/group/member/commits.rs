@@ -12,8 +12,8 @@ use crate::engine::transactions::ProcessedOffset;
 use crate::librdkafka::TopicIds;
 
 impl Member {
-    /// What is left to commit for partitions whose tasks have ended. A topic may have been recreated since its id was
-    /// last polled, and an offset of the old topic would skip records of the new one.
+    /// The offsets that remain to be committed for partitions whose tasks have ended. A topic may have been recreated
+    /// since its id was last polled, and an offset of the old topic would skip records of the new one.
     pub(super) fn last_offsets(
         &self,
         client: &Client,
@@ -176,7 +176,7 @@ impl Member {
         client.commit(progress, CommitMode::Sync)
     }
 
-    /// Stores offsets for the client to commit. The list has the metadata afterwards.
+    /// Stores offsets for the client to commit. Also sets the offset metadata in the list.
     fn store(&self, client: &Client, offsets: &TopicPartitionList) -> KafkaResult<()> {
         self.set_metadata(offsets);
         client.store_offsets(offsets)

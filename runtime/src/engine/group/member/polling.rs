@@ -144,7 +144,7 @@ fn poll_until_shutdown(
         if let Some(Err(error)) = client.poll(POLL_TIMEOUT) {
             member.handle_poll_error(client, &error).inspect_err(|_| member.abandon_all())?;
         }
-        // A rebalance may have refused the committed offsets, whose metadata nothing may replace then.
+        // A rebalance may have refused the committed offsets, and their metadata must not be overwritten then.
         if ending.is_set() {
             break;
         }
@@ -164,7 +164,7 @@ fn poll_until_shutdown(
             member.update_suspended_lag(client);
             member.report_empty_assignment(client);
             fetches.check(client);
-            // A task finds a gap that no record follows, and repeats a seek that has failed, only when it is woken.
+            // Wake the tasks, because only a woken task detects a trailing gap or retries a failed seek.
             member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
         }
         purge.request(|| member.internal_topic_offsets());

@@ -1,4 +1,5 @@
-//! Reports what no callback of the client does: an empty assignment, stuck handlers, and the lag of suspended partitions.
+//! Reports the conditions that no client callback covers: an empty assignment, stuck handlers, and the lag of suspended
+//! partitions.
 
 use rdkafka::consumer::Consumer as _;
 use rdkafka::topic_partition_list::Offset;

@@ -40,7 +40,7 @@ fn write_chunk<T: Encode>(values: &[T], owner: Owner<'_>) -> Vec<u8> {
     element
 }
 
-/// The length of what precedes the tail in the encoding of a list.
+/// The length of the summary that precedes the tail in the encoding of a list.
 pub(crate) fn spilled_list_length(list: &[u8]) -> Option<usize> {
     let mut cursor = Cursor::new(list);
     read_spilled::<(i64, i64)>(&mut cursor).ok().map(|_| cursor.offset())
@@ -119,7 +119,7 @@ impl<T: Encode + Decode + Clone> Collect<T> {
         }
     }
 
-    /// Moves as many values of the tail into chunks as fill them.
+    /// Moves values from the tail into chunks, as long as they fill a whole chunk.
     fn spill(&mut self, owner: Owner<'_>, origin: i64, elements: &mut ElementStore) {
         let (mut start, mut bytes) = (0, Vec::new());
         for (index, value) in self.tail.iter().enumerate() {

@@ -9,7 +9,8 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use crate::streams::state::disk::sortable;
 use crate::streams::state::elements::ElementStore;
 
-/// Starts the encoding of a spilled collection. An inline one starts with the length of an Avro array, which this cannot be.
+/// Starts the encoding of a spilled collection. An inline collection starts with the length of an Avro array, which
+/// cannot have this value.
 const MARKER: i64 = i64::MIN;
 
 /// The state of an aggregation for one key. Generated code implements it.
@@ -43,7 +44,8 @@ pub trait Collection {
     fn load(&mut self, _owner: Owner<'_>, _elements: &ElementStore) {}
 }
 
-/// The key of an accumulator, the position of a collection in it, and while it is settled, the fingerprint of its store.
+/// Identifies a collection: the key of its accumulator, and its position in the accumulator. While the collection is
+/// settled, it also has the fingerprint of the store.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Owner<'k> {
@@ -53,7 +55,8 @@ pub struct Owner<'k> {
 }
 
 impl Owner<'_> {
-    /// The start of the names of its elements. `origin` is where its window started when it spilled: a session can grow backwards.
+    /// The prefix of its element names. `origin` is the start of its window when it spilled, because a session can
+    /// later grow backwards.
     pub(crate) fn prefix(self, origin: i64) -> Vec<u8> {
         let mut prefix = Vec::with_capacity(self.key.len() + 24);
         prefix.extend_from_slice(&sortable(origin));
@@ -67,7 +70,7 @@ impl Owner<'_> {
         Self::split_at_position(name).map(|(_, position, _)| position)
     }
 
-    /// The same, with the number of bytes before it, and the bytes after it.
+    /// As `position_in`, with the number of bytes before the position, and the bytes after it.
     pub(crate) fn split_at_position(name: &[u8]) -> Option<(usize, i32, &[u8])> {
         let mut cursor = Cursor::new(name.get(size_of::<i64>()..)?);
         cursor.byte_slice().ok()?;

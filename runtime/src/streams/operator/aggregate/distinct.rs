@@ -80,7 +80,7 @@ impl CountDistinct {
         largest
     }
 
-    /// Its hashes without that of null, unless it has spilled.
+    /// Its hashes without the hash of null; `None` if it has spilled.
     pub(super) fn into_inline(mut self) -> Option<Vec<u64>> {
         self.hashes.retain(|hash| *hash != null());
         self.table.is_none().then_some(self.hashes)
@@ -139,7 +139,7 @@ impl HashTable {
         }
         self.len += 1;
         if self.bucket_count() > count {
-            // The new bucket has the number `count`, and takes some hashes from the one that stood in for it.
+            // The new bucket has the number `count`, and takes its hashes from the bucket that held them so far.
             let mut moved = Vec::new();
             buckets.change(bucket_of(count, count), |hashes| {
                 moved.extend(hashes.extract_if(.., |hash| bucket_of(*hash, count + 1) == count));
@@ -164,7 +164,7 @@ fn bucket_of(hash: u64, count: u64) -> u64 {
 }
 
 struct Buckets<'e> {
-    /// The name of the last bucket that was used, of which so many bytes are the same for all.
+    /// The element name of the last bucket that was used. Its first `prefix_length` bytes are the same for all buckets.
     name: Vec<u8>,
     prefix_length: usize,
     elements: &'e mut ElementStore,

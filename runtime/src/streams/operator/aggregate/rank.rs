@@ -1,4 +1,5 @@
-//! Encodes what `max_by` and `min_by` compare as bytes with the same order, so that state need not know its type.
+//! Encodes the ranks that `max_by` and `min_by` compare as bytes with the same order, so that the state does not depend
+//! on their type.
 
 use std::cmp::Reverse;
 
@@ -7,17 +8,17 @@ use topology_codec::{
     TimestampMicros, TimestampMillis, TimestampNanos, Uuid,
 };
 
-/// What `max_by` and `min_by` can compare. NaN is larger than any other number.
+/// A value that `max_by` and `min_by` can compare. NaN is larger than any other number.
 #[diagnostic::on_unimplemented(
     message = "`max_by` and `min_by` cannot compare `{Self}`",
     note = "pass a number, a string, a time, or a tuple of two to four of those; an `Option` needs a nullable result, and cannot be in a tuple"
 )]
 pub trait Rank {
-    /// Appends bytes that sort as the value does. Those of one value are never a prefix of another's.
+    /// Appends bytes that sort as the value does. The bytes of one value are never a prefix of another's.
     fn write_rank(&self, out: &mut Vec<u8>);
 }
 
-/// Implements `Rank` for types that are ordered as something else.
+/// Implements `Rank` for types that are ordered by converting them to another type.
 macro_rules! ranked_as {
     ($($($name:ty),+ => |$value:ident| $rank:expr;)*) => {$(
         ranked_as!(@each [$($name),+] $value $rank);
@@ -64,7 +65,7 @@ impl Rank for f64 {
 }
 
 impl Rank for [u8] {
-    /// Two zeros end it, so a zero in it is escaped.
+    /// Two zero bytes terminate the value, so a zero byte within it is escaped.
     fn write_rank(&self, out: &mut Vec<u8>) {
         for byte in self {
             out.push(*byte);
@@ -117,7 +118,7 @@ pub(super) fn bytes(rank: &impl Rank) -> Vec<u8> {
 mod tests {
     use super::*;
 
-    /// Also in reverse, and with something after each value that must not decide.
+    /// Checks the order of the encoded values, also reversed, and with a suffix that must not affect the order.
     #[track_caller]
     fn assert_ascending<T: Rank + std::fmt::Debug>(values: &[T]) {
         for pair in values.windows(2) {

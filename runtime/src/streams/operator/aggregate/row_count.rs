@@ -1,7 +1,8 @@
 //! The number of rows in a group, so that the group is deleted with its last row.
 //!
-//! An accumulator has it only if none of its functions counts every row. It is the last field, and format 1 ends before it. The rows
-//! of such a group are not known, unless a function proves that the last one has left.
+//! An accumulator has this count only if none of its functions counts every row. The count is the last field, which
+//! format 1 lacks. The number of rows in a group of format 1 is unknown, unless a function proves that the last row was
+//! retracted.
 
 use std::sync::Once;
 
@@ -20,7 +21,8 @@ impl RowCount {
         self.0 = self.0.map(|count| count.saturating_add(1));
     }
 
-    /// Retracts a row from a group of `stage`. If the count is not known, `was_last` may tell from the functions whether any remain.
+    /// Retracts a row from a group of `stage`. If the count is unknown, `was_last` may derive from the functions
+    /// whether any rows remain.
     pub fn remove(&mut self, stage: &str, was_last: impl FnOnce() -> Option<bool>) {
         static WARNING: Once = Once::new();
         match self.0 {

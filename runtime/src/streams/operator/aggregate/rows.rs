@@ -135,7 +135,7 @@ fn is_ordered<T: PartialOrd>(value: &T) -> bool {
 }
 
 impl DistinctRows {
-    /// An accumulator with one row for each hash. They are in ascending order.
+    /// An accumulator with one row for each hash. The hashes must be in ascending order.
     pub(super) fn of_hashes(hashes: Vec<u64>) -> Self {
         Self(Extreme { counts: hashes.into_iter().map(|hash| (hash, 1)).collect(), spilled: None })
     }

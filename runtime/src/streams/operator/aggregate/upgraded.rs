@@ -1,7 +1,9 @@
-//! Accumulators that also read the state of release 0.1.0, in which they could not retract the results of another aggregation.
+//! Accumulators that also read the state of release 0.1.0, in which they could not retract the results of another
+//! aggregation.
 //!
-//! That state has only the result, or the hashes of `count_distinct`. Each becomes one row, so the result is unchanged by the upgrade.
-//! It includes intermediate values until a replay corrects it, and `plan` says so.
+//! That state has only the result, or the hashes of `count_distinct`. Each of those becomes one row, so the upgrade
+//! does not change the result. The result includes intermediate values until a replay corrects it, and `plan` reports
+//! that.
 
 use std::ops::{Deref, DerefMut};
 

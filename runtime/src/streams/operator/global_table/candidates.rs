@@ -37,8 +37,8 @@ impl<R> Candidates<R> {
         Some((hidden.partition, hidden.timestamp))
     }
 
-    /// Replaces the candidate of a partition. Returns whether the new one is the latest. Of equal timestamps, that in the partition to
-    /// which the key belongs now wins, and then that in the partition that was added last.
+    /// Replaces the candidate of a partition. Returns whether the new candidate is the latest. On equal timestamps, the
+    /// key's current partition wins, and then the partition that was added last.
     pub(super) fn put(&mut self, new: Candidate<R>, own_partition: impl Fn() -> Option<i32>) -> bool {
         let partition = new.partition;
         if let [only] = &mut *self.0

@@ -124,7 +124,7 @@ impl GlobalTableFollower {
     async fn watch_partitions(self, (client, mut partitions): (Arc<StandaloneConsumer>, i32)) {
         let topic = self.table().schemas.topic;
         while timeout(METADATA_INTERVAL, self.ending.wait()).await.is_err() {
-            // Until then, the partition of such a row can still have a tombstone to read.
+            // Until the table is loaded, the partition of such a row may still have an unread tombstone.
             if self.table().writer().is_loaded {
                 self.table().report_undeleted(&self.metrics);
             }
@@ -205,7 +205,7 @@ pub(crate) fn count(client: &StandaloneConsumer, topic: &str) -> Result<i32, Kaf
     count_within(client, topic, REQUEST_TIMEOUT)
 }
 
-/// The same with another timeout.
+/// As [`count`], with another timeout.
 pub(crate) fn count_within(client: &StandaloneConsumer, topic: &str, timeout: Duration) -> Result<i32, KafkaError> {
     let metadata = client.fetch_metadata(Some(topic), timeout)?;
     match metadata.topics().first().map_or(0, |topic| topic.partitions().len()) {

@@ -19,13 +19,13 @@ pub struct Spiller<V> {
     fingerprint: u32,
     /// Whether an update returns an accumulator whose lists can be read.
     pub(super) is_eager: bool,
-    /// Copies with their lists loaded, if they have spilled lists: of the accumulator that was last returned, and of the one that it
-    /// replaced.
+    /// Copies of the accumulator that was last returned, and of the accumulator that it replaced, with their lists
+    /// loaded. `None` for an accumulator without spilled lists.
     pub(super) current: Option<V>,
     pub(super) previous: Option<V>,
     /// The latest event time of an update, which is the timestamp of elements in the changelog.
     pub(super) time: i64,
-    /// A window start, and the rest of a name. No closed window has elements before that position.
+    /// The sweep position: a window start, and the rest of an element name. No closed window has elements before it.
     pub(super) swept: (i64, Vec<u8>),
     /// A reusable buffer for the current key.
     pub(super) key: Vec<u8>,
@@ -44,7 +44,7 @@ impl<V: Accumulator> Spiller<V> {
         }
     }
 
-    /// Removes the elements of the windows before the first that a store still has, as many as its limit allows.
+    /// Removes the elements of the windows that start before `first_start`, as many as the limit of `store` allows.
     pub(super) fn sweep(&mut self, first_start: Option<i64>, store: &mut dyn Store) {
         let (Self { elements, swept, .. }, end) = (self, first_start.unwrap_or(i64::MAX));
         if swept.0 >= end {

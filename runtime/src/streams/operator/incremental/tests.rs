@@ -52,7 +52,7 @@ impl OfStream {
         self.all.merge(other.all);
     }
 
-    /// The list, after checking the count against it.
+    /// Checks the distinct count against the list, and returns the list.
     fn result(&self) -> Vec<i64> {
         let all = self.all.value();
         assert_eq!(self.distinct.value::<i64>(), BTreeSet::from_iter(&all).len() as i64);

@@ -1,4 +1,4 @@
-//! What a `process` stage stores for one key: its timers and its value.
+//! The state of one key in a `process` stage: its timers and its value.
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 

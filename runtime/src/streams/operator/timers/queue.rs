@@ -31,7 +31,8 @@ impl TimerQueue {
         self.order.pop_first()
     }
 
-    /// The name of the timer that fires for a removed entry. The entry returns if it stands for another timer too.
+    /// The name of the timer that fires for a removed entry. The entry is queued again if another timer of the key has
+    /// the same time.
     pub(super) fn select<'t>(&mut self, (time, key): (i64, &Arc<[u8]>), timers: &'t KeyTimers) -> Option<&'t str> {
         let is_deferred = |name: &str| self.deferred.contains(&(time, Arc::clone(key), name.to_owned()));
         let mut due = timers.iter().filter(|(name, own)| *own == time && !is_deferred(name));
@@ -59,8 +60,8 @@ impl TimerQueue {
         }
     }
 
-    /// Forgets the counts of all but a few keys, when the timers before one record fire in several steps. Those few suffice to detect
-    /// a timer that fires without end.
+    /// Drops the firing counts of all but the busiest keys, when the timers before one record fire in several steps.
+    /// The busiest keys suffice to detect a timer that fires endlessly.
     pub(super) fn retain_busiest(&mut self) {
         const RETAINED: usize = 64;
         let mut counts = Vec::from_iter(std::mem::take(&mut self.changed));

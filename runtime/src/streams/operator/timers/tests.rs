@@ -1,4 +1,4 @@
-//! Claims about the order and the persistence of timers.
+//! Tests of the order and the persistence of timers.
 
 use super::*;
 use crate::schema::format::Utf8;

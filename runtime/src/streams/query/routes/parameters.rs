@@ -53,8 +53,8 @@ impl Parameters {
         Ok(parameters)
     }
 
-    /// Refuses a request from an instance with another prefix. Addresses are cached and stored, and the same service of another
-    /// environment can have taken one over.
+    /// Rejects a request from an instance with another prefix. Addresses are cached and stored, so by now an address
+    /// can belong to the same service in another environment.
     fn check_sender(&self, own: &str) -> Result<(), HttpError> {
         if self.get(HERE).is_none() || self.get(SENDER_PREFIX).unwrap_or_default() == own {
             return Ok(());

@@ -11,22 +11,24 @@ use lsm_tree::{Cache, DescriptorTable};
 
 /// How many files all trees keep open. The usual limit of a process is 1,024.
 const MAX_OPEN_FILES: usize = 256;
-/// The budget for each entry that a step emits or expires. Many tasks can be at such a step, and each has several in flight.
+/// The bytes of budget per entry that a step emits or expires. Many tasks can run such steps at once, and each has
+/// several in flight.
 const BYTES_PER_STEP_ENTRY: usize = 32 << 10;
 /// Larger steps would gain nothing.
 const MAX_STEP_ENTRIES: usize = 8192;
 
-/// What the trees of an instance share.
+/// The memory budget that the trees of an instance share.
 pub(crate) struct Budget {
     bytes: usize,
     pub(super) trees: AtomicUsize,
     pub(super) blocks: Arc<Cache>,
     pub(super) files: Arc<DescriptorTable>,
-    /// Held during a compaction, so that only one has buffers at a time.
+    /// Held during a compaction, so that only one compaction holds buffers at a time.
     pub(super) compaction: Mutex<()>,
-    /// Counts flushes and compactions. A tree that waits for its turn is not stalled while this grows.
+    /// Counts finished flushes and compactions. While it grows, a tree that waits for the compaction lock does not
+    /// count as stalled.
     pub(super) progress: AtomicU64,
-    /// How long no flush or compaction may finish before a tree that waits for one counts as stalled.
+    /// A tree that waits for a flush or compaction counts as stalled if none finishes within this time.
     pub(super) stall_timeout: Duration,
     /// Whether a flush runs on the thread that starts it, which makes it deterministic.
     pub(super) is_synchronous: bool,

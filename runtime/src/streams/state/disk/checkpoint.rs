@@ -22,10 +22,11 @@ const VERSION: u8 = 1;
 /// How often a store with a slowly filling write buffer is flushed. It bounds what is read again after a crash.
 const INTERVAL: Duration = Duration::from_secs(30);
 
-/// The tree of one store, for as long as a task or a standby replica has that store.
+/// The tree of one store, open while a task or a standby replica holds that store.
 pub(crate) struct LocalStore {
     tree: Arc<Tree>,
-    /// When the store last had all of its changelog, in milliseconds since 1970. Tombstones that were written since can expire.
+    /// When the store was last caught up with its changelog, in milliseconds since 1970. Tombstones that were written
+    /// since then can expire.
     complete_at: i64,
     sealed_at: Instant,
 }
@@ -45,7 +46,8 @@ struct Checkpoint {
 type Record = (Vec<u8>, (Option<Vec<u8>>, i64));
 
 impl LocalStore {
-    /// Puts an empty store on disk. If there is a checkpoint of `changelog`, the store gets its content, and its position is returned.
+    /// Attaches an empty store to a tree on disk. If the tree has a checkpoint of `changelog`, the store starts from
+    /// that checkpoint, and its position is returned.
     ///
     /// After an error the store may be partly filled.
     pub(crate) fn open(
@@ -84,12 +86,12 @@ impl LocalStore {
         self.tree.discard();
     }
 
-    /// Records that the store has all of its changelog now.
+    /// Records that the store is now caught up with its changelog.
     pub(crate) fn mark_complete(&mut self) {
         self.complete_at = time::now();
     }
 
-    /// Whether it cannot take more changes until its last checkpoint is committed.
+    /// Whether the store must not take more changes until its last checkpoint is committed.
     pub(crate) fn is_congested(&self) -> bool {
         self.tree.is_congested()
     }
@@ -159,7 +161,7 @@ impl Checkpoint {
         Some(Self { position: position.map(|(topic, next)| ChangelogPosition { topic, next }), complete_at, records })
     }
 
-    /// Checks that the rest of a changelog completes this checkpoint.
+    /// Checks that the changelog still has every record that follows this checkpoint.
     fn of(self, changelog: &LogExtent) -> Result<Self, &'static str> {
         let position = self.position.ok_or("it has no changelog offset")?;
         if Some(position.topic) != changelog.id {

@@ -18,14 +18,14 @@ use crate::streams::state::snapshot::MAX_SNAPSHOT_AGE;
 const MAX_COPIES: usize = 64;
 const EXTENSION: &str = "lsm";
 
-/// Where an instance has its stores on disk.
+/// The directory in which an instance keeps its on-disk stores.
 #[derive(Clone)]
 pub(crate) struct StateDirectory {
     path: PathBuf,
     pub(super) budget: Arc<Budget>,
 }
 
-/// The exclusive use of one copy of a store.
+/// An exclusive lease on one copy of a store.
 #[derive(Debug)]
 pub(super) struct Lease {
     pub(super) path: PathBuf,
@@ -77,7 +77,8 @@ impl Lease {
             Err(TryLockError::WouldBlock) => return Ok(None),
             Err(TryLockError::Error(error)) => return Err(error),
         }
-        // The previous holder may have deleted the file after it was opened here. That lock would exclude nobody.
+        // The previous holder may have deleted the file after it was opened here, and a lock on a deleted file has no
+        // effect.
         let inode = lock.metadata()?.ino();
         let is_current = fs::metadata(&lock_path).is_ok_and(|current| current.ino() == inode);
         Ok(is_current.then(|| Self { path: path.to_owned(), is_discarded: AtomicBool::new(false), _lock: lock }))

@@ -19,9 +19,9 @@ pub(crate) type Item = (i64, Arc<[u8]>);
 #[derive(Debug, Default)]
 pub(crate) struct TimeIndex {
     disk: Option<Disk>,
-    /// Empty only if the index is.
+    /// The first items. Empty only if the whole index is empty.
     front: Page,
-    /// The items from the position of the last [`seek`](Self::seek), which that position precedes.
+    /// The position of the last [`seek`](Self::seek), and the page of items that follows it.
     sought: Mutex<Option<(Item, Page)>>,
 }
 
@@ -29,7 +29,7 @@ pub(crate) struct TimeIndex {
 #[derive(Debug, Default)]
 struct Page {
     items: BTreeSet<Item>,
-    /// Where the items that are only on disk start, if there may be any.
+    /// The position from which items may exist only on disk, if any can.
     end: Option<Item>,
 }
 
@@ -80,7 +80,7 @@ impl TimeIndex {
         self.front.items.iter().cloned().chain(on_disk).map(|(time, name)| (time, self.key_of(name)))
     }
 
-    /// The first item from a position on. It reads from the disk least if the positions of successive calls increase.
+    /// The first item at or after `position`. Successive calls need the fewest disk reads if their positions increase.
     pub(crate) fn seek(&self, position: &Item) -> Option<Item> {
         let Some(disk) = &self.disk else {
             return self.front.items.range((Bound::Included(position), Bound::Unbounded)).next().cloned();

@@ -23,13 +23,14 @@ use crate::service::panics;
 
 /// The sequence number of all reads. There are no snapshots, so compaction may drop every value that a later one replaces.
 const LATEST: SeqNo = SeqNo::MAX;
-/// The limits for the size of the files that compaction writes, and the number of files that a tree between them aims for.
+/// The minimum and maximum size of the files that compaction writes. Within those limits, a tree aims for `FILES`
+/// files.
 const MIN_FILE_SIZE: u64 = 512 << 10;
 const MAX_FILE_SIZE: u64 = 16 << 20;
 const FILES: u64 = 128;
 /// How many flushed write buffers are merged into the first level at once. Each costs a lookup one more filter.
 const FLUSHES_PER_COMPACTION: u8 = 8;
-/// The memory of an entry in a write buffer, beside its key and value.
+/// The memory overhead of an entry in a write buffer, in addition to its key and value.
 const ENTRY_OVERHEAD: usize = 128;
 /// The error number of a failed device, which has no [`ErrorKind`].
 const EIO: i32 = libc::EIO;
@@ -232,8 +233,8 @@ impl Tree {
         }
     }
 
-    /// The first level holds as many files as it takes flushes to trigger a compaction, which rewrites that whole level. So files that
-    /// are much larger than a write buffer multiply the work.
+    /// The compaction strategy. The first level holds as many files as there are flushes per compaction, and each
+    /// compaction rewrites that whole level. Files much larger than a write buffer would therefore multiply the work.
     fn strategy(&self) -> Leveled {
         let file_size = (self.budget.write_buffer() as u64).max(self.lsm.disk_space() / FILES);
         Leveled::default()
@@ -262,7 +263,7 @@ impl Tree {
         }
     }
 
-    /// Waits for the running flush, but for no compaction that has not started.
+    /// Waits for the running flush, and skips a compaction that has not started yet.
     pub(super) fn quiesce(&self) {
         self.is_closing.store(true, Ordering::Relaxed);
         self.wait();
@@ -357,12 +358,12 @@ pub(super) fn corrupt(reason: &str) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, reason)
 }
 
-/// Whether an error is that of a corrupt or stalled store, as opposed to a full or read-only disk.
+/// Whether an error comes from a corrupt or stalled store, as opposed to a full or read-only disk.
 pub(crate) fn is_repaired_by_rebuild(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::TimedOut)
 }
 
-/// Runs something that blocks, and lets other tasks use another thread meanwhile.
+/// Runs blocking work, and lets the runtime move its other tasks to another thread meanwhile.
 fn blocking<T>(work: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),

@@ -10,10 +10,10 @@ use super::function::{Encoding, StoredFunction, measure};
 use crate::schema::resolution::{Plan, UnknownSymbols};
 use crate::streams::operator::aggregate::spilled_list_length;
 
-/// How the values of one writer are read.
+/// Converts the values of one writer.
 #[derive(Debug)]
 pub(super) struct Conversion {
-    /// The reader's.
+    /// The fingerprint of the reader.
     fingerprint: u32,
     layout: Layout,
     rows: Vec<RowConversion>,
@@ -23,7 +23,8 @@ pub(super) struct Conversion {
 struct RowConversion {
     was_wrapped: bool,
     is_wrapped: bool,
-    /// For each schema of the writer: the index of the reader's, with a plan if both are Avro. `None` if it was removed.
+    /// For each schema of the writer: the index of the matching reader schema, with a resolution plan if both are Avro.
+    /// `None` if the schema was removed.
     schemas: Vec<Option<(u8, Option<Plan>)>>,
 }
 
@@ -34,7 +35,7 @@ struct Rewriter<'v> {
 }
 
 impl Conversion {
-    /// The error says why the writer's values cannot be read.
+    /// The error explains why the writer's values cannot be read.
     pub(super) fn new(writer: &StateSchema, own: &StoreSchema) -> Result<Self, String> {
         let reader = own.describe();
         if writer.layout != reader.layout {

@@ -108,7 +108,7 @@ impl StoreSchema {
         self
     }
 
-    /// The same with the functions at these positions.
+    /// A copy with its functions in the given order.
     pub(super) fn reordered(&self, order: &[usize]) -> Self {
         let mut described = self.describe();
         described.reorder(order);
@@ -116,12 +116,12 @@ impl StoreSchema {
         Self { definition, functions: reordered(&self.functions, order), ..self.clone() }
     }
 
-    /// The key of its record in a changelog.
+    /// The changelog key of its schema record.
     pub(crate) fn key(&self) -> Vec<u8> {
         StateSchema::key(self.id)
     }
 
-    /// The value of that record.
+    /// The changelog value of its schema record.
     pub(crate) fn to_record(&self) -> Vec<u8> {
         record(self.describe())
     }

@@ -13,7 +13,7 @@ pub struct StoredFunction {
     inputs: Vec<(&'static str, &'static str)>,
     /// The position of a `collect` among the collections of the accumulator.
     pub(super) list: Option<i32>,
-    /// How its whole accumulator is measured, and whether that is a collection.
+    /// The function that measures its whole accumulator, and whether the accumulator is a collection.
     pub(super) accumulator: Option<(Measure, bool)>,
 }
 
@@ -23,7 +23,8 @@ pub(super) type Measure = fn(&[u8]) -> Option<usize>;
 /// Where the values are in the encoding of a function.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Encoding {
-    /// It is copied as a whole. `measure` returns the length of the one at the start of some bytes.
+    /// The accumulator is copied unchanged. `measure` returns the length of the accumulator at the start of a byte
+    /// slice.
     Fixed {
         value_type: &'static str,
         measure: fn(&[u8]) -> Option<usize>,
@@ -83,7 +84,7 @@ impl StoredFunction {
         Self { list: Some(position), ..self }
     }
 
-    /// Declares its accumulator `A`, so that it can be stored at another position than it has in the manifest.
+    /// Declares its accumulator `A`, so that it can be stored at a different position than it has in the manifest.
     #[must_use]
     pub fn with_accumulator<A: Decode>(self, is_collection: bool) -> Self {
         Self { accumulator: Some((measure::<A>, is_collection)), ..self }

@@ -19,15 +19,15 @@ pub(crate) struct FunctionOrder {
     to_own: Permutation,
 }
 
-/// One direction.
+/// One direction of the translation.
 #[derive(Debug)]
 struct Permutation {
     is_dated: bool,
-    /// How each function of the source is measured.
+    /// For each function of the source, the function that measures its encoded length.
     source: Vec<Measure>,
     /// For each function of the target, its position in the source.
     order: Vec<usize>,
-    /// The same among the collections, whose positions are part of the keys of their elements.
+    /// As `order`, for the collections only. Their positions are part of the keys of their elements.
     collections: Vec<usize>,
 }
 
@@ -52,12 +52,12 @@ impl FunctionOrder {
         (Self { to_stored, to_own }, stored)
     }
 
-    /// A change of the store as its changelog has it.
+    /// Translates a change of the store to changelog order.
     pub(crate) fn to_stored<'e>(&self, key: &'e [u8], value: Option<&'e [u8]>) -> Entry<'e> {
         self.to_stored.apply(key, value).expect("a store can decode the accumulators that it has encoded")
     }
 
-    /// A record of the changelog as the store has it.
+    /// Translates a changelog record to the order of the store.
     pub(crate) fn to_own<'e>(&self, key: &'e [u8], value: Option<&'e [u8]>) -> Result<Entry<'e>, IncompatibleState> {
         self.to_own.apply(key, value).ok_or(IncompatibleState)
     }

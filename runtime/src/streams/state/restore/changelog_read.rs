@@ -35,20 +35,20 @@ pub(super) struct ChangelogRead {
     /// The offset at which the restore ends. `next` is the current position.
     pub(super) end: i64,
     pub(super) next: i64,
-    /// The first offset, if local state has replaced the records from there.
+    /// The first offset of the changelog, if the restore skips records because local state already contains them.
     pub(super) skipped_from: Option<i64>,
     /// The keys whose latest values are incompatible with the store. A later record may still replace them.
     pub(super) incompatible: HashSet<Vec<u8>>,
     pub(super) search: Search,
 }
 
-/// The search for schemas.
+/// The progress of the search for schemas.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Search {
     Possible,
     /// Only schemas are applied. The other records are read again from this offset.
     Running(i64),
-    /// It is over, or the store has no schemas.
+    /// The search has finished, or the store has no schemas.
     Finished,
 }
 
@@ -110,7 +110,7 @@ impl ChangelogRead {
         self.read(source, state, task).await.map(drop)
     }
 
-    /// Ends the search.
+    /// Ends the search, and reads the changelog again from `offset`.
     async fn rewind(&mut self, source: &dyn ChangelogSource, offset: i64, partition_state: &PartitionState) {
         (self.search, self.next, self.changes) = (Search::Finished, offset, None);
         let mut backoff = Backoff::startup();

@@ -1,4 +1,4 @@
-//! Tests of snapshots: what is restored from them, and which are ignored.
+//! Tests that snapshots restore every kind of store, and that unusable snapshots are ignored.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use crate::streams::operator::windowed::Windows;
 const TOPIC: TopicId = (3, 4);
 const TIMES: [(i64, &str); 5] = [(1, "a"), (12, "b"), (14, "a"), (13, ""), (20, "b")];
 
-/// A path that no other test has, without a file.
+/// A path that is unique to a test. Any existing file is removed.
 fn path(test: &str) -> PathBuf {
     let path = std::env::temp_dir().join(format!("snapshot-{test}-{}", std::process::id()));
     fs::remove_file(&path).ok();

@@ -23,7 +23,7 @@ pub(super) struct Backing<P> {
     /// The section of the whole store, and that of its entries.
     pub(super) store: Disk,
     entries: Disk,
-    /// Its keys are a key followed by a sort key.
+    /// The time index. Each of its keys is a record key followed by a sort key.
     pub(super) index: TimeIndex,
     /// The position of `next_between` in the index.
     pub(super) position: Option<Item>,
@@ -174,7 +174,8 @@ impl<P: SortKey> Header<P> {
         }
     }
 
-    /// The number of listed sort keys followed by those, or the negated count. A key without entries has no header.
+    /// Encodes the header: the number of listed sort keys followed by the sort keys, or else the negated count. A key
+    /// without entries has no header.
     fn to_bytes(&self) -> Option<Vec<u8>> {
         let mut out = Vec::new();
         match self {

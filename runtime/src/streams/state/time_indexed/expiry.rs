@@ -19,7 +19,7 @@ pub(crate) struct Due<'a, P, V> {
 }
 
 impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
-    /// A time, from `from` on, before which no value is due.
+    /// A lower bound for the earliest due time at or after `from`.
     pub(crate) fn first_due(&self, from: i64) -> Option<i64> {
         let first = match &self.backing {
             _ if self.len == 0 => return None,
@@ -73,8 +73,8 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         }
     }
 
-    /// Removes items from the front of the time index while they are due, up to the first that has a value. Returns its due time,
-    /// its entry, which is then cached, and the timestamp of that.
+    /// Removes due items from the front of the time index until one has a value. Returns its due time, the id of its
+    /// entry, which is now cached, and the entry's timestamp.
     #[inline]
     fn pop(&mut self, is_due: impl Fn(i64) -> bool) -> Option<(i64, (KeyId, P), i64)> {
         loop {
@@ -114,8 +114,9 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 
 /// For stores whose sort key is the due time.
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
-    /// The next value that is due from `from` on and before `horizon`, which stays in the store. Each is returned once for the
-    /// record in flight. It counts towards the limit, but ignores it, because nothing would record where it has stopped.
+    /// The next value that is due at or after `from` and before `horizon`. It stays in the store, and is returned once
+    /// for the record in flight. It counts towards the limit, but the limit does not stop it, because nothing would
+    /// record where to resume.
     pub(crate) fn next_between(&mut self, from: i64, horizon: i64) -> Option<Due<'_, i64, V>> {
         let place = loop {
             let place = if let Some(backing) = &mut self.backing {

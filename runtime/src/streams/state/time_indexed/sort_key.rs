@@ -2,7 +2,8 @@
 
 /// Orders the values of one key.
 pub trait SortKey: Copy + Ord + Send + Sync + 'static {
-    /// A sentinel that holds no value while its key has no other.
+    /// A sentinel for the tombstones that only carry the stream time. It holds no value unless its key has other
+    /// values.
     const NOWHERE: Self;
 
     /// Appends it to a changelog key.

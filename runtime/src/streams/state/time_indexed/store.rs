@@ -16,7 +16,8 @@ impl<V: Encode> Encode for Dated<'_, V> {
     }
 }
 
-/// What a changelog record with this timestamp means, whenever it was written: its fingerprint, and the time and bytes of its value.
+/// Splits a changelog value into the parts that do not depend on when it was written: its fingerprint, and the time and
+/// bytes of its value.
 pub(crate) fn undated(record: &[u8], timestamp: i64) -> Option<(&[u8], i64, &[u8])> {
     let (fingerprint, dated) = record.split_at_checked(size_of::<StateFingerprint>())?;
     let mut cursor = Cursor::new(dated);
@@ -36,7 +37,8 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
         while let Some(Before { place, value, time }) = self.before.pop() {
             self.put(place, time, value);
         }
-        // The changelog has these values already, and may no longer accept them. An empty entry stays listed until it is freed.
+        // The changelog already has the restored values, so they are not written again: it may no longer accept them.
+        // An empty entry stays listed until it is freed.
         for place in self.changed.split_off(self.changed_before) {
             let entry =
                 self.entries.get_mut(place).expect("a changed entry stays until it is written to the changelog");

@@ -9,7 +9,8 @@ use crate::record::owned::OwnedRecord;
 /// The `max_producer_delay` of every simulated processor.
 pub(super) const PRODUCER_DELAY: Duration = Duration::from_millis(DELAY as u64);
 const DELAY: usize = 500;
-/// By how much an aborted record is ahead of the others. It would close their windows if it counted.
+/// How far the event time of an aborted record is ahead of the others. If it were processed, it would close their
+/// windows.
 const ABORTED_LEAD: i64 = 50_000;
 
 /// The requests of the producers, in the order of their arrival.
@@ -25,7 +26,7 @@ pub(super) enum Retries {
     Overdue,
 }
 
-/// Transactions have the numbers that the broker has given them.
+/// A request of a producer. Transactions are identified by the numbers that the broker assigned.
 enum Request {
     Write { topic: &'static str, record: OwnedRecord, transaction: Option<usize> },
     Commit(usize),

@@ -14,9 +14,9 @@ pub(super) struct Broker {
     fates: Vec<Fate>,
     /// The transactions without markers, each with the partitions that it has written.
     unmarked: BTreeMap<usize, BTreeSet<Place>>,
-    /// By their transactional ids.
+    /// The producers by transactional id.
     producers: BTreeMap<String, Producer>,
-    /// By their names.
+    /// The groups by name.
     groups: BTreeMap<&'static str, Group>,
     positions: BTreeMap<Place, Position>,
     /// The offsets in open transactions, each with the number of its transaction.
@@ -40,7 +40,7 @@ pub(super) enum LateRequest {
     Offsets { member: (String, i32), positions: Vec<(Place, i64)> },
 }
 
-/// A committed offset. The later one wins, in whatever order transactions end.
+/// A committed offset. The offset that was sent last wins, in whatever order transactions end.
 #[derive(Clone, Copy, Debug)]
 struct Position {
     told: usize,
@@ -75,7 +75,7 @@ enum Fate {
 struct Producer {
     epoch: u32,
     open: Option<usize>,
-    /// The last one that it has committed.
+    /// The last transaction that it committed.
     last: Option<usize>,
 }
 
@@ -117,7 +117,7 @@ impl Broker {
         }
     }
 
-    /// The open transaction of a client, or a new one. Its previous one is complete by then.
+    /// The open transaction of a client. If there is none, completes the previous transaction and begins a new one.
     fn transaction(&mut self, id: &str, epoch: u32) -> Result<usize, Fenced> {
         let producer = self.producers.get_mut(id).filter(|producer| producer.epoch == epoch).ok_or(Fenced)?;
         if let Some(open) = producer.open {
@@ -219,7 +219,7 @@ impl Broker {
         Ok(())
     }
 
-    /// Keeps a request in transit.
+    /// Holds a request in transit, to be delivered late.
     pub(super) fn delay(&mut self, (id, epoch): (&str, u32), request: LateRequest) {
         self.late.push((id.to_owned(), epoch, request));
     }
@@ -229,7 +229,8 @@ impl Broker {
         self.late.iter().any(|(of, ..)| of == id)
     }
 
-    /// Lets the oldest such request act on the open transaction, unless it is fenced. Returns whether it has ended that.
+    /// Delivers the oldest delayed request of this transactional id to the open transaction, unless the request is
+    /// fenced. Returns whether it ended the transaction.
     pub(super) fn deliver_late(&mut self, id: &str) -> bool {
         let Some(index) = self.late.iter().position(|(of, ..)| of == id) else { return false };
         let (_, epoch, request) = self.late.remove(index);
@@ -270,7 +271,7 @@ impl Broker {
         }
     }
 
-    /// Begins another generation of a group with these members.
+    /// Starts a new generation of a group with these members.
     pub(super) fn regroup(&mut self, group: &'static str, members: impl IntoIterator<Item = String>) {
         let group = self.groups.entry(group).or_default();
         group.generation += 1;

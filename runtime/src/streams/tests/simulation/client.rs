@@ -1,4 +1,4 @@
-//! A transactional producer for the simulated cluster, which loses and repeats requests as a real one does.
+//! A transactional producer for the simulated cluster. Like a real producer, it loses and repeats requests.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -38,7 +38,7 @@ pub(super) struct Process {
     /// Whether its commit thread waits for a request, and has no open transaction.
     pub(super) is_idle: AtomicBool,
     pub(super) transactional_id: String,
-    /// The topics that it writes, by their numbers, and those that it reads.
+    /// The topics that it writes, by index, and the topics that it reads.
     pub(super) topics: Vec<&'static str>,
     pub(super) is_killed: AtomicBool,
     /// The topics of records that were accepted and then failed.
@@ -86,7 +86,7 @@ impl Client {
         }
     }
 
-    /// Now and then, the first copy of a request stays in transit while the client sends another.
+    /// Occasionally holds the first copy of a request in transit while the client retries.
     fn maybe_repeat(&self, request: impl FnOnce() -> LateRequest) {
         let world = &self.process.world;
         if world.fails(Fault::Delay, 12) {
@@ -95,7 +95,7 @@ impl Client {
         }
     }
 
-    /// Now and then, a request in transit arrives.
+    /// Occasionally delivers a delayed request.
     fn maybe_deliver_late(&self) {
         let world = &self.process.world;
         let has_late = world.broker().has_late(&self.id);

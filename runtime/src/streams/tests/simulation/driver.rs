@@ -21,13 +21,13 @@ use crate::service::ServiceError;
 
 /// How many instances there are.
 const INSTANCES: usize = 3;
-/// How many steps are taken with faults, and at most afterwards.
+/// The number of steps with faults, and the maximum number of fault-free steps after them.
 pub(super) const STORM: usize = 3000;
 pub(super) const CALM: usize = 100_000;
 
-/// After how many steps a run checks whether it is done.
+/// A run checks whether it is done after this many steps.
 const CHECK_INTERVAL: usize = 8;
-/// How many milliseconds pass between two checks once it is.
+/// The milliseconds between two checks after the run is done.
 const AFTERMATH_TICK: u64 = 75;
 
 /// The instances of one service.
@@ -45,17 +45,18 @@ pub(super) struct Simulation {
     pub(super) topics: Vec<&'static str>,
     /// The input that was not written yet.
     pub(super) input: Vec<(&'static str, OwnedRecord)>,
-    /// The same for input that is written at certain times.
+    /// The input that is written at scheduled times.
     pub(super) arrivals: Arrivals,
     /// The task that gets no records for now.
     pub(super) stalled: Option<Place>,
     /// How many steps are taken with faults.
     pub(super) storm: usize,
-    /// By how many milliseconds a step can advance the clock.
+    /// The maximum number of milliseconds by which a step advances the clock.
     pub(super) tick: u64,
-    /// For how long a run continues once everything is processed, because an idle partition can still follow its peers.
+    /// How long a run continues after all input is processed, because an idle partition can still follow its peers.
     pub(super) aftermath: Duration,
-    /// The error of an instance that has refused its state, or has detected the effect of a [`Fault::Duplicate`]. No step follows it.
+    /// The error of an instance that rejected its state, or detected the effect of a [`Fault::Duplicate`]. It ends the
+    /// run.
     pub(super) stopped: Option<String>,
 }
 
@@ -227,7 +228,8 @@ impl Simulation {
         self.fail(slot);
     }
 
-    /// Lets every task and thread act once. This finds out in far fewer steps whether a service that is done stays so.
+    /// Runs every task and thread once. This needs far fewer steps than random scheduling to confirm that a finished
+    /// service stays idle.
     fn step_all(&mut self) {
         self.world.broker().spread_all();
         for slot in 0..INSTANCES {
@@ -243,7 +245,7 @@ impl Simulation {
         self.step();
     }
 
-    /// Injects a fault now and then.
+    /// Occasionally injects a fault.
     fn fail(&mut self, slot: usize) {
         if self.world.fails(Fault::Kill, 300) {
             self.kill(slot);

@@ -1,7 +1,9 @@
-//! A random edit of a flow between two runs, under all faults: the results equal the batch reference, or the service refuses its state.
+//! Edits a flow randomly between two runs, under all faults. Either the results equal the batch reference, or the
+//! service rejects its state.
 //!
-//! The reference of a table is a fresh computation with the edited flow. That of a stream applies the edit from the committed offsets
-//! on, as the manual says. An edit that needs no rebuild must not be refused.
+//! For a table, the reference is a fresh computation with the edited flow. For a stream, it applies the edit from the
+//! committed offsets
+//! on, as the manual describes. An edit that needs no rebuild must not be rejected.
 //!
 //! * `flow`: the flows, their edits and the reference.
 //! * `engine`: builds both versions as generated code would.
@@ -99,7 +101,7 @@ fn simulate(seed: u64) -> bool {
     assert_eq!(simulation.stopped, None, "the first version refuses its own state: {case}");
 
     simulation.deploy(version::<1>, if deployment == Deployment::Rolling { STORM / 2 } else { 0 });
-    // The edit of a table, or a new order, has the same results whenever it takes effect.
+    // An edit of a table, or a reordering of fields, gives the same results whenever it takes effect.
     let edited_from = (old.kind != Kind::Table && edit != Edit::Order).then(|| committed_offsets(&world));
     Simulation::finish(std::slice::from_mut(&mut simulation));
     let refusal = simulation.stopped.clone();

@@ -20,11 +20,11 @@ use engine::{DRAWN, IS_ON_DISK, Made, PASSED, SHARED, drawn};
 use graph::{Flow, Kind, LATEST, Stage, UNIT, label, units};
 use reference::Plain;
 
-/// How many flows are simulated, and how many only compared.
+/// How many flows are simulated with faults, and how many are only compared with the reference.
 const FLOWS: u64 = 25;
 const COMPARED: u64 = 100;
 
-/// Records that come late, at once, or after a pause.
+/// Records that arrive late, in bursts, or after a pause.
 fn input(dice: &World) -> Vec<OwnedRecord> {
     let mut time = 0;
     let mut records = Vec::new();
@@ -141,7 +141,7 @@ fn any_flow_on_disk_equals_a_sequential_run() {
     with_seeds(FLOWS, |seed| check(seed, World::new(seed), drawn));
 }
 
-/// Tasks resume from their checkpoints, and from stores that they have left to a standby replica.
+/// Tasks resume from their checkpoints, and from stores that they handed over to a standby replica.
 #[test]
 fn any_flow_on_disk_resumes_from_local_state() {
     IS_ON_DISK.set(true);

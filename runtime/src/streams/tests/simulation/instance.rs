@@ -77,7 +77,7 @@ struct Fetch {
     topic: &'static str,
     partition_state: Arc<PartitionState>,
     records: MemoryPartition,
-    /// The offset at which it starts, once no open transaction can change that.
+    /// The offset of the next fetch, known once no open transaction can change the committed offset.
     next: Option<i64>,
 }
 
@@ -198,7 +198,7 @@ impl Instance {
         }
     }
 
-    /// The topics that are co-partitioned with one. The first of them identifies their task.
+    /// The topics that are co-partitioned with `topic`. The first of them identifies their task.
     pub(super) fn together(&self, topic: &str) -> Vec<&'static str> {
         self.route(topic).co_partitioned_topics()
     }
@@ -207,7 +207,7 @@ impl Instance {
         self.routes.iter().find(|route| route.schemas().topic == topic).expect("it reads the topic")
     }
 
-    /// Begins the task of a partition.
+    /// Starts the task of a partition.
     pub(super) fn take(&mut self, place: Place, runtime: &Handle) {
         let (mut inputs, mut task) = (Vec::new(), None);
         for topic in self.together(place.0) {
@@ -231,7 +231,7 @@ impl Instance {
         self.places.insert(place, Partition { inputs, task: task.expect("the last input begins the task") });
     }
 
-    /// Advances one input of a partition by a step: towards its first record, or to its next ones.
+    /// Advances one input of a partition by a step: looks up its start offset, or fetches its next records.
     pub(super) fn step(&mut self, place: Place) {
         let Self { places, process, transactions, .. } = self;
         let (world, Some(Partition { inputs, .. })) = (&process.world, places.get_mut(&place)) else { return };
@@ -283,7 +283,7 @@ impl Instance {
         ends.publish(snapshot);
     }
 
-    /// Asks the task of a partition to end, after its last commit.
+    /// Tells the task of a partition to stop after its last commit.
     pub(super) fn halt(&mut self, place: Place) {
         self.places
             .get(&place)
@@ -296,13 +296,14 @@ impl Instance {
     pub(super) fn leave(&mut self) -> Vec<Place> {
         let ended = self.places.iter().filter(|(_, partition)| partition.task.is_finished());
         let left: Vec<Place> = ended.map(|(place, _)| *place).collect();
-        // As in a real member: no task waits for an offset renewal, which would overwrite the next owner's commit.
+        // As in a real group member, no task waits for an offset renewal, which would overwrite the next owner's
+        // commit.
         let removed = left.iter().filter_map(|place| self.places.remove(place));
         removed.flat_map(|partition| partition.inputs).for_each(|input| input.partition_state.lose());
         left
     }
 
-    /// Learns that all its partitions are lost. Tasks that have not ended by the next call are dropped.
+    /// Marks all partitions as lost. Tasks that have not stopped by the next call are dropped.
     pub(super) fn lose_all(&mut self) {
         for Partition { inputs, task } in self.places.values() {
             if inputs[0].partition_state.is_lost() {
@@ -328,9 +329,10 @@ impl Instance {
         self.places.clear();
     }
 
-    /// Ends the thread of a process that was killed.
+    /// Joins the commit thread of a killed process.
     pub(super) fn bury(self) {
-        // It ends when its channel closes, which is dropped with the other fields, or at its next request.
+        // The thread exits at its next request, or when its channel closes. The channel is dropped with the other
+        // fields.
         let Self { process, committing, .. } = { self };
         // The pending commits of a stateless task keep their own channel open, so a transaction has to time out.
         while process.scheduler.run(committing.thread()) {

@@ -1,11 +1,13 @@
-//! Watermarks under adversarial schedules: random flows with several repartitions, in one processor or in a chain of two.
+//! Watermarks under adversarial schedules: random flows with several repartitions, in one processor or in a chain of
+//! two.
 //!
-//! If the producers keep to their limits, every stage has to equal the [`batch`](super::batch) reference, and no record is dropped. If
-//! they do not, the dropped records have to explain every difference, and the metrics have to count them.
+//! If the producers stay within their limits, every stage must equal the [`batch`](super::batch) reference, and no
+//! record is dropped.
+//! Otherwise the dropped records must explain every difference, and the metrics must count them.
 //!
 //! * `graph`, `input`: the flow and the records of a seed.
 //! * `engine`: builds the flow as generated code would.
-//! * `losses`: what a dropped record explains.
+//! * `losses`: which differences a dropped record explains.
 
 mod engine;
 mod graph;
@@ -35,11 +37,11 @@ struct Outcome {
     pipeline: Pipeline,
     input: Input,
     world: Arc<World>,
-    /// By the names of the stages.
+    /// The output of each stage, by name.
     stages: BTreeMap<String, StageOutput>,
 }
 
-/// Runs the pipeline of a seed, after `edit` has seen it.
+/// Generates the pipeline of a seed, applies `edit` to it, and runs it.
 fn simulate(seed: u64, limits: Limits, edit: fn(&mut Pipeline)) -> Outcome {
     let dice = World::new(seed);
     let mut pipeline = Pipeline::draw(&dice, limits);
@@ -77,7 +79,7 @@ fn simulate(seed: u64, limits: Limits, edit: fn(&mut Pipeline)) -> Outcome {
     Outcome { pipeline, input, world, stages }
 }
 
-/// Starts the processor whose first level this is.
+/// Starts the processor that begins at `level`.
 fn start(world: &Arc<World>, pipeline: &Pipeline, level: usize) -> Simulation {
     let service = if level == 0 { engine::first_processor } else { engine::second_processor };
     let mut simulation = Simulation::without_input(world, service, &pipeline.topics(pipeline.processor_of(level)));
@@ -85,7 +87,7 @@ fn start(world: &Arc<World>, pipeline: &Pipeline, level: usize) -> Simulation {
     simulation
 }
 
-/// Runs the first processor of a chain to its end. Returns the second one, if that has run beside it.
+/// Runs the first processor of a chain to completion. Returns the second processor, if it ran concurrently.
 fn run_first_processor(first: Simulation, second: Option<Simulation>) -> Option<Simulation> {
     let mut all: Vec<Simulation> = [first].into_iter().chain(second).collect();
     // They share the clock.
@@ -101,7 +103,7 @@ impl Outcome {
         self.stages.values().any(|stage| !stage.dropped.is_empty())
     }
 
-    /// Compares each stage with the reference over the input that the stage has had.
+    /// Compares each stage with the reference, computed over the actual input of that stage.
     fn assert_results(&self) {
         let (pipeline, mut events, none) = (&self.pipeline, self.input.events(MAIN.name()), StageOutput::default());
         let side: Vec<Event> = match pipeline.side {
@@ -173,14 +175,15 @@ fn the_last_results_do_not_wait_for_a_repeated_marker() {
     }
 }
 
-/// There are losses to count, also where every source partition is in order.
+/// Checks that the test above has losses to count, even if every source partition is in order.
 #[test]
 fn overdue_records_are_dropped() {
     let in_order = |pipeline: &mut Pipeline| (pipeline.disorder, pipeline.chain) = (0, None);
     assert!((0..40).any(|seed| simulate(seed, Limits::Exceeded, in_order).has_drops()));
 }
 
-/// The schedules are adversarial enough: the engine of `d97618be`, which has no watermarks, drops records in them.
+/// Checks that the schedules are adversarial enough: the engine of `d97618be`, which has no watermarks, drops records
+/// under them.
 #[test]
 fn without_watermarks_pipelines_drop_records_as_late() {
     let edit = |pipeline: &mut Pipeline| pipeline.has_watermarks = false;

@@ -57,7 +57,7 @@ fn regroup(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Resu
     output.subtotal(&BY_SIZE, &format!("size-{value}"), subtotal)
 }
 
-/// Adds up what arrives for a size.
+/// Sums the subtotals of a size.
 fn add_up(key: &str, come: &Subtotal<i64, Revenue>, kept: &mut Sizes, output: &mut Output) -> Result<(), HandlerError> {
     let value = match come {
         Subtotal::One(value) => *value,

@@ -7,7 +7,7 @@ use std::thread::{self, Thread};
 #[derive(Debug)]
 pub(super) struct Scheduler {
     driver: Thread,
-    /// Whether it is the turn of the commit thread.
+    /// Whether the commit thread has control.
     is_running: AtomicBool,
     has_ended: AtomicBool,
 }
@@ -17,14 +17,14 @@ impl Scheduler {
         Self { driver: thread::current(), is_running: AtomicBool::new(false), has_ended: AtomicBool::new(false) }
     }
 
-    /// Blocks the commit thread until its turn.
+    /// Blocks the commit thread until it is given control.
     pub(super) fn await_turn(&self) {
         while !self.is_running.load(Ordering::Acquire) {
             thread::park();
         }
     }
 
-    /// Yields to the driver, and waits for the next turn. Does nothing on the driver's thread.
+    /// Yields to the driver, and waits to be resumed. Does nothing on the driver's thread.
     pub(super) fn pass(&self) {
         if thread::current().id() != self.driver.id() {
             self.resume_driver();

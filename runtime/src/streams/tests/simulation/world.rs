@@ -24,7 +24,8 @@ pub(super) enum Fault {
     Silence,
     /// A request arrives after the client has sent it again.
     Delay,
-    /// A commit request arrives a second time, unknown to the client. A service can only detect that, so a run must ask for it.
+    /// A commit request arrives a second time, unknown to the client. A service can only detect this fault, not recover
+    /// from it, so a run must enable it explicitly.
     Duplicate,
     /// The queue of the producer is full.
     Congestion,
@@ -41,7 +42,7 @@ pub(super) enum Fault {
 }
 
 pub(super) struct World {
-    /// From here on nothing fails.
+    /// Once set, no more faults are injected.
     pub(super) is_calm: AtomicBool,
     /// The only faults to inject, at a higher rate; `None` for all kinds.
     only: Option<&'static [Fault]>,
@@ -117,7 +118,7 @@ impl World {
         range.start + self.below((range.end - range.start) as usize) as i64
     }
 
-    /// Whether to inject a fault that occurs once in `times`.
+    /// Whether to inject a fault, with a probability of one in `times`.
     pub(super) fn fails(&self, fault: Fault, times: usize) -> bool {
         let times = match self.only {
             None if fault == Fault::Duplicate => return false,

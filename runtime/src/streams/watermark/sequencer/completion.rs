@@ -1,8 +1,11 @@
 //! Finds the complete position of a task whose position is a sum of offsets.
 //!
-//! A sum alone proves nothing while its sources are busy: one term can exceed its end offset while another falls short. So the task
-//! compares each term itself, and reports the sum of the end offsets at a moment up to which it has processed all of them. End offsets
-//! only grow, so a downstream task whose snapshot has no greater sum knows that the snapshot is processed too. No clocks are compared.
+//! A sum alone proves nothing while its sources are busy: one term can exceed its end offset while another falls short.
+//! So the task
+//! compares each term itself, and reports the sum of the end offsets of a snapshot that it has fully processed. End
+//! offsets only grow,
+//! so a downstream task knows that any snapshot whose sum is not greater has been processed too. No clocks are
+//! compared.
 
 use std::sync::atomic::Ordering;
 

@@ -1,4 +1,5 @@
-//! Decides whether a task is idle, and advances it then: to its own latest event time, and with pending results to that of its peers.
+//! Decides whether a task is idle, and advances an idle task: to its own latest event time, or to that of its peers if
+//! it has pending results.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -8,10 +9,10 @@ use crate::engine::queue::merged::{Bound, MergedBatch};
 use crate::streams::watermark::UNBOUNDED;
 use crate::streams::watermark::catch_up::Settled;
 
-/// How old end offsets may be for the idle timeout to run.
+/// The idle timeout runs only while the end offsets are at most this old.
 const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(3);
 
-/// What a direct input needs to follow its peers.
+/// The state with which a direct input follows its peers.
 #[derive(Debug, Default)]
 pub(super) struct Following {
     /// The offset after its last record, and since when that is known, on the clock of the snapshots.
@@ -24,7 +25,7 @@ impl Sequencer {
     /// Whether the idle timeout may run: all inputs and their upstream tasks have processed their records.
     pub(super) fn is_idle(&self) -> bool {
         let is_current = self.snapshot.as_ref().is_some_and(|snapshot| snapshot.received.elapsed() < MAX_SNAPSHOT_AGE);
-        // The rows of a table wait for its streams until those are idle, so time must not advance before.
+        // The rows of a table wait until its streams are idle, so time must not advance before then.
         let is_alone = self.inputs.len() == 1 || self.snapshot.is_none();
         let inputs = || self.inputs.iter().zip(&self.plan.inputs).enumerate();
         let has_streams = |settled: &Settled| {
@@ -43,9 +44,11 @@ impl Sequencer {
         })
     }
 
-    /// Notes how far a batch advances the watermarks, or adds an item to an empty one that brings them to the latest event time.
+    /// Records how far a batch advances the watermarks. To an empty batch, adds an item that advances them to the
+    /// latest event time.
     ///
-    /// Watermarks move only with items, and the last item of a shuffle can be bounded by channels that become idle after it.
+    /// Watermarks move only with items, and the last item of a shuffle can be bounded by channels that become idle
+    /// after it.
     pub(super) fn advance_when_idle(&mut self, batch: &mut MergedBatch) {
         if let Some(last) = batch.items.last() {
             let bounds = batch.bounds[batch.bounds.len() - self.inputs.len()..].iter().zip(&self.plan.inputs);
@@ -72,8 +75,8 @@ impl Sequencer {
         self.reached = UNBOUNDED;
     }
 
-    /// Finds the time that an idle input advances to: that of its peers minus the idle timeout, once it has had no record for as long,
-    /// and only if that makes a result due.
+    /// Finds the time to which an idle input advances: the time of its peers minus the idle timeout. The input must
+    /// have had no record for that timeout, and the new time must make a result due.
     pub(super) fn follow_peers(&mut self, input: usize) {
         let Input { reader: Reader::Direct(direct), following, .. } = &mut self.inputs[input] else { return };
         following.time = None;

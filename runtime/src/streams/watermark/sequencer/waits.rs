@@ -15,9 +15,9 @@ const LOG_MARGIN: i64 = 5000;
 pub(super) struct Waiting {
     input: usize,
     cause: Cause,
-    /// The offset of the item that waits, or the hold. The wait is the same one until this changes.
+    /// The offset of the waiting item, or the hold. A change of this value starts a new wait.
     progress: i64,
-    /// On the clock of the snapshots.
+    /// When the wait began, on the clock of the snapshots.
     since: i64,
     is_logged: bool,
 }
@@ -44,7 +44,7 @@ impl Sequencer {
         self.waiting = current;
     }
 
-    /// What the next item of an input waits for, with the offset of that item.
+    /// The cause for which the next item of an input waits, with the offset of that item.
     fn blocked(&self, input: usize) -> Option<(Cause, i64)> {
         let candidate = self.candidate(input)?;
         let mut awaited = self.plan.inputs[input].waits.iter().filter(|other| !self.allows(**other, &candidate));
@@ -59,7 +59,7 @@ impl Sequencer {
         Some((cause, candidate.offsets?.own))
     }
 
-    /// Logs a wait that is long, or the first of the process.
+    /// Logs long waits, and the first wait of the process.
     fn log(&self, waiting: &mut Waiting, now: i64) -> Wait {
         let (topic, lasted) = (self.plan.inputs[waiting.input].schemas.topic, now - waiting.since);
         let wait = Wait { topic, partition: self.partition, cause: waiting.cause, seconds: lasted / 1000 };

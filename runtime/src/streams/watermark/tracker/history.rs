@@ -1,7 +1,8 @@
-//! Keeps times that are ahead of the wall clock from expiring the history of a versioned table.
+//! Prevents times that are ahead of the wall clock from expiring the history of a versioned table.
 //!
-//! Such a table follows no watermark: its stream time is that of its latest row. A row can take a time that is ahead from its own
-//! record, or from an earlier one through an aggregation. The table then advances only as far as the task has.
+//! Such a table follows no watermark: its stream time is the time of its latest row. A row can get a future time from
+//! its own record,
+//! or inherit it from an earlier record through an aggregation. The table then advances only as far as the task has.
 
 use super::Tracker;
 use crate::engine::RawRecord;

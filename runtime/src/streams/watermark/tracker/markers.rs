@@ -17,7 +17,7 @@ const REPEAT_INTERVAL: i64 = 60_000;
 pub(super) struct Sent {
     pub(super) marker: Marker,
     pub(super) partitions: usize,
-    /// When it was written, on the clock of the snapshots; none if it was restored.
+    /// When it was written, on the clock of the snapshots; `None` if it was restored.
     pub(super) at: Option<i64>,
 }
 

@@ -13,21 +13,21 @@ use crate::streams::erased::AnyState;
 use crate::streams::state::store::{Store, UNLIMITED};
 use crate::streams::watermark::UNBOUNDED;
 
-/// The limit on the steps of one task, and what it has left undone.
+/// The limit on the steps of one task, and the work that the limit has deferred.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pacer {
     /// How many entries a step may emit, and how many each store may expire.
     pub(super) limit: usize,
     /// How many have been emitted or expired since the last flush.
     pub(super) used: usize,
-    /// What the last committed step has left.
+    /// The work that remains after the last committed step.
     pub(super) backlog: Backlog,
-    /// If the step in flight ends before its item, what that leaves.
+    /// The work that remains if the step in flight ends before its item.
     pub(super) interruption: Option<Backlog>,
     /// Whether the last step was committed without its item.
     was_interrupted: bool,
-    /// Whether the last committed step, also that of a previous owner, has emitted only some of the due results. After a restore the
-    /// backlog is only an estimate.
+    /// Whether the last committed step, which may be that of a previous owner, emitted only some of the due results.
+    /// After a restore the backlog is only an estimate.
     pub(super) is_partial: bool,
 }
 
@@ -91,13 +91,13 @@ impl Tracker {
         self.pacer.interruption.is_some()
     }
 
-    /// Whether the last step was committed without its item. Only the first call says so.
+    /// Whether the last step was committed without its item. Resets the flag.
     #[inline]
     pub(crate) fn take_interruption(&mut self) -> bool {
         std::mem::take(&mut self.pacer.was_interrupted)
     }
 
-    /// Whether so much has been emitted or expired that it should be written before the next step.
+    /// Whether enough entries have been emitted or expired that they should be written before the next step.
     #[inline]
     pub(crate) fn needs_flush(&self) -> bool {
         self.pacer.used >= self.pacer.limit

@@ -31,7 +31,7 @@ impl Tracker {
                 continue;
             };
             input.clone_from(restored);
-            // A task that the flow no longer has never lifts its hold.
+            // A task that was removed from the flow would never lift its hold.
             let is_current = |task: TaskId| plan.writers.into_iter().flatten().any(|writer| writer.id() == task.writer);
             for channel in input.channels.iter_mut().filter(|channel| !is_current(channel.task)) {
                 channel.hold = crate::streams::watermark::UNBOUNDED;
@@ -58,7 +58,8 @@ impl Tracker {
 
     /// Replaces the checkpoints with the current progress.
     pub(crate) fn checkpoint(&mut self, checkpoints: &mut [Option<Checkpoint>]) {
-        // A replay begins without a checkpoint, and the clock keeps its numbers above those of earlier ones.
+        // A replay starts without a checkpoint. Using the wall clock keeps its sequence numbers above those of earlier
+        // checkpoints.
         self.sequence = time::now().max(self.sequence + 1);
         let inputs = self.plan.inputs.iter().map(|input| input.schemas.topic.to_owned()).zip(self.inputs.clone());
         let markers = self.outputs.iter().zip(&self.plan.outputs).filter_map(|(output, plan)| {

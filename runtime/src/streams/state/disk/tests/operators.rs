@@ -22,7 +22,7 @@ fn text<T: Debug>(all: impl IntoIterator<Item = T>) -> Vec<String> {
     lines
 }
 
-/// All that interactive queries see.
+/// The rows that interactive queries can read.
 fn rows<S: Readable<Kept: Debug, Span: Debug>>(store: &S) -> Vec<String> {
     let (mut keys, mut rows) = (Vec::new(), Vec::new());
     store.keys(&mut |key, span| keys.push((key.to_vec(), span)));

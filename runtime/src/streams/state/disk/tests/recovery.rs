@@ -13,7 +13,7 @@ use crate::streams::state::disk::checkpoint::LocalStore;
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::disk::is_repaired_by_rebuild;
 
-/// A table of so many keys with a checkpoint after each hundred.
+/// A table with `keys` keys, with a checkpoint after every hundred.
 fn filled(folder: &Folder, keys: i64) -> (Table<Utf8, i64>, LocalStore) {
     let mut table = Table::<Utf8, i64>::new(1);
     let (mut local, _) = folder.open(&mut table, 0).expect("the directory is writable");

@@ -41,7 +41,7 @@ pub(super) fn install(flows: [&Flow; 2], medium: Medium) {
     VERSIONS.set(flows.map(version).into());
 }
 
-/// Where the stores are.
+/// Where the stores keep their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Medium {
     Memory,
@@ -52,7 +52,7 @@ fn installed(number: usize) -> Arc<Version> {
     VERSIONS.with_borrow(|versions| Arc::clone(&versions[number]))
 }
 
-/// The identities of the table and of the aggregation. Both depend on all that a retraction computes again.
+/// The identities of the table and of the aggregation. Both depend on every stage that a retraction recomputes.
 fn identities(flow: &Flow) -> [Value; 2] {
     let mut by_name = flow.fields;
     by_name.sort_unstable();

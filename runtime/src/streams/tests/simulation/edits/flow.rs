@@ -42,7 +42,7 @@ pub(super) enum Edit {
     Filter,
     Map,
     Key,
-    /// The fields of the aggregation change places.
+    /// The fields of the aggregation are reordered.
     Order,
     /// One of its functions gets another argument.
     Argument,
@@ -99,7 +99,7 @@ impl Flow {
         (edit, new)
     }
 
-    /// Whether the manual lets a service refuse an edit. Any other applies to the records that follow it.
+    /// Whether the manual allows a service to reject an edit. Other edits apply to the records that follow them.
     pub(super) fn may_refuse(&self, edit: Edit) -> bool {
         if self.kind == Kind::Table {
             edit != Edit::Order
@@ -119,7 +119,7 @@ impl Flow {
     }
 }
 
-/// The results over all records, of which those of one key are in their order. It stores nothing and retracts nothing.
+/// The results over all records, which must be in order within each key. The reference stores and retracts nothing.
 pub(super) fn reference(records: &[Record<'_>]) -> Results {
     let mut results = Results::new();
     for (index, Record { flow, time, key, value }) in records.iter().enumerate() {

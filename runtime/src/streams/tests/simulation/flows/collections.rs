@@ -20,7 +20,7 @@ fn added(value: i64) -> Range<i64> {
     first..first + 50
 }
 
-/// The values that a record retracts first, if they are there.
+/// The values that a record retracts first, if present.
 fn retracted(value: i64) -> Range<i64> {
     added(value.rem_euclid(41) * 7)
 }

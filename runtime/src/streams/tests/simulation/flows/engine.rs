@@ -247,7 +247,7 @@ fn settle(emit: Emit, passed: &mut Vec<Event>, next_final: impl FnMut() -> Optio
     }
 }
 
-/// The flow of threads that have none of their own, as that of a [`Harness`].
+/// The flow for threads that have not set their own, such as the thread of a [`Harness`].
 pub(super) static SHARED: Mutex<Option<Arc<Flow>>> = Mutex::new(None);
 
 thread_local! {
@@ -257,7 +257,7 @@ thread_local! {
     pub(super) static IS_ON_DISK: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The state of a flow that was drawn.
+/// The state of a randomly generated flow.
 struct Stages(Arc<Flow>, Vec<Made>);
 
 impl State for Stages {

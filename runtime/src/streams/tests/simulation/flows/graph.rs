@@ -6,19 +6,19 @@ use crate::stream::{Join, JoinWindow, SessionWindows, SlidingWindows, SuppressCo
 use crate::streams::tests::simulation::event::{Event, mixed};
 use crate::streams::tests::simulation::world::World;
 
-/// How many stages a flow has at most.
+/// The maximum number of stages in a flow.
 pub(super) const MOST: usize = 5;
 /// All durations are multiples of this. The remainder of a record's time is its number, so no two times are equal.
 pub(super) const UNIT: i64 = 64;
-/// How late a record can be.
+/// The maximum lateness of a record.
 pub(super) const LATEST: i64 = 60 * UNIT;
 
-/// What a stage does. Lengths are in milliseconds.
+/// The operation of a stage. Durations are in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Kind {
     /// Drops the multiples of this number.
     Filter(i64),
-    /// Emits two records for each.
+    /// Emits two records for each input record.
     Spread,
     /// Fails for the multiples of this number.
     Refuse(i64),
@@ -42,7 +42,7 @@ pub(super) enum Kind {
     Collections,
     /// Adds and retracts the rows of a group, and emits -1 when it deletes the group.
     Groups,
-    /// The same in each window.
+    /// As `Groups`, for each window.
     WindowedGroups(TimeWindows),
 }
 
@@ -59,20 +59,21 @@ pub(super) enum Emit {
     Final,
 }
 
-/// Where a table has its values.
+/// Where a table stores its values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Medium {
     Memory,
     Disk,
 }
 
-/// Stages, each with the numbers of those that it reads. The source is 0, and the first stage 1.
+/// The stages, each with the numbers of its input stages. The source is 0, and the first stage is 1.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Flow(pub(super) Vec<(Vec<usize>, Kind)>);
 
 /// A running stage.
 pub(super) trait Stage {
-    /// Processes an event, and returns its output. Sets `dropped` if it drops the event, or may lack what belongs to it.
+    /// Processes an event, and returns its output. Sets `dropped` if the stage drops the event, or if its result may be
+    /// incomplete.
     fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError>;
 
     /// Commits the changes of the record in flight.
@@ -108,13 +109,13 @@ impl Flow {
             flow.0.push((from, kind));
         }
         if dice.below(2) == 0 {
-            // The last one that reads the source: all others have seen the record by then.
+            // This stage reads the source last, so all other stages have processed a record before it fails.
             flow.0.push((vec![0], Kind::Refuse(7 + units(dice, 4) / UNIT)));
         }
         flow
     }
 
-    /// Whether a stage emits nothing later than the time of the source.
+    /// Whether a stage emits its output without delay, at the time of the source record.
     fn is_prompt(&self, number: usize) -> bool {
         let Some((from, kind)) = number.checked_sub(1).map(|stage| &self.0[stage]) else { return true };
         matches!(kind, Kind::Filter(_) | Kind::Spread | Kind::Sum(_) | Kind::Dedupe(_) | Kind::Lookup(_))
@@ -176,7 +177,8 @@ impl Kind {
             ),
             6 => Self::Windows(TimeWindows { size, every: (size / 3).max(1), grace }, emit),
             7 => Self::Sessions(SessionWindows { gap: size / 2, grace }, emit),
-            // With less, windows that begin with a record that comes later lack some late ones, here as in Kafka Streams.
+            // With a shorter grace period, windows that a later record starts would miss some late records, as they do
+            // in Kafka Streams.
             8 => Self::Sliding(SlidingWindows { reach: size, grace: LATEST }, emit),
             9 => {
                 let join = [Join::Inner, Join::Left, Join::Outer][dice.below(3)];
@@ -205,7 +207,7 @@ pub(super) fn free(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError
     }
 }
 
-/// The drop of a record that is too late for the stage, or else of one that it processes without all that belongs to it.
+/// The drop reason of a record: `Late` if it is too late for the stage, or else `reason` if its result is incomplete.
 pub(super) fn late_or(is_late: bool, is_incomplete: bool, reason: DropReason) -> Option<DropReason> {
     is_late.then_some(DropReason::Late).or(is_incomplete.then_some(reason))
 }

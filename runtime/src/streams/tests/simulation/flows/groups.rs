@@ -13,13 +13,13 @@ const LIMIT: usize = 3;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Group {
     top: Top<i64, LIMIT, true>,
-    /// Of all rows that were added since the group was last empty.
+    /// The best of all rows that were added since the group was last empty.
     best_ever: Top<i64, 1, false>,
     even: Count,
     rows: RowCount,
 }
 
-/// The rows that a record adds; `None` if it retracts the top rows. The most are enough to spill.
+/// The rows that a record adds; `None` if it retracts the top rows. The largest range is enough to spill.
 fn added(value: i64) -> Option<Range<i64>> {
     let first = value.rem_euclid(41);
     (first % 2 == 0).then(|| first..first + if first == 40 { 60 } else { 1 + first % 3 })

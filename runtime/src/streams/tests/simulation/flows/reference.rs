@@ -1,7 +1,8 @@
-//! The reference implementation of stages: each stores everything that it has seen, and scans all of it.
+//! The reference implementation of stages: each stores all its input, and scans all of it.
 //!
-//! The engine cannot know whether an expired entry would have mattered, so it counts every record for which one can. The reference
-//! retains those entries, and asserts that every real loss is among the counted records.
+//! The engine cannot know whether an expired entry would have affected a record, so it counts every record that one
+//! could have affected.
+//! The reference retains expired entries, and asserts that every real loss is among the counted records.
 
 use std::collections::BTreeMap;
 
@@ -55,7 +56,7 @@ impl Plain {
         taken
     }
 
-    /// The same, for entries that expire.
+    /// As [`take`](Self::take), and records the entries as expired.
     fn expire(&mut self, is_chosen: impl Fn(&Seen) -> bool) -> Vec<Seen> {
         let taken = self.take(is_chosen);
         self.expired.extend(taken.clone());
@@ -162,7 +163,7 @@ impl Stage for Plain {
                 vec![Event { value: mixed(value, row), ..event.clone() }]
             }
             Kind::History(history, tombstones) => {
-                // Its time is that of the rows.
+                // The stream time of a versioned table is that of its rows.
                 self.now = before;
                 let horizon = before.saturating_sub(history);
                 if value % 3 == 0 {
@@ -199,7 +200,7 @@ impl Stage for Plain {
     }
 }
 
-/// The entries of a group are its records since it was last empty. `start` is that of its window.
+/// The entries of a group are its records since it was last empty. `start` is the start of its window.
 fn plain_group(plain: &mut Plain, event: &Event, start: i64) -> Event {
     plain.seen.push(Seen { first: start, ..Seen::of(event) });
     let is_own = |seen: &Seen| seen.key == event.key && seen.first == start;
@@ -308,7 +309,8 @@ fn plain_sessions(
     emitted(emit, changed, over)
 }
 
-/// The windows of these records that begin in a range: wherever one ends with a record, or begins after one and has another.
+/// The sliding windows over these records that start in a range. A window exists if it ends with a record, or if it
+/// starts right after a record and contains another.
 fn sliding(records: &[Seen], reach: i64, starts: std::ops::Range<i64>) -> BTreeMap<(String, i64), Seen> {
     let mut windows = BTreeMap::new();
     for record in records {

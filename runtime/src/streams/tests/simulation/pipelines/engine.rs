@@ -14,7 +14,8 @@ pub(super) const MAIN: Topic<Utf8, Long> = Topic::new("main");
 pub(super) const SIDE: Topic<Utf8, Long> = Topic::new("side");
 /// The output of the first processor of a chain, and the source of the second.
 pub(super) const CHAINED: Topic<Utf8, Long> = Topic::new("chained");
-/// What every stage emits or drops. A key follows the name of the stage, and `emitted` or the label of one of the [`REASONS`].
+/// The records that each stage emits or drops. Each key is prefixed with the name of the stage, and with `emitted` or
+/// the label of one of the [`REASONS`].
 pub(super) const EMITTED: Topic<Utf8, Long> = Topic::new("emitted");
 pub(super) const REASONS: [DropReason; 3] = [DropReason::Late, DropReason::PartlyLate, DropReason::ExpiredPartner];
 /// The main input of each sub-topology, unless that is [`CHAINED`].
@@ -30,7 +31,7 @@ thread_local! {
     pub(super) static IS_ON_DISK: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 
-/// Makes a pipeline that of [`first_processor`] and [`second_processor`].
+/// Sets the pipeline that [`first_processor`] and [`second_processor`] run.
 pub(super) fn install(pipeline: &Pipeline) {
     PIPELINE.set(Arc::new(pipeline.clone()));
 }
@@ -171,7 +172,7 @@ impl Stage {
         Ok((self.due(time)?, dropped))
     }
 
-    /// What is due at a time.
+    /// The results that are due at a time.
     fn due(&mut self, time: i64) -> Result<Vec<Event>, HandlerError> {
         let finals: Vec<Final<String, i64>> = match self {
             Self::Window(store) => {
@@ -336,7 +337,7 @@ impl Pipeline {
         if matches!(self.side, Some((_, Side::Direct))) { SIDE } else { SIDE_REPARTITION }
     }
 
-    /// What the output of the first `count` stages of a sub-topology depends on.
+    /// The inputs and stages on which the output of the first `count` stages of a sub-topology depends.
     fn upstream(&self, level: usize, count: usize) -> Writer {
         let stages = &self.levels[level][..count];
         let side =

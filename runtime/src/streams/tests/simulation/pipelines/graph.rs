@@ -17,11 +17,11 @@ pub(super) const NAMES: [[&str; 2]; 3] = [["a0", "a1"], ["b0", "b1"], ["c0", "c1
 pub(super) struct Pipeline {
     /// The stages of each sub-topology. Only the first may have none.
     pub(super) levels: Vec<Vec<Operator>>,
-    /// The level with a second input, and how that gets there.
+    /// The level with a second input, and how that input reaches it.
     pub(super) side: Option<(usize, Side)>,
     /// The first level of the second processor, if there is one.
     pub(super) chain: Option<usize>,
-    /// By how much each source partition is out of order.
+    /// The maximum disorder of each source partition.
     pub(super) disorder: i64,
     /// The grace period of every stage of the first processor.
     grace: i64,
@@ -37,7 +37,7 @@ pub(super) enum Side {
     Loop,
 }
 
-/// Whether the producers keep to `grace` and `max_producer_delay`.
+/// Whether the producers stay within `grace` and `max_producer_delay`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Limits {
     Kept,
@@ -95,7 +95,7 @@ impl Pipeline {
         }
     }
 
-    /// The levels of the processor that has this one.
+    /// The levels of the processor that contains `level`.
     pub(super) fn processor_of(&self, level: usize) -> Range<usize> {
         let second = self.chain.unwrap_or(self.levels.len());
         if level < second { 0..second } else { second..self.levels.len() }
@@ -106,7 +106,8 @@ impl Pipeline {
         self.side.filter(|(level, _)| levels.contains(level)).map(|(_, side)| side)
     }
 
-    /// Whether a task of the second processor merges several partitions. The first processor then has to keep to its `max_producer_delay`.
+    /// Whether a task of the second processor merges several partitions. The first processor must then stay within that
+    /// task's `max_producer_delay`.
     pub(super) fn chain_merges(&self) -> bool {
         let levels = self.chain.map(|first| self.processor_of(first));
         levels.is_some_and(|levels| levels.len() > 1 || self.side_in(&levels).is_some())
@@ -123,7 +124,7 @@ impl Pipeline {
         self.grace + upstream.map(|operator| self.delay(0, *operator).unwrap_or(0) + lead(*operator)).sum::<i64>()
     }
 
-    /// For how long an operator of a level delays records, if it does.
+    /// How long an operator of a level delays records, if at all.
     pub(super) fn delay(&self, level: usize, operator: Operator) -> Option<i64> {
         match operator {
             Operator::Window { size, .. } | Operator::Session(size) | Operator::Sliding(size) => {

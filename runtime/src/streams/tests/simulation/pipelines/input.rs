@@ -35,7 +35,7 @@ fn record(partition: i32, event: &Event) -> OwnedRecord {
 }
 
 impl Input {
-    /// Some of the records are from a producer whose clock is an hour ahead.
+    /// Generates the input. Some records come from a producer whose clock is an hour ahead.
     pub(super) fn draw(dice: &World, world: &World, pipeline: &Pipeline) -> Self {
         let has_side = pipeline.side.is_some_and(|(_, side)| side != Side::Loop);
         // With few keys, some partitions never receive a record.

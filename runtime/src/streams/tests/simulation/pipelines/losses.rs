@@ -9,7 +9,7 @@ use crate::DropReason;
 use crate::streams::tests::simulation::batch::{Operator, evaluate};
 use crate::streams::tests::simulation::event::Event;
 
-/// What one stage has committed.
+/// The committed output of one stage.
 #[derive(Debug, Default)]
 pub(super) struct StageOutput {
     pub(super) emitted: Vec<Event>,
