@@ -61,7 +61,7 @@ impl CertificateFiles {
         };
         let Some(previous) = state.certificate.clone() else { return Err(error) };
         if state.logged.replace(error.clone()).as_ref() != Some(&error) {
-            tracing::warn!(target: "auth", "{error}; the last usable one is valid until {}", timestamp(previous.expires));
+            tracing::warn!(target: "auth", "{error}; using the previous certificate, which is valid until {}", timestamp(previous.expires));
         }
         if previous.expires > SystemTime::now() { Ok(previous) } else { Err(error) }
     }

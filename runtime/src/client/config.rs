@@ -28,7 +28,7 @@ const BATCH_BYTES: u32 = 1_000_000;
 /// The capacity of a producer's queue, in records and in KiB. librdkafka's defaults are 100,000 records and 1 GiB.
 pub(crate) const QUEUED_RECORDS: usize = 50_000;
 const QUEUED_KILOBYTES: u32 = 32 << 10;
-const NO_BROKER: &str = "no broker answers";
+const NO_BROKER: &str = "no broker responded";
 /// The timeout of one metadata request.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -334,7 +334,7 @@ fn note_login_failure(reason: &str, readiness: &Readiness) {
 
 fn note_unreachable(readiness: &Readiness) {
     if readiness.waits(Need::Brokers, "no broker can be reached") {
-        tracing::warn!("no broker can be reached; trying again until one can");
+        tracing::warn!("no broker can be reached; retrying");
     }
 }
 
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_without_a_connection_is_no_outage_while_another_has_one() {
+    fn outage_requires_all_clients_to_be_disconnected() {
         let readiness = Readiness::new();
         note_brokers(&reported("INIT"), &readiness);
         assert!(readiness.met(Need::Brokers), "the only client's report counts");

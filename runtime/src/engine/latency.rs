@@ -70,7 +70,7 @@ mod tests {
     use crate::service::metrics::Metrics;
 
     #[test]
-    fn counts_every_try_and_every_record() {
+    fn counts_every_attempt_and_every_record() {
         let metrics = Metrics::new();
         let topic = metrics.consumed("orders");
         let mut latency = LatencySampler::new();

@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_has_the_partition_that_java_gives_it() {
+    fn partitions_match_the_java_partitioner() {
         // The expected values are those of the Java client's `Utils.murmur2`.
         assert_eq!(["tea", "rice", "foobar"].map(|key| partition_of(key.as_bytes(), 12)), [2, 5, 6]);
     }

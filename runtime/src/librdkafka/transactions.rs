@@ -114,7 +114,7 @@ mod tests {
     #[test]
     fn a_consumer_outside_its_group_has_no_metadata_to_commit_with() {
         let mut config = ClientConfig::new();
-        let consumer: BaseConsumer = config.set("group.id", "billing").create().expect("a client can be made");
+        let consumer: BaseConsumer = config.set("group.id", "billing").create().expect("a client can be created");
         assert!(GroupMetadata::of(&consumer).is_none());
     }
 }

@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_has_its_headers_back() {
+    fn headers_round_trip() {
         let mut row = encoder().row(&CLICKS, "web", &()).unwrap();
         let headers = vec![("source".to_owned(), b"\xff".to_vec()), ("source".to_owned(), Vec::new())];
         encoder().finish(&mut row, &headers).unwrap();
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_its_topic_would() {
+    fn rejects_rows_that_the_topic_would_reject() {
         let finish = |bytes| {
             let mut row = encoder().row(&CLICKS, &"x".repeat(bytes), &())?;
             encoder().finish(&mut row, &Vec::new())
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_schema_that_waits_for_its_id_is_whole() {
+    fn a_schema_without_an_id_is_stored_in_full() {
         const REFERENCE: Reference = Reference { name: "b.proto", text: "b", refers_to: &["c.proto"] };
         const CONTRACT: Contract = Contract {
             format: SchemaFormat::Protobuf,

@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn takes_no_more_bytes_than_a_batch_has_but_one_row_at_least() {
+    fn a_batch_respects_its_byte_limit_but_has_at_least_one_row() {
         let half = MAX_BYTES / 2;
         assert_eq!(last_of(&[]), None);
         assert_eq!(last_of(&[(3, MAX_BYTES * 2), (4, 1)]), Some(3));

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_indexes_that_cannot_be() {
+    fn rejects_invalid_indexes() {
         for bytes in [&[][..], &[2], &[1], &[2, 1], &[0x80; 9], &[0xfe, 0xff, 0x03]] {
             assert_eq!(split_indexes(bytes), None, "{bytes:?}");
         }

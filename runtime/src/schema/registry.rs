@@ -65,14 +65,14 @@ pub(crate) enum RegistryError {
     Credentials(#[from] auth::Error),
     #[error("{what} was not found")]
     NotFound { what: String },
-    #[error("{url} answered {status}: {message}")]
+    #[error("{url} responded with status {status}: {message}")]
     Refused { url: String, status: u16, message: String },
     /// Redirects are not followed, because the request would lose its body and credentials.
     #[error(
         "{url} has moved: status {status} redirects to {place}; set TOPOLOGY_SCHEMA_REGISTRY_URL to the new address"
     )]
     Moved { url: String, status: u16, place: String },
-    #[error("{url} did not answer with {expected}")]
+    #[error("{url} did not return {expected}")]
     Unexpected { url: String, expected: &'static str },
     #[error(
         "subject `{subject}` does not hold a `{PIN_FORMAT}` record, so the partitions of keys are unknown; \

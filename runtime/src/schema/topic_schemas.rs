@@ -121,7 +121,7 @@ impl Reading {
     pub(crate) fn of(side: &SideSchemas, writer: &WriterSchema) -> Self {
         let Some(number) = side.contract_for(writer) else {
             let found = writer.record_name().map_or_else(String::new, |name| format!(" `{name}`"));
-            let what = format!("{}{found} is none of {}", writer.kind, side.expected());
+            let what = format!("{}{found} does not match {}", writer.kind, side.expected());
             return Self::Refused(Arc::new(ResolutionError::Mismatch(what)));
         };
         let contract = side.registered[number].contract;

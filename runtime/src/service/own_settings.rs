@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn names_everything_that_is_wrong_and_no_value() {
+    fn reports_all_problems_without_their_values() {
         let mut own =
             own(&[("RATE", "hush"), ("RTAE", "5"), ("KEY_FILE", "/nowhere"), ("BOTH", "a"), ("BOTH_FILE", "b")]);
         assert!(!format!("{own:?}").contains("hush"));

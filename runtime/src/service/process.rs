@@ -98,7 +98,7 @@ where
         // The watchdog takes the exit code from here if the last steps of the shutdown run out of time.
         (None, Err(error)) => report(ending.error.get_or_init(|| error)),
         (None, Ok(())) => {
-            tracing::info!("ended");
+            tracing::info!("shutdown complete");
             ExitCode::SUCCESS
         }
     }

@@ -47,7 +47,7 @@ pub(super) async fn second_signal(ending: Shutdown, readiness: Arc<Readiness>) {
     let mut received = async || tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} };
     received().await;
     readiness.waits(Need::Stop, "stopping");
-    tracing::info!("stopping; a second signal aborts");
+    tracing::info!("shutting down; send the signal again to exit immediately");
     ending.stop_signal.set();
     let repeated = async {
         loop {

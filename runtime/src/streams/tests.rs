@@ -173,7 +173,7 @@ fn shown<S: Readable<Kept: Clone>>(store: &S, key: &str) -> Vec<Shown<S::Kept>> 
 }
 
 #[test]
-fn a_store_shows_what_is_open_and_rows_with_their_past() {
+fn queries_return_open_windows_and_row_history() {
     let mut rows = VersionedTable::<Utf8, i64>::new(1, 100);
     for (time, row) in [(10, Some(1)), (20, None)] {
         rows.change("a", time, row);
@@ -205,7 +205,7 @@ fn count(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_task_answers_between_records_and_while_none_comes() {
+async fn a_task_answers_queries_between_records_and_while_idle() {
     let (queries, metrics) = (Arc::new(Queries::default()), Metrics::new());
     let resources = StreamResources {
         engine: TaskResources { metrics: Arc::clone(&metrics), stages: &["totals"], ..TaskResources::default() },
@@ -255,7 +255,7 @@ async fn a_task_answers_between_records_and_while_none_comes() {
 }
 
 #[test]
-fn counts_on_after_every_restart() {
+fn totals_continue_after_every_restart() {
     let mut harness = harness();
     for (time, key, value) in [(5, "eu", 10), (3, "eu", 20), (9, "us", 1)] {
         assert_eq!(harness.send_at(time, &SALES, key, &value), Outcome::Done);

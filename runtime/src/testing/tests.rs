@@ -45,7 +45,7 @@ fn harness(retries: u32) -> Harness {
 }
 
 #[test]
-fn shows_what_a_handler_writes_once_it_has_succeeded() {
+fn returns_the_output_of_a_handler_once_it_succeeds() {
     let mut harness = harness(2);
     let headers: Headers = [("trace".to_owned(), Some(b"7".to_vec()))].into_iter().collect();
     let (key, timestamp) = ("o1".to_owned(), Some(99));
@@ -75,7 +75,7 @@ impl BatchHandler<Utf8, Long> for Sums {
 }
 
 #[test]
-fn a_record_that_spoils_its_batch_is_given_up_alone() {
+fn only_the_record_that_fails_a_batch_is_dead_lettered() {
     let on_error = OnError { then: Then::DeadLetter, ..OnError::default() };
     let consumer = Consumer::new(SERVICE, "billing").on_error(on_error).failure_topics(FAILURE_TOPICS);
     let most = const { std::num::NonZeroUsize::new(10).unwrap() };
@@ -90,7 +90,7 @@ fn a_record_that_spoils_its_batch_is_given_up_alone() {
 }
 
 #[test]
-fn lets_time_pass_until_a_record_is_tried_again() {
+fn advancing_time_runs_scheduled_retries() {
     let mut harness = harness(0);
     assert_eq!(harness.send(&ORDERS, "o1", &2000), Outcome::Later(Duration::from_mins(1)));
     assert_eq!(harness.send(&ORDERS, "o2", &1), Outcome::Done);
@@ -99,7 +99,7 @@ fn lets_time_pass_until_a_record_is_tried_again() {
 }
 
 #[test]
-fn names_why_a_record_is_given_up() {
+fn reports_why_a_record_is_dead_lettered() {
     let mut harness = harness(5);
     assert_eq!(harness.send(&ORDERS, "o1", &0), Outcome::GivenUp("free".to_owned()));
     let Outcome::GivenUp(reason) = harness.send_bytes(&ORDERS, Some(b"o1"), Some(b"short")) else {
@@ -118,7 +118,7 @@ fn a_handler_can_be_called_directly() {
 }
 
 #[test]
-fn tells_tries_offsets_and_dead_letters() {
+fn reports_retries_offsets_and_dead_letters() {
     let mut harness = harness(5);
     assert_eq!(harness.send(&ORDERS, "o1", &2000), Outcome::Done);
     assert_eq!((harness.retries(), harness.retries(), harness.committed(&ORDERS)), (2, 0, 1));
@@ -151,7 +151,7 @@ fn a_producer_runs_until_its_time_is_up() {
         context.stopping().await;
         Ok(producer.flush().await?)
     });
-    let orders = written.expect("it ends well").take(&ORDERS);
+    let orders = written.expect("the function succeeds").take(&ORDERS);
     assert_eq!(orders.iter().map(|order| order.value).collect::<Vec<_>>(), [5, 6]);
     assert_eq!(orders[1].headers.get_str("source"), Some("web"));
     let failed = service().run_in_memory(Duration::from_mins(1), async |_, _| Err(HandlerError::reject("no source")));
@@ -176,7 +176,7 @@ impl BatchHandler<Utf8, Long> for Receipts {
 }
 
 #[test]
-fn what_a_batch_leads_to_says_which_record_it_follows_from() {
+fn batch_output_identifies_its_source_record() {
     let most = const { std::num::NonZeroUsize::new(10).unwrap() };
     let consumer = Consumer::new(SERVICE, "billing").batch_handler(ORDERS, most, Receipts).sink(RECEIPTS);
     let order = |trace: &str, timestamp| Message {

@@ -24,7 +24,7 @@ impl Program {
     pub(super) fn output(&self) -> Result<String, String> {
         let deadline = Instant::now() + TIMEOUT;
         let timed_out = || format!("it did not finish within {} s", TIMEOUT.as_secs());
-        let mut child = self.command().spawn().map_err(|error| format!("it does not start: {error}"))?;
+        let mut child = self.command().spawn().map_err(|error| format!("it cannot be started: {error}"))?;
         let (stdout, stderr) = (drain(child.stdout.take()), drain(child.stderr.take()));
         let status = loop {
             if let Some(status) = child.try_wait().map_err(|error| error.to_string())? {

@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn is_settled_when_as_much_is_acknowledged_as_was_sent() {
+    fn is_settled_when_all_sent_records_are_acknowledged() {
         let (ack_registry, settled) = (Arc::new(AckRegistry::default()), Arc::new(Notify::new()));
         let mut acks = AckTracker::new(&settled);
         let receipts: Vec<usize> = (0..3).map(|_| acks.count(&ack_registry)).collect();

@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tells_a_refused_record_from_a_topic_that_cannot_be_written_to() {
+    fn distinguishes_rejected_records_from_unwritable_topics() {
         use RDKafkaErrorCode::{InvalidDifferentRecord, InvalidRecord, TopicAuthorizationFailed, UnknownTopic};
         assert!(matches!(refusal("t", InvalidRecord), SendError::Refused { .. }));
         for code in [InvalidDifferentRecord, TopicAuthorizationFailed, UnknownTopic] {

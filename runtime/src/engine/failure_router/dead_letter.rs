@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_fails_twice_is_still_the_one_that_was_read_first() {
+    fn a_record_that_fails_twice_keeps_its_original_source() {
         let own: [Header<'_>; 2] = [(b"trace", Some(b"1")), (b"\xff", None)];
         let first = given(&own);
         let raw = RawRecord::given(&first);
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_without_a_time_has_none_afterwards() {
+    fn a_missing_timestamp_stays_missing() {
         let first = OwnedRecord { timestamp: None, ..given(&[]) };
         let raw = RawRecord::given(&first);
         let history =

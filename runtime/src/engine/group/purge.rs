@@ -42,7 +42,7 @@ impl<'a, C: ClientContext> Purge<'a, C> {
                 RDKafkaErrorCode::TopicAuthorizationFailed => "grant the service `Delete` on it",
                 RDKafkaErrorCode::PolicyViolation => "its `cleanup.policy` must include `delete`",
                 _ => {
-                    tracing::debug!(topic, "processed records are deleted at the next attempt: {code}");
+                    tracing::debug!(topic, "cannot delete processed records yet: {code}");
                     continue;
                 }
             };

@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_from_before_a_pause_confirms_nothing() {
+    fn a_response_from_before_a_pause_is_ignored() {
         let (identity, old, new) = (TopicIdentity::default(), (1, 1), (2, 2));
         identity.observe_as_of(old, time::now() - 2 * time::milliseconds(LEASE));
         identity.confirm(LEASE, || Some(new));

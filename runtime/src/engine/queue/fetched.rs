@@ -374,7 +374,7 @@ mod tests {
 
     /// No broker can make a rebalance race with a batch on demand. A seek has the same effect on the queue.
     #[test]
-    fn a_batch_that_is_fetched_again_is_handed_out_once_and_a_new_beginning_is_not_held_back() {
+    fn refetched_records_are_deduplicated_but_an_offset_reset_is_delivered() {
         let cluster = MockCluster::new(1).unwrap();
         cluster.create_topic("orders", 1, 1).unwrap();
         let mut config = ClientConfig::new();

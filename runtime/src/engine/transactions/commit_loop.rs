@@ -114,7 +114,7 @@ impl Committing {
     /// Stops the service. A client that fails during a shutdown loses nothing, and does not change the exit code.
     fn end(mut self, error: ServiceError) {
         if self.ending.is_set() && matches!(error, ServiceError::Fatal { .. }) {
-            tracing::warn!("the last transaction is abandoned; a restart continues from what is committed: {error}");
+            tracing::warn!("abandoning the last transaction; a restart resumes from the last commit: {error}");
         } else {
             self.ending.fail(error);
         }

@@ -106,7 +106,7 @@ impl<H: EngineTask> Worker<H> {
     pub(super) fn succeeded(&mut self) {
         self.outage = None;
         if self.task_context.failure_router.as_ref().is_some_and(FailureRouter::succeeded) {
-            tracing::info!("records succeed again");
+            tracing::info!("records succeed again: the circuit breaker is closed");
         }
     }
 
@@ -137,7 +137,7 @@ impl<H: EngineTask> Worker<H> {
             match self.task_context.registry.schema(id).await {
                 Ok(writer) => {
                     let reading = Reading::of(schemas, &writer);
-                    tracing::info!(side = schemas.name(), id, "first record with another schema: {reading}");
+                    tracing::info!(side = schemas.name(), id, "first record with a new writer schema: {reading}");
                     schemas.learn(id, reading);
                     return Ok(());
                 }

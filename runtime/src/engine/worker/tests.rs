@@ -182,7 +182,7 @@ async fn advances_the_offset_past_each_record() {
 }
 
 #[tokio::test]
-async fn tries_again_and_counts_the_tries() {
+async fn retries_and_counts_the_attempts() {
     let fixture =
         Fixture::new(Then::Stop, vec![retry(), Attempt::Fails(Failure::Panicked("panicked: boom".to_owned()))]);
     fixture.send(0);
@@ -202,14 +202,14 @@ async fn stops_the_service_after_the_last_retry_and_does_not_commit() {
 }
 
 #[tokio::test]
-async fn a_batch_of_one_record_is_its_first_try() {
+async fn a_single_record_batch_counts_as_the_first_attempt() {
     let fixture = Fixture::batched(vec![retry(), retry(), retry()]);
     fixture.send(0);
     assert_eq!(fixture.finish().await, (Some(1), vec![(0, 1), (0, 2), (0, 3)]));
 }
 
 #[tokio::test]
-async fn records_of_a_failed_batch_have_all_their_tries_alone() {
+async fn records_of_a_failed_batch_get_all_their_attempts_individually() {
     let fixture = Fixture::batched(vec![retry(), retry(), retry(), retry()]);
     fixture.send(0);
     fixture.send(1);
@@ -225,7 +225,7 @@ async fn skips_a_rejected_record_at_once() {
 }
 
 #[tokio::test]
-async fn leaves_a_record_that_waits_for_its_retry_when_halted() {
+async fn abandons_a_pending_retry_when_halted() {
     let fixture = Fixture::with_backoff(Then::Skip, Duration::from_hours(1), vec![retry()]);
     fixture.send(0);
     fixture.attempts(1).await;
@@ -292,7 +292,7 @@ fn timed_out() -> SendError {
 }
 
 #[tokio::test]
-async fn commits_what_is_done_while_the_next_record_waits_for_its_time() {
+async fn commits_finished_records_while_the_next_one_is_delayed() {
     let fixture = Fixture::delayed(Duration::from_hours(1), vec![Attempt::Sends]);
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
     for (offset, timestamp) in [(0, 1), (1, i64::try_from(now).unwrap())] {
@@ -308,7 +308,7 @@ async fn commits_what_is_done_while_the_next_record_waits_for_its_time() {
 }
 
 #[tokio::test]
-async fn never_skips_a_record_for_what_the_cluster_did() {
+async fn never_skips_a_record_because_of_a_cluster_error() {
     let (topic, reason) = (String::new(), String::new());
     let errors = [
         SendError::TimedOut { topic: topic.clone(), reason: reason.clone() },
@@ -353,7 +353,7 @@ async fn follower(after: Duration) -> Registry {
 }
 
 #[tokio::test]
-async fn waits_for_a_schema_that_the_registrys_follower_does_not_have_yet() {
+async fn waits_for_a_schema_that_a_registry_follower_lacks() {
     const CONTRACTS: &[Contract] = &[Contract::avro("R", r#"{"type":"record","name":"R","fields":[]}"#)];
     let schemas = Arc::new(SideSchemas::new("source-value".to_owned(), CONTRACTS, &[]));
     let unknown = Attempt::Fails(Failure::UnknownSchema { schemas: Arc::clone(&schemas), id: 7 });

@@ -168,7 +168,7 @@ fn a_replay_reports_a_version_gap_and_retains_the_earlier_state() {
 }
 
 #[test]
-fn an_aggregate_with_two_million_events_is_as_small_as_any() {
+fn aggregate_state_does_not_grow_with_two_million_events() {
     let mut account = AggregateState::default();
     for command in 0..2_000_000 {
         account.happen::<Account>(&1);

@@ -7,13 +7,13 @@ use topology_codec::Reference;
 use super::*;
 
 #[test]
-fn encodes_what_a_path_cannot_hold() {
+fn percent_encodes_path_segments() {
     assert_eq!(encoded("orders-value"), "orders-value");
     assert_eq!(encoded("a/b c:ü"), "a%2Fb%20c%3A%C3%BC");
 }
 
 #[test]
-fn asks_with_the_type_and_the_versions_of_references() {
+fn lookups_include_the_schema_type_and_reference_versions() {
     assert_eq!(question(SchemaFormat::Avro, "{}", &[], &BTreeMap::new(), ""), json!({ "schema": "{}" }));
     let versions = BTreeMap::from([("money.proto", 3), ("other.proto", 1)]);
     let asked = question(SchemaFormat::Protobuf, "syntax = \"proto3\";", &["money.proto"], &versions, "");
@@ -43,7 +43,7 @@ async fn asked(contract: &'static Contract) -> (u32, Vec<(String, Value)>) {
 }
 
 #[tokio::test]
-async fn looks_up_what_a_schema_refers_to_before_it() {
+async fn looks_up_references_before_their_schema() {
     const CONTRACT: Contract = Contract {
         format: SchemaFormat::Protobuf,
         text: "root",
@@ -72,7 +72,7 @@ async fn looks_up_what_a_schema_refers_to_before_it() {
 }
 
 #[test]
-fn tells_a_missing_schema_from_a_wrong_address() {
+fn distinguishes_a_missing_schema_from_a_wrong_url() {
     let registry = Registry::new(None);
     let missing = registry.judge(404, "/subjects/a", json!({ "error_code": 40401 })).unwrap_err();
     assert!(matches!(missing, RegistryError::NotFound { .. }));
@@ -81,7 +81,7 @@ fn tells_a_missing_schema_from_a_wrong_address() {
 }
 
 #[test]
-fn asks_again_only_when_it_can_help() {
+fn retries_only_transient_errors() {
     let registry = Registry::new(None);
     let busy = registry.judge(503, "/", Value::Null).unwrap_err();
     assert!(!busy.is_permanent());
@@ -105,7 +105,7 @@ async fn registry_of(answers: &'static [(&str, u16, &str)]) -> Registry {
 }
 
 #[tokio::test]
-async fn reads_a_reference_once_though_two_refer_to_it_and_its_version_is_deleted() {
+async fn fetches_a_shared_reference_once_even_if_its_version_is_deleted() {
     const TO_MONEY: &str =
         r#"{"schema":"uses money","references":[{"name":"shop.Money","subject":"money","version":2}]}"#;
     let registry = registry_of(&[
@@ -126,7 +126,7 @@ async fn reads_a_reference_once_though_two_refer_to_it_and_its_version_is_delete
 }
 
 #[tokio::test]
-async fn refuses_to_follow_to_another_address_and_names_it() {
+async fn rejects_a_redirect_and_reports_its_target() {
     const CONTRACT: Contract = Contract::avro("a.B", "{}");
     let registry = registry_of(&[("/subjects/b", 301, "https://new.example.com/registry/subjects/b")]).await;
     let error = registry.look_up("b", &CONTRACT).await.unwrap_err();

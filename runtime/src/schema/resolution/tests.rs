@@ -42,7 +42,7 @@ fn assert_same(writer: &str, reader: &str) {
 }
 
 #[test]
-fn finds_the_same_bytes_behind_other_documentation_and_names() {
+fn schemas_with_the_same_encoding_need_no_conversion() {
     assert_same(
         r#"{"type":"record","name":"b.Q","doc":"old","fields":[{"name":"x","type":{"type":"long","logicalType":"timestamp-millis"}}]}"#,
         &record(r#"{"name":"x","doc":"new","type":{"type":"long","logicalType":"timestamp-millis"}}"#),
@@ -56,7 +56,7 @@ fn finds_the_same_bytes_behind_other_documentation_and_names() {
 }
 
 #[test]
-fn finds_that_a_recursive_record_is_itself() {
+fn identical_recursive_records_need_no_conversion() {
     let list = record(r#"{"name":"next","type":["null","R"]}"#);
     assert_same(&list, &list);
 }
@@ -80,7 +80,7 @@ fn reorders_fields() {
 }
 
 #[test]
-fn skips_what_we_do_not_have_and_fills_what_the_writer_does_not_have() {
+fn skips_unknown_fields_and_fills_in_missing_ones() {
     assert_resolves(
         r#"{"name":"old","type":{"type":"map","values":"string"}},{"name":"x","type":"int"}"#,
         r#"{"name":"a","type":"string","default":"ü"},{"name":"x","type":"int"},{"name":"b","type":["null","int"],"default":null},
@@ -125,7 +125,7 @@ fn promotes_numbers_and_text() {
 }
 
 #[test]
-fn follows_our_aliases() {
+fn follows_reader_aliases() {
     assert_resolves(
         r#"{"name":"old","type":{"type":"enum","name":"b.Old","symbols":["X","Y"]}}"#,
         r#"{"name":"new","aliases":["old"],"type":{"type":"enum","name":"New","aliases":["b.Old"],"symbols":["Y","X"]}}"#,
@@ -135,7 +135,7 @@ fn follows_our_aliases() {
 }
 
 #[test]
-fn takes_the_default_for_a_symbol_that_we_do_not_have() {
+fn uses_the_default_for_an_unknown_symbol() {
     let writer = r#"{"name":"e","type":{"type":"enum","name":"E","symbols":["A","B"]}}"#;
     assert_resolves(
         writer,
@@ -150,7 +150,7 @@ fn takes_the_default_for_a_symbol_that_we_do_not_have() {
 }
 
 #[test]
-fn puts_a_value_into_our_union_and_takes_one_out_of_the_writers() {
+fn resolves_values_into_and_out_of_unions() {
     assert_resolves(
         r#"{"name":"a","type":"long"},{"name":"b","type":["null","string"]},{"name":"c","type":["int","string"]}"#,
         r#"{"name":"a","type":["null","double","long"]},{"name":"b","type":"string"},{"name":"c","type":["string","null","long"]}"#,
@@ -172,7 +172,7 @@ fn puts_a_value_into_our_union_and_takes_one_out_of_the_writers() {
 }
 
 #[test]
-fn names_the_branch_that_we_cannot_take() {
+fn reports_an_unreadable_union_branch() {
     let plan = plan(&record(r#"{"name":"b","type":["null","string"]}"#), &record(r#"{"name":"b","type":"string"}"#));
     assert_eq!(plan.transcode(&[0]).unwrap_err().to_string(), "at byte 0: at `b`: null cannot be read as string");
 }
@@ -196,7 +196,7 @@ fn resolves_recursive_records() {
 }
 
 #[test]
-fn refuses_nesting_without_end() {
+fn rejects_unbounded_nesting() {
     let writer = record(r#"{"name":"n","type":"int"},{"name":"next","type":["null","R"]}"#);
     let reader = record(r#"{"name":"next","type":["null","R"]}"#);
     let deep = [2, 2].repeat(10_000);
@@ -205,7 +205,7 @@ fn refuses_nesting_without_end() {
 }
 
 #[test]
-fn refuses_items_without_bytes_without_end() {
+fn rejects_unbounded_zero_length_items() {
     let writer = record(r#"{"name":"n","type":{"type":"array","items":"null"}},{"name":"x","type":"int"}"#);
     let plan = plan(&writer, &record(r#"{"name":"x","type":"int"}"#));
     let mut many = Vec::new();
@@ -234,7 +234,7 @@ fn resolves_through_references() {
 }
 
 #[test]
-fn says_where_two_schemas_differ() {
+fn reports_where_two_schemas_differ() {
     assert_mismatch(
         r#"{"name":"x","type":{"type":"array","items":{"type":"record","name":"I","fields":[{"name":"n","type":"string"}]}}}"#,
         r#"{"name":"x","type":{"type":"array","items":{"type":"record","name":"I","fields":[{"name":"n","type":"int"}]}}}"#,
@@ -253,14 +253,14 @@ fn says_where_two_schemas_differ() {
 }
 
 #[test]
-fn reports_a_writer_schema_that_is_none() {
+fn reports_an_invalid_writer_schema() {
     let error =
         resolve(r#"{"type":"record","name":"R","fields":[{"name":"x","type":"Gone"}]}"#, &[], &record("")).unwrap_err();
     assert_eq!(error.to_string(), "cannot parse the writer's schema: the type `Gone` is not defined");
 }
 
 #[test]
-fn fills_in_a_default_to_the_last_bit() {
+fn fills_in_a_default_bit_for_bit() {
     let reader = r#"{"name":"a","type":"double","default":0.009863138198852539},{"name":"b","type":"int"}"#;
     assert_resolves(
         r#"{"name":"b","type":"int"}"#,

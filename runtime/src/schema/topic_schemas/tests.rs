@@ -45,7 +45,7 @@ fn writer(text: &str) -> WriterSchema {
 }
 
 #[test]
-fn reads_what_it_framed() {
+fn framed_records_round_trip() {
     let subject = subject();
     let mut payload = Vec::new();
     subject.write_frame(0, &mut payload);
@@ -55,7 +55,7 @@ fn reads_what_it_framed() {
 }
 
 #[test]
-fn tells_what_is_not_framed() {
+fn reports_unframed_records() {
     let told = |payload: &[u8]| read(&subject(), payload).unwrap_err().to_string();
     assert!(told(b"").ends_with("found 0 bytes"));
     assert!(told(&[0, 0, 0, 7]).ends_with("found 4 bytes"));
@@ -63,7 +63,7 @@ fn tells_what_is_not_framed() {
 }
 
 #[test]
-fn asks_for_an_id_once() {
+fn fetches_each_schema_id_once() {
     let subject = subject();
     let payload = [0, 0, 0, 0, 9, 2];
     assert!(matches!(read(&subject, &payload), Err(Undecodable::UnknownId(9))));
@@ -81,7 +81,7 @@ fn resolves_another_writers_schema() {
 }
 
 #[test]
-fn refuses_what_cannot_be_read_and_names_both() {
+fn rejects_an_incompatible_schema_and_names_both_schemas() {
     let subject = subject();
     subject.learn(9, Reading::of(&subject, &writer(r#""string""#)));
     let refused = read(&subject, &[0, 0, 0, 0, 9]).unwrap_err();
@@ -90,11 +90,11 @@ fn refuses_what_cannot_be_read_and_names_both() {
     assert_eq!(read(&subject, &[0, 0, 0, 0, 10]).unwrap_err().to_string(), "the registry has no schema with id 10");
     let protobuf = WriterSchema { kind: "PROTOBUF".to_owned(), ..writer("syntax = \"proto3\";") };
     let reading = Reading::of(&subject, &protobuf).to_string();
-    assert_eq!(reading, "it cannot be read: PROTOBUF is none of the Avro record `a.R`");
+    assert_eq!(reading, "it cannot be read: PROTOBUF does not match the Avro record `a.R`");
 }
 
 #[test]
-fn asks_again_for_an_id_that_the_registry_did_not_have() {
+fn retries_an_id_that_the_registry_did_not_have() {
     let subject = subject();
     let payload = [0, 0, 0, 0, 9, 2];
     subject.learn(9, Reading::unregistered());
@@ -106,7 +106,7 @@ fn asks_again_for_an_id_that_the_registry_did_not_have() {
 }
 
 #[test]
-fn remembers_a_bounded_number_of_ids_that_the_registry_did_not_have() {
+fn caches_a_bounded_number_of_unknown_ids() {
     let subject = subject();
     (100..5000).for_each(|id| subject.learn(id, Reading::unregistered()));
     assert!(subject.readings.read().unwrap().len() <= MAX_UNREGISTERED + 1);
@@ -130,7 +130,7 @@ fn frames_each_of_several_schemas_with_its_id_and_a_message_with_its_indexes() {
 }
 
 #[test]
-fn tells_the_messages_of_another_version_apart_by_name() {
+fn matches_messages_of_another_version_by_name() {
     let several = several();
     let text = "syntax = \"proto3\"; package p; message New {} message Second {} message First {}".to_owned();
     let writer = WriterSchema { references: Vec::new(), text, kind: "PROTOBUF".to_owned() };
@@ -144,7 +144,7 @@ fn tells_the_messages_of_another_version_apart_by_name() {
 }
 
 #[test]
-fn tells_the_schemas_of_other_versions_apart_by_the_names_of_their_records() {
+fn matches_schemas_of_other_versions_by_record_name() {
     let several = several();
     let json = |text: &str| WriterSchema { kind: "JSON".to_owned(), ..writer(text) };
     several.learn(10, Reading::of(&several, &json(r#"{"title":"Click","type":"object"}"#)));
@@ -153,7 +153,7 @@ fn tells_the_schemas_of_other_versions_apart_by_the_names_of_their_records() {
     several.learn(11, Reading::of(&several, &writer(text)));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 11, 4]).unwrap(), (0, vec![4]));
     let other = Reading::of(&several, &json(r#"{"title":"Tap"}"#)).to_string();
-    assert!(other.starts_with("it cannot be read: JSON `Tap` is none of the Avro record `a.R`, "), "{other}");
+    assert!(other.starts_with("it cannot be read: JSON `Tap` does not match the Avro record `a.R`, "), "{other}");
 }
 
 /// A registry in which `pinned` pins id 40: a Protobuf file whose messages have another order than ours.

@@ -59,13 +59,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_letters_that_are_wrong_missing_or_swapped() {
+    fn edit_distance_counts_substitutions_deletions_and_transpositions() {
         let told = [("log", "log"), ("logs", "log"), ("lgo", "log"), ("env", "log"), ("", "log"), ("warm", "warn")];
         assert_eq!(told.map(|(a, b)| distance(a, b)), [0, 1, 1, 3, 3, 1]);
     }
 
     #[test]
-    fn suggests_near_names_and_ignores_unrelated_ones() {
+    fn suggests_similar_names_and_ignores_unrelated_ones() {
         let known = ["TOPOLOGY_LOG", "TOPOLOGY_LOG_FORMAT", "TOPOLOGY_SCHEMA_REGISTRY_URL"];
         let meant = |name| meant(name, &known, "TOPOLOGY_KAFKA_");
         assert_eq!(meant("TOPOLOGY_LOGS"), Some("TOPOLOGY_LOG"));

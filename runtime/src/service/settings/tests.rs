@@ -39,7 +39,7 @@ fn refuses_a_prefix_that_would_be_ignored() {
 }
 
 #[test]
-fn names_every_problem_at_once() {
+fn reports_all_problems_at_once() {
     let error = read(&[
         ("TOPOLOGY_HTTP_LISTEN", "nowhere"),
         ("TOPOLOGY_LOG_FORMAT", "xml"),
@@ -86,7 +86,7 @@ fn never_prints_a_secret() {
 }
 
 #[test]
-fn says_which_feature_a_secure_protocol_needs_unless_it_is_there() {
+fn reports_the_missing_feature_of_a_secure_protocol() {
     let told = problems(&[("TOPOLOGY_SECURITY_PROTOCOL", "SASL_SSL")]);
     assert_eq!(told.is_empty(), cfg!(feature = "tls"), "{told:?}");
     assert!(told.iter().all(|problem| problem.contains("`sasl_ssl` needs the cargo feature `tls`")), "{told:?}");
@@ -119,7 +119,7 @@ fn suggests_the_nearest_variable() {
 }
 
 #[test]
-fn names_the_values_that_are_possible() {
+fn lists_the_allowed_values() {
     let wrong = [
         ("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092,c:port", "found `c:port`"),
         ("TOPOLOGY_SECURITY_PROTOCOL", "tls", "plaintext, ssl, sasl_plaintext or sasl_ssl, found `tls`"),

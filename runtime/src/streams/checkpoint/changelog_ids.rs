@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn format_1_tells_a_recreated_changelog_from_a_new_one() {
+    fn format_1_distinguishes_a_recreated_changelog_from_a_new_one() {
         let before = ChangelogIds::of([("a", (1, 2))].into_iter());
         let metadata = format!("host 10.0.0.2:80{}", before.to_metadata());
         assert_eq!(metadata, "host 10.0.0.2:80 changelogs1=e40c292c462054ec");

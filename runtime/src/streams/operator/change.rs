@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_changes_its_group_leaves_one_before_it_comes_to_the_other() {
+    fn a_regrouped_row_is_retracted_before_it_is_added() {
         let groups = |change: Change<i64>| change.by(|row| row / 10).collect::<Vec<_>>();
         assert_eq!(groups(change(Some(11), Some(12))), [(1, change(Some(11), Some(12)))]);
         assert_eq!(groups(change(Some(11), Some(22))), [(1, change(Some(11), None)), (2, change(None, Some(22)))]);

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_duplicate_is_found_by_its_own_time_even_if_it_is_late() {
+    fn a_late_duplicate_is_detected_by_its_event_time() {
         let mut seen = Deduplicate::new(1, 10);
         let times = [100, 110, 111, 95, 89, 120];
         assert_eq!(times.map(|time| first(&mut seen, "a", time)), [true, false, true, false, true, false]);
@@ -126,7 +126,7 @@ mod tests {
         assert!(first(&mut seen, "a", 5));
         // The same holds after a restart.
         let mut again = Deduplicate::<Utf8>::new(1, 10);
-        seen.changes(&mut |key, value, time| again.restore(key, value, time).expect("it is of the same form"));
+        seen.changes(&mut |key, value, time| again.restore(key, value, time).expect("the fingerprint is the same"));
         assert!(!first(&mut again, "a", 6));
     }
 

@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_refers_to_another_leaves_the_one_before() {
+    fn a_changed_foreign_key_unsubscribes_from_the_old_row() {
         let asked = asked(Some("x1"), Some("y1"));
         let versions: Vec<_> = asked.iter().map(|(key, subscription)| (*key, subscription.version.is_some())).collect();
         assert_eq!(versions, [('x', false), ('y', true)]);
@@ -349,7 +349,7 @@ mod tests {
     fn a_response_to_an_older_version_is_stale() {
         let mut references = ForeignKeyIndex::<Utf8, Utf8>::new(1);
         let mut answer = |old, new: &str| {
-            let (_, subscription) = asked(old, Some(new)).pop().expect("it asks");
+            let (_, subscription) = asked(old, Some(new)).pop().expect("a subscription is sent");
             references.ask("x", &subscription, 0, Some((&"right".to_owned(), 0))).expect("there is a row").1
         };
         let (first, second) = (answer(None, "x1"), answer(Some("x1"), "x2"));
@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_answers_those_that_refer_to_it_and_no_others() {
+    fn a_row_responds_only_to_its_subscribers() {
         let mut references = ForeignKeyIndex::<Utf8, Utf8>::new(1);
         let mut put = |right: &str, left: &str, version, is_kept| {
             let subscription = Subscription { left_key: left.into(), version, needs_response: false };

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_instant_is_the_first_with_its_local_time() {
+    fn a_local_time_maps_to_its_earliest_instant() {
         let zone = LocalTime { transitions: &[(0, 1), (10, 3), (20, 1), (30, -2), (40, 5)], shift: 500 };
         let locals: Vec<i64> = (0..50_000).map(|time| zone.of(time)).collect();
         assert!(locals.is_sorted());

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn subtotals_count_beside_the_records_of_an_earlier_release() {
+    fn subtotals_combine_with_the_records_of_an_earlier_release() {
         let mut harness = counter::<1>();
         assert_eq!(harness.send(&LINES, "", "a b a"), Outcome::Done);
         assert_eq!(harness.send_bytes(&BY_WORD, Some(b"a"), Some(b"a")), Outcome::Done);
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn two_subtotals_are_one() {
+    fn subtotals_merge() {
         let [mut first, mut both] = [Vec::new(), Vec::new()];
         write(&one::<1>(), &mut first);
         assert!(join::<Words<1>>(&first, &first, &mut both));
@@ -208,7 +208,7 @@ mod tests {
 
     /// The formats in which releases without partial aggregates read such a topic.
     #[test]
-    fn earlier_releases_take_no_subtotal_for_a_record() {
+    fn earlier_releases_do_not_mistake_a_subtotal_for_a_record() {
         fn refuses<F: Format>(bytes: &[u8]) -> bool {
             let schemas = TopicSchemas::of(Topic::<F, F>::new("t"));
             F::decode(Some(bytes), &schemas.value).is_err()

@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_between_sessions_makes_them_one_the_earliest_first_and_is_added_last() {
+    fn a_bridging_record_merges_sessions_in_order_and_is_added_last() {
         let mut sessions = letters();
         for (time, letter) in [(0, 'a'), (12, 'b'), (24, 'c')] {
             // The merged sessions are retracted in order.
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_record_counts_if_it_makes_an_open_session_longer() {
+    fn a_late_record_counts_if_it_extends_an_open_session() {
         let mut sessions = letters();
         add(&mut sessions, 20, 'a');
         add(&mut sessions, 35, 'b');

@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sliding_window_takes_a_record_until_its_end_is_before_the_grace() {
+    fn a_sliding_window_accepts_records_until_its_grace_has_passed() {
         let mut windows = windows(5);
         add(&mut windows, 95, 'a');
         add(&mut windows, 100, 'b');

@@ -380,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn both_ends_of_the_window_are_in_it_and_change_places_for_the_other_side() {
+    fn window_bounds_are_inclusive_and_mirrored_for_the_other_side() {
         let mut pairs = Letters::new(1, WITHIN, Join::Inner);
         left(&mut pairs, "a", 100, "x");
         let times = [97, 98, 110, 111];

@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_value_is_emitted_when_the_first_has_waited() {
+    fn the_last_value_is_emitted_when_the_wait_of_the_first_expires() {
         let mut held = SuppressBuffer::new(1, SuppressConfig { wait: 10, most: 100 });
         assert_eq!(put(&mut held, "a", 0, 1), []);
         assert_eq!(put(&mut held, "a", 9, 2), []);
@@ -244,7 +244,7 @@ mod tests {
             held.put_change(key, (), Change { old, new, time: 5 });
         }
         held.keep();
-        held.changes(&mut |key, value, time| restored.restore(key, value, time).expect("the form is the same"));
+        held.changes(&mut |key, value, time| restored.restore(key, value, time).expect("the fingerprint is the same"));
         restored.pass(15);
         let due: Vec<_> = std::iter::from_fn(|| restored.next_change()).collect();
         assert_eq!(due, [("a".to_owned(), Change { old: Some(1), new: Some(3), time: 5 })]);
@@ -283,7 +283,7 @@ mod tests {
         let (mut held, mut again) = (SuppressBuffer::new(1, config), SuppressBuffer::new(1, config));
         for (key, time) in [("a", 1), ("c", 20), ("a", 25)] {
             put(&mut held, key, time, 0);
-            held.changes(&mut |key, value, time| again.restore(key, value, time).expect("it is of the same form"));
+            held.changes(&mut |key, value, time| again.restore(key, value, time).expect("the fingerprint is the same"));
         }
         // The earlier wait of `a`, since 1, no longer counts.
         assert_eq!(put(&mut again, "b", 26, 0), [("c".to_owned(), 0, 20)]);

@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn only_rows_that_can_be_asked_for_are_kept() {
+    fn only_versions_that_can_be_looked_up_are_retained() {
         let mut rows = VersionedTable::new(1, 10);
         for time in 0..100 {
             put(&mut rows, time, Some(time));
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_failed_record_made_invalid_is_valid_again() {
+    fn rollback_restores_superseded_versions() {
         let mut rows = VersionedTable::new(1, 10);
         put(&mut rows, 0, Some(0));
         rows.change("a", 5, Some(5));

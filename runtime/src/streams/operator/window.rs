@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_is_in_the_windows_that_have_begun_and_not_ended() {
+    fn a_time_belongs_to_every_window_that_contains_it() {
         assert_eq!(starts(10, 10, 19), [10]);
         assert_eq!(starts(10, 10, 20), [20]);
         assert_eq!(starts(10, 5, 12), [5, 10]);

@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_instance_is_asked_only_from_where_it_answers() {
+    fn an_address_is_used_only_where_it_is_reachable() {
         let asked = |note: &str| note.parse::<InstanceAddress>().map(|place| place.from("here").map(str::to_owned));
         assert_eq!(asked("here 127.0.0.1:80"), Ok(Ok("127.0.0.1:80".to_owned())));
         assert_eq!(asked("there 10.0.0.2:80"), Ok(Ok("10.0.0.2:80".to_owned())));

@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_shown_as_the_command_line_shows_it() {
+    fn protobuf_messages_are_printed_as_the_cli_prints_them() {
         let named = |name: &str, number: u8, kind: u8| {
             field(2, &[field(1, name.as_bytes()), vec![3 << 3, number, 4 << 3, 1, 5 << 3, kind]].concat())
         };

@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_free_when_its_last_use_ends() {
+    fn an_id_is_freed_with_its_last_reference() {
         let mut keys = KeyInterner::default();
         let (a, b) = (keys.take(b"a"), keys.take(b"b"));
         assert_eq!((keys.take(b"a"), keys.find(b"b"), keys.key(b)), (a, Some(b), &b"b"[..]));

@@ -237,7 +237,7 @@ struct Origin {
 
 /// Makes a restore start again, with the schemas and the identity that it has found.
 #[derive(Debug, thiserror::Error)]
-#[error("restoring the state again, because later records of `{0}` say how to read its earlier values")]
+#[error("restoring the state again, because later records of `{0}` change how its earlier values must be read")]
 struct Misread(&'static str);
 
 /// The error that makes a restore discard the local state.

@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn is_what_it_was_made_of() {
+    fn bytes_round_trip() {
         assert_eq!(size_of::<SmallKey>(), 24);
         for length in [0, 1, MAX_INLINE, MAX_INLINE + 1, 300] {
             let key: Vec<u8> = (0..=255).cycle().take(length).collect();

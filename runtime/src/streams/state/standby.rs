@@ -131,7 +131,7 @@ impl StandbyReplicas {
         let Some(config) = cluster.config().cloned() else { return replicas };
         let follower = Arc::clone(&replicas);
         // The client sometimes blocks, which must not delay active partitions.
-        if let Err(error) = thread::Builder::new().name("copies".to_owned()).spawn(move || follower.follow(&config)) {
+        if let Err(error) = thread::Builder::new().name("standby".to_owned()).spawn(move || follower.follow(&config)) {
             tracing::warn!("cannot start standby replicas, so state will be restored on assignment: {error}");
         }
         replicas

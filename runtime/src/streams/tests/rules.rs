@@ -3,30 +3,30 @@
 //! | # | rule | tests, below `streams` or in the test target `streams` |
 //! |---|---|---|
 //! | 1 | a tumbling window accepts records until its end and its grace have passed | `a_window_is_open_until_its_grace_has_passed` |
-//! | 2 | a sliding window includes its end | `sliding::a_sliding_window_takes_a_record_until_its_end_is_before_the_grace` |
+//! | 2 | a sliding window includes its end | `sliding::a_sliding_window_accepts_records_until_its_grace_has_passed` |
 //! | 3 | stream time is per operator | `records_dropped_upstream_do_not_advance_the_time_of_a_store` |
 //! | 4 | each hopping window is late by itself | `a_late_record_counts_in_the_windows_that_are_open` |
 //! | 5 | no window begins before 1970 | `window::no_window_begins_before_1970`, `sliding::records_before_the_end_of_the_first_window_share_it` |
-//! | 6 | a session is open for its gap too | `sessions::a_late_record_counts_if_it_makes_an_open_session_longer` |
-//! | 7, 8 | merged sessions are retracted, merged in order, and then added to | `sessions::a_record_between_sessions_makes_them_one_the_earliest_first_and_is_added_last` |
+//! | 6 | a session is open for its gap too | `sessions::a_late_record_counts_if_it_extends_an_open_session` |
+//! | 7, 8 | merged sessions are retracted, merged in order, and then added to | `sessions::a_bridging_record_merges_sessions_in_order_and_is_added_last` |
 //! | 9, 10 | an outer join emits an unmatched record once, in order, when its grace period ends | `stream_join::unmatched_records_are_emitted_once_in_order_after_the_grace_period` |
-//! | 11 | a join includes both ends of its window, which are mirrored for the other side | `stream_join::both_ends_of_the_window_are_in_it_and_change_places_for_the_other_side` |
+//! | 11 | a join includes both ends of its window, which are mirrored for the other side | `stream_join::window_bounds_are_inclusive_and_mirrored_for_the_other_side` |
 //! | 12 | records of the same key and time all count | `stream_join::records_of_the_same_key_and_time_all_count` |
-//! | 13 | a result has the latest time of its inputs | `stream_join::a_pair_has_the_later_time`, `counts_on_after_every_restart` |
+//! | 13 | a result has the latest time of its inputs | `stream_join::a_pair_has_the_later_time`, `totals_continue_after_every_restart` |
 //! | 14 | a row does not join records that came before it | `streams::tables::a_record_meets_the_row_that_is_there_when_it_comes` |
 //! | 15 | records of co-partitioned topics are processed in event-time order | `engine::queue::merged::records_that_are_there_come_in_the_order_of_their_times` |
-//! | 16 | the last row to come counts; in a versioned table the latest | `the_last_row_to_come_is_the_row`, `versioned_table::the_times_of_rows_decide_which_one_is_valid` |
+//! | 16 | the last row to come counts; in a versioned table the latest | `the_last_row_to_arrive_wins`, `versioned_table::the_times_of_rows_decide_which_one_is_valid` |
 //! | 17 | a null removes a row, and is an error where a value is needed | `live::tests`, the tests of `examples/warehouse` |
 //! | 18 | a row that never existed emits nothing | `change::a_join_emits_nothing_without_an_old_or_new_row` |
 //! | 19 | a row that no longer passes a filter is deleted | `change::a_filter_deletes_only_rows_that_passed_before` |
-//! | 20 | a row leaves its old group before it comes to the new one | `change::a_row_that_changes_its_group_leaves_one_before_it_comes_to_the_other` |
+//! | 20 | a row leaves its old group before it comes to the new one | `change::a_regrouped_row_is_retracted_before_it_is_added` |
 //! | 21 | a stale foreign-key response is dropped | `foreign_key_join::a_response_to_an_older_version_is_stale` |
 //! | 22 | a final value is emitted once, after a restart too | `a_window_emits_its_value_once_when_it_closes` |
-//! | 23 | suppressed updates need stream time to advance, by records or by `idle` | `suppress::nothing_is_emitted_while_stream_time_stands_still`, `the_last_window_ends_without_a_record_only_with_idle` |
+//! | 23 | suppressed updates need stream time to advance, by records or by `idle` | `suppress::nothing_is_emitted_while_stream_time_stands_still`, `the_last_window_closes_without_a_record_only_with_idle` |
 //! | 24 | the size of a commit changes no final value | `key_value::emits_the_last_value_of_each_key_once`, and every comparison of `streams` |
-//! | 25 | a key finds its partition as Java's does | `librdkafka::partitions::a_key_has_the_partition_that_java_gives_it` |
+//! | 25 | a key finds its partition as Java's does | `librdkafka::partitions::partitions_match_the_java_partitioner` |
 //! | 26 | the committed offset follows the last record read, despite gaps in the offsets | `sales::repartitioned_records_are_counted_once` |
-//! | 27 | stream time is restored with the state | `what_was_late_is_late_after_a_restart`, `stream_time_is_restored_even_if_no_value_carries_it` |
+//! | 27 | stream time is restored with the state | `late_records_stay_late_after_a_restart`, `stream_time_is_restored_even_if_no_value_carries_it` |
 //! | 28, 29 | state is restored up to the end of its changelog, with all that is committed and nothing else | `faults::restored_state_has_only_committed_changes` |
 //! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `faults::a_transaction_that_is_aborted_leaves_nothing_in_the_state` |
 //! | 31, 33 | an instance that has lost a partition commits nothing of it | `faults::an_evicted_instance_commits_nothing`, `services::a_copier_that_was_frozen_while_another_took_over_doubles_nothing` |
@@ -38,7 +38,7 @@
 //! | 38 | a duplicate is detected after a restart too | `dedupe::a_failed_record_is_not_recorded_as_seen` |
 //! | 39 | a dead letter is committed with the offset of its record | `sales::a_failed_record_is_dead_lettered_once` |
 //! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
-//! | 41 | a transaction with a lost record is never committed | `faults::nothing_is_committed_of_which_a_record_was_lost`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
+//! | 41 | a transaction with a lost record is never committed | `faults::a_transaction_with_a_lost_record_is_not_committed`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
 //! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_recommitted_offset_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
 //! | 43 | a late request does not act on a later transaction | `faults::a_late_request_does_not_act_on_a_later_transaction`, `services::late_requests` |
 //!
@@ -46,9 +46,9 @@
 //!
 //! | what | tests |
 //! |---|---|
-//! | a record from 1970, or from next year | `a_record_from_1970_is_late_and_changes_nothing`, `sales::a_record_from_next_year_ends_no_window` |
+//! | a record from 1970, or from next year | `a_record_from_1970_is_late_and_changes_nothing`, `sales::a_record_from_next_year_closes_no_window` |
 //! | 100,000 open windows | `a_hundred_thousand_open_windows_are_restored` |
-//! | state of an older flow | `sales::state_of_another_flow_stops_the_service_and_stays` |
+//! | state of an older flow | `sales::state_of_another_flow_stops_the_service_and_is_preserved` |
 //! | a full disk | `disk::a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint`, [`simulation`] |
 //! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk`; of an aggregate: `services::accounts_do_not_begin_anew_when_their_changelog_is_lost` |
 //!
@@ -73,7 +73,7 @@ fn taken(windows: &mut Counts, time: i64) -> Vec<i64> {
 
 /// Restores a new store from the changelog of another.
 fn restart(store: &mut dyn Store, new: &mut dyn Store) {
-    store.changes(&mut |key, value, time| new.restore(key, value, time).expect("it is of the same form"));
+    store.changes(&mut |key, value, time| new.restore(key, value, time).expect("the fingerprint is the same"));
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn records_dropped_upstream_do_not_advance_the_time_of_a_store() {
 }
 
 #[test]
-fn the_last_row_to_come_is_the_row() {
+fn the_last_row_to_arrive_wins() {
     let mut rows = Table::<Utf8, i64>::new(1);
     rows.change("a", 10, Some(1));
     assert_eq!(rows.change("a", 5, Some(2)), Change { old: Some(1), new: Some(2), time: 5 });
@@ -115,7 +115,7 @@ fn the_last_row_to_come_is_the_row() {
 }
 
 #[test]
-fn what_was_late_is_late_after_a_restart() {
+fn late_records_stay_late_after_a_restart() {
     let pace = TimeWindows { size: 10, every: 10, grace: 0 };
     let mut windows = Counts::new(1, pace);
     taken(&mut windows, 5);
@@ -216,7 +216,7 @@ fn closed_windows_are_deleted_from_the_changelog() {
 }
 
 #[test]
-fn the_last_window_ends_without_a_record_only_with_idle() {
+fn the_last_window_closes_without_a_record_only_with_idle() {
     let tick = |time: i64, kept: &mut Kept, output: &mut Output| {
         kept.minutes.pass(time);
         let Some(closed) = kept.minutes.next_final() else { return Ok(false) };

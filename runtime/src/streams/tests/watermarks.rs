@@ -46,7 +46,7 @@ fn a_restored_watermark_is_not_advanced_by_the_records_in_its_store() {
 }
 
 #[test]
-fn a_result_that_fails_when_it_is_due_stops_the_service_and_costs_no_record() {
+fn a_failing_due_result_stops_the_service_and_loses_no_record() {
     let mut harness = minutes(0);
     harness.send_at(10, &SALES, "eu", &13);
     let Outcome::Stopped(reason) = harness.send_at(100, &SALES, "us", &1) else { panic!("the record was skipped") };

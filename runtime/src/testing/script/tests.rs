@@ -72,7 +72,7 @@ fn busy() -> Processor {
 fn answers(processor: Processor, lines: &[Value]) -> Vec<Value> {
     let lines: String = [json!({ "ids": {} })].iter().chain(lines).map(|line| format!("{line}\n")).collect();
     let mut output = Vec::new();
-    play(processor, lines.as_bytes(), &mut output).expect("the lines are understood");
+    play(processor, lines.as_bytes(), &mut output).expect("the lines are valid");
     let answers = String::from_utf8(output).expect("JSON is text");
     answers.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
 }
@@ -90,16 +90,16 @@ fn texts(answers: &[Value], topic: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_process_goes_on_from_what_another_has_kept_and_from_nothing_else() {
+fn a_process_resumes_only_from_exported_state() {
     let crashed = answers(counter(), &[said("a"), said("b"), json!({ "crash": true }), said("never read")]);
     assert_eq!(texts(&crashed, "counts"), ["1", "2"]);
-    let kept = crashed.last().expect("it tells what it leaves");
+    let kept = crashed.last().expect("the process exports its state");
     assert_eq!(texts(&answers(counter(), &[kept.clone(), said("c")]), "counts"), ["3"]);
     assert_eq!(texts(&answers(counter(), &[said("c")]), "counts"), ["1"]);
 }
 
 #[test]
-fn a_record_is_tried_again_after_a_crash_and_then_given_up() {
+fn a_record_is_retried_after_a_crash_and_then_dead_lettered() {
     let crashed = answers(busy(), &[said("a"), json!({ "wait": 30_000 }), json!({ "crash": true })]);
     assert_eq!(crashed[0], json!({ "outcomes": [{ "outcome": "later" }] }));
     assert_eq!(crashed[1], json!({ "outcomes": [] }));

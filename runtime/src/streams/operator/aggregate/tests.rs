@@ -64,7 +64,7 @@ fn sums_of_earlier_releases_are_restored() {
 }
 
 #[test]
-fn a_sum_is_null_while_all_of_its_values_are() {
+fn a_sum_of_only_nulls_is_null() {
     let (mut partial, mut sum) = (Sum::<i64>::default(), Sum::<i64>::default());
     partial.add_nullable(Nullable::Optional(None::<i32>));
     sum.merge(restored(&partial));
@@ -123,7 +123,7 @@ fn merged_partial_aggregates_equal_the_whole() {
 }
 
 #[test]
-fn first_and_last_go_by_time() {
+fn first_and_last_order_by_event_time() {
     let (mut first, mut last) = (First::<String>::default(), Last::<String>::default());
     for (time, value) in [(5, "b"), (3, "a"), (5, "c"), (3, "x")] {
         first.add(time, value);
@@ -226,7 +226,7 @@ fn a_retractable_sum_is_the_exact_sum_rounded_once() {
 
 #[test]
 fn a_sum_of_an_earlier_release_becomes_retractable() {
-    let mut sum = Sum::<f32>::decode(&mut Cursor::new(&bytes(&1.5_f32))).expect("it is the number alone");
+    let mut sum = Sum::<f32>::decode(&mut Cursor::new(&bytes(&1.5_f32))).expect("a plain number can be decoded");
     sum.make_retractable();
     sum.add(1e30_f32);
     sum.remove(1e30_f32);

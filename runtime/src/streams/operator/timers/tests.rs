@@ -22,7 +22,7 @@ fn handle(
 ) -> Vec<(String, i64)> {
     let mut rung = Vec::new();
     timers.pass_record(key, time);
-    while let Some(due) = timers.next_due().expect("there is an end") {
+    while let Some(due) = timers.next_due().expect("no timer repeats endlessly") {
         call(timers, &due.key, due.time, || again(due.time));
         rung.push((due.key, due.time));
     }
@@ -43,7 +43,7 @@ fn rung(expected: &[(&str, i64)]) -> Vec<(String, i64)> {
 /// A new store that is restored from the changelog of this one.
 fn restarted(timers: &mut Counts) -> Counts {
     let mut new = Counts::new(1);
-    timers.changes(&mut |key, value, time| new.restore(key, value, time).expect("it is of the same form"));
+    timers.changes(&mut |key, value, time| new.restore(key, value, time).expect("the fingerprint is the same"));
     new
 }
 
@@ -68,7 +68,7 @@ fn a_record_ahead_of_the_watermark_fires_only_its_own_timer() {
 }
 
 #[test]
-fn the_last_time_that_was_set_holds() {
+fn setting_a_timer_again_replaces_its_time() {
     let mut timers = Counts::new(1);
     record(&mut timers, "a", 0, Some(10));
     record(&mut timers, "a", 1, Some(15));
@@ -90,7 +90,7 @@ fn a_timer_that_is_set_again_catches_up_among_the_others() {
 }
 
 #[test]
-fn a_time_that_has_passed_comes_with_the_next_record() {
+fn a_timer_in_the_past_fires_with_the_next_record() {
     let mut timers = Counts::new(1);
     assert_eq!(record(&mut timers, "a", 50, Some(5)), []);
     // The record is late, and the firing timer is set to the same time again.
@@ -128,7 +128,7 @@ fn values_timers_and_the_clock_are_restored() {
 }
 
 #[test]
-fn a_timer_without_an_end_fails_the_record() {
+fn an_endlessly_repeating_timer_fails_the_record() {
     let mut timers = Counts::new(1);
     record(&mut timers, "a", 0, Some(1));
     timers.pass(i64::MAX);
@@ -148,7 +148,7 @@ fn a_timer_without_an_end_fails_the_record() {
 fn fire(timers: &mut Counts, time: i64, call: fn(&mut ProcessContext<()>)) -> Vec<(String, i64)> {
     let mut fired = Vec::new();
     timers.pass_record("a", time);
-    while let Some(due) = timers.next_due().expect("there is an end") {
+    while let Some(due) = timers.next_due().expect("no timer repeats endlessly") {
         let mut turn = timers.turn(&due.key, due.time);
         fired.push((turn.stage.fired_timer().expect("a timer fires").to_owned(), due.time));
         call(&mut turn.stage);

@@ -42,7 +42,7 @@ fn all(store: &mut dyn Store) -> BTreeMap<Vec<u8>, (Option<Vec<u8>>, i64)> {
 fn read(path: &Path, store: &mut dyn Store) -> io::Result<i64> {
     let mut snapshot = Snapshot::open(path, TOPIC)?;
     while let Some(entry) = snapshot.next()? {
-        store.load(entry.key, entry.value, entry.time).expect("it is of the same form");
+        store.load(entry.key, entry.value, entry.time).expect("the fingerprint is the same");
     }
     store.loaded();
     Ok(snapshot.next)
@@ -56,10 +56,10 @@ fn comes_back<S: Store>(name: &str, new: impl Fn() -> S, visit: impl Fn(&mut S, 
         store.keep();
     }
     write(&path, mark(7), &mut store).expect("the file can be written");
-    assert_eq!(read(&path, &mut again).expect("it is whole"), 7, "{name}");
+    assert_eq!(read(&path, &mut again).expect("the snapshot is intact"), 7, "{name}");
     assert!(!store.is_empty(), "{name}");
     assert_eq!((again.len(), all(&mut again)), (store.len(), all(&mut store)), "{name}");
-    fs::remove_file(path).expect("it is there");
+    fs::remove_file(path).expect("it exists");
 }
 
 #[test]
@@ -143,14 +143,14 @@ fn an_empty_snapshot_carries_the_stream_time() {
     assert!(held.next_due().is_some());
     held.keep();
     write(&path, mark(7), &mut held).expect("the file can be written");
-    read(&path, &mut again).expect("it is whole");
+    read(&path, &mut again).expect("the snapshot is intact");
     again.put("b", 50, Some(1));
     assert_eq!(again.next_due().map(|told| told.time), Some(50));
-    fs::remove_file(path).expect("it is there");
+    fs::remove_file(path).expect("it exists");
 }
 
 #[test]
-fn names_with_dots_do_not_get_into_each_others_way() {
+fn names_with_dots_do_not_collide() {
     let names = ["shop.v1-counts-0", "shop.v1-counts-1"].map(|name| beside(Path::new(name), "new"));
     assert_eq!(
         names.each_ref().map(|name| name.to_str()),
@@ -166,13 +166,13 @@ fn a_damaged_snapshot_is_detected() {
     }
     table.keep();
     write(&path, mark(7), &mut table).expect("the file can be written");
-    let whole = fs::read(&path).expect("it is there");
+    let whole = fs::read(&path).expect("it exists");
     // After the header, so that only the checksum can detect it.
     for place in 52..whole.len() {
         let mut bytes = whole.clone();
         bytes[place] ^= 1;
         fs::write(&path, &bytes).expect("it can be written");
-        let mut snapshot = Snapshot::open(&path, TOPIC).expect("its head is whole");
+        let mut snapshot = Snapshot::open(&path, TOPIC).expect("the header is intact");
         let read = std::iter::from_fn(|| snapshot.next().map(|entry| entry.map(drop)).transpose());
         assert!(read.take(100).any(|entry| entry.is_err()), "byte {place}");
     }
@@ -180,7 +180,7 @@ fn a_damaged_snapshot_is_detected() {
         fs::write(&path, &whole[..length]).expect("it can be written");
         assert!(read(&path, &mut Table::<Utf8, i64>::new(1)).is_err(), "{length} bytes");
     }
-    fs::remove_file(path).expect("it is there");
+    fs::remove_file(path).expect("it exists");
 }
 
 #[test]
@@ -193,5 +193,5 @@ fn a_snapshot_of_another_topic_or_version_is_rejected() {
     fs::write(&path, b"topology\0\0\0\x02 and something else, as long as a head, or longer")
         .expect("it can be written");
     assert_eq!(refusal(TOPIC).as_deref(), Some("it was written in another format version"));
-    fs::remove_file(path).expect("it is there");
+    fs::remove_file(path).expect("it exists");
 }

@@ -23,7 +23,7 @@ fn due(series: &mut TimeIndexedStore<i64, i64>, horizon: i64) -> Vec<i64> {
 }
 
 #[test]
-fn values_stand_in_order_whatever_the_keys_are() {
+fn values_are_sorted_within_each_key() {
     let mut series = series();
     for (key, place) in [("ab", 1), ("a", 5), ("a", -2), ("a\0", 3)] {
         series.update(key.as_bytes(), place, place, || 0, |value| *value += place);
@@ -56,10 +56,10 @@ fn values_and_stream_time_are_restored() {
     series.update(b"a", 1, 4, || 0, |value| *value += 1);
     series.update(b"a", 2, 5, || 0, |value| *value += 1);
     series.keep();
-    series.changes(&mut |key, value, time| other.restore(key, value, time).expect("it is of the same form"));
+    series.changes(&mut |key, value, time| other.restore(key, value, time).expect("the fingerprint is the same"));
     assert_eq!(values(&mut other, "a"), [(1, 1, 4), (2, 1, 5)]);
     series.replace(b"a", 1, 9, None);
     series.keep();
-    series.changes(&mut |key, value, time| other.restore(key, value, time).expect("it is of the same form"));
+    series.changes(&mut |key, value, time| other.restore(key, value, time).expect("the fingerprint is the same"));
     assert_eq!((values(&mut other, "a"), other.now()), (vec![(2, 1, 5)], 9));
 }

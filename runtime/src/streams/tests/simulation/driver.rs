@@ -67,7 +67,7 @@ impl Simulation {
 
     pub(super) fn of(world: Arc<World>, service: fn() -> Processor, topics: &[&'static str]) -> Self {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
-        let runtime = runtime.expect("a test may have a runtime");
+        let runtime = runtime.expect("the test can start a Tokio runtime");
         let (places, instances, files, topics) = (BTreeMap::new(), Vec::new(), Files::new(), topics.to_vec());
         let (input, stalled, storm) = (of_sales(input()), None, STORM);
         let mut new = Self {

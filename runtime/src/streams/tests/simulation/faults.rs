@@ -42,7 +42,7 @@ fn check_with(faults: &'static [Fault], service: fn() -> Processor) {
 }
 
 #[test]
-fn totals_and_windows_are_those_of_a_sequential_reading() {
+fn totals_and_windows_equal_a_sequential_run() {
     with_seeds(SEEDS, |seed| check(Arc::new(World::new(seed)), sales));
 }
 
@@ -100,7 +100,7 @@ fn a_torn_transaction_is_reported_and_not_written_again() {
 }
 
 #[test]
-fn nothing_is_committed_of_which_a_record_was_lost() {
+fn a_transaction_with_a_lost_record_is_not_committed() {
     check_with(&[Fault::LostRecord], sales);
 }
 

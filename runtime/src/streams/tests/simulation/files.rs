@@ -32,7 +32,7 @@ impl Files {
         let memory = Path::new("/dev/shm");
         let parent = if memory.is_dir() { memory.to_owned() } else { std::env::temp_dir() };
         let folder = parent.join(format!("topology-simulation-{}-{number}", std::process::id()));
-        fs::create_dir_all(&folder).expect("a test may have a folder");
+        fs::create_dir_all(&folder).expect("the test can create a directory");
         Self { snapshots: Arc::new(Snapshots::of(folder.clone())), folder, old: BTreeMap::new() }
     }
 
@@ -48,7 +48,7 @@ impl Files {
 
     /// The snapshots in order, without unfinished ones and those of running processes.
     fn all(&self) -> Vec<PathBuf> {
-        let entries = fs::read_dir(&self.folder).expect("it is there").filter_map(Result::ok);
+        let entries = fs::read_dir(&self.folder).expect("it exists").filter_map(Result::ok);
         let is_state = |path: &PathBuf| path.is_file() && path.extension().is_none();
         let mut all: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(is_state).collect();
         all.sort();
@@ -62,14 +62,14 @@ impl Files {
             return;
         }
         let path = &all[world.below(all.len())];
-        let mut bytes = fs::read(path).expect("it is there");
+        let mut bytes = fs::read(path).expect("it exists");
         let at = world.below(bytes.len());
         match (world.below(4), bytes.get_mut(at)) {
-            (0, _) => return fs::remove_file(path).expect("it is there"),
+            (0, _) => return fs::remove_file(path).expect("it exists"),
             (1, _) | (_, None) => bytes.truncate(at),
             (_, Some(byte)) => *byte ^= 1 << (at % 8),
         }
-        fs::write(path, bytes).expect("it is there");
+        fs::write(path, bytes).expect("it exists");
     }
 
     /// Injects a fault into a snapshot, and sometimes one into a store on disk.
@@ -102,7 +102,7 @@ impl Files {
                 fs::create_dir(&new)
             }
         };
-        done.expect("a test can do with its files what it likes");
+        done.expect("the test can modify its files");
         old.push(whole);
     }
 }

@@ -92,7 +92,7 @@ fn drop_counters_equal_the_losses_of_the_reference() {
         let dice = World::new(seed);
         let (flow, mut input) = (Arc::new(Flow::draw(&dice)), input(&dice));
         input.retain(|record| record.partition == 0);
-        *SHARED.lock().expect("nothing panics with it") = Some(Arc::clone(&flow));
+        *SHARED.lock().expect("the lock is not poisoned") = Some(Arc::clone(&flow));
         DRAWN.set(Arc::clone(&flow));
         let mut harness = Harness::from(drawn());
         for (time, key, value) in input.iter().map(read) {

@@ -147,7 +147,7 @@ impl Instance {
             Membership { member: format!("{group}-{number}"), generation: Mutex::default(), world: Arc::clone(world) };
         let membership = Arc::new(membership);
         let (transactions, committing) = Transactions::open(&parts.application.producer, &ending, Arc::default())
-            .expect("an epoch can always begin");
+            .expect("the simulated producer can be initialized");
         transactions.of(Arc::clone(&membership));
         let own = Arc::clone(&process);
         let committing = thread::spawn(move || {
@@ -228,7 +228,7 @@ impl Instance {
             ));
             inputs.push(Fetch { topic, partition_state, records, next: None });
         }
-        self.places.insert(place, Partition { inputs, task: task.expect("the last input begins the task") });
+        self.places.insert(place, Partition { inputs, task: task.expect("the last input starts the task") });
     }
 
     /// Advances one input of a partition by a step: looks up its start offset, or fetches its next records.

@@ -112,7 +112,7 @@ pub(super) fn totals(written: &mut Written, topic: &Topic<Utf8, Long>) -> BTreeM
 }
 
 #[test]
-fn a_record_from_next_year_ends_no_window() {
+fn a_record_from_next_year_closes_no_window() {
     let service = || processor(SubTopology::new().input(SALES, sale)).sink(TOTALS).sink(MINUTES);
     let run = |input| {
         let simulation = Simulation { input: of_sales(input), ..Simulation::new(3, service, &[SALES.name()]) };
@@ -149,7 +149,7 @@ fn a_failed_record_is_dead_lettered_once() {
         let given_up = committed.remove(GIVEN_UP).unwrap_or_default();
         let origin = |record: &OwnedRecord| {
             let raw = RawRecord::given(record);
-            let (_, record) = restored(&raw).expect("it says where it is from");
+            let (_, record) = restored(&raw).expect("it has the source headers");
             (record.partition, record.offset)
         };
         let mut given_up: Vec<_> = given_up.iter().map(origin).collect();
@@ -169,7 +169,7 @@ fn a_failed_record_is_dead_lettered_once() {
 }
 
 #[test]
-fn state_of_another_flow_stops_the_service_and_stays() {
+fn state_of_another_flow_stops_the_service_and_is_preserved() {
     /// Stores counts where the earlier flow stored sums.
     struct Other(Table<Utf8, i64>);
 

@@ -37,7 +37,7 @@ fn a_flipped_bit_is_detected_or_harmless() {
         drop(filled(&folder, 600));
         let files = files(&folder.0);
         let path = &files[dice(files.len() as i64) as usize];
-        let mut bytes = fs::read(path).expect("it is there");
+        let mut bytes = fs::read(path).expect("it exists");
         let length = bytes.len() as i64;
         // The metadata of a table file is at its end.
         bytes[(length - 1 - dice(if length % 2 == 0 { length } else { length.min(200) })) as usize] ^= 1 << dice(8);
@@ -124,7 +124,7 @@ fn a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint() {
     let error = local.write(&mut table, at(101)).expect_err("the device is full");
     assert_eq!(error.kind(), std::io::ErrorKind::StorageFull, "{error}");
     drop((table, local));
-    fs::remove_file(next).expect("it is there");
+    fs::remove_file(next).expect("it exists");
     assert_eq!(folder.open(&mut Table::<Utf8, i64>::new(1), 101).expect("space was freed").1, Some(100));
 }
 
@@ -135,7 +135,7 @@ fn a_stalled_store_is_discarded() {
     budget.stall_timeout = std::time::Duration::from_secs(2);
     folder.1 = StateDirectory::new(folder.0.clone(), budget);
     // The background thread waits for this after its first flush, as it would for a disk that does not respond.
-    let stall = folder.1.budget.compaction.lock().expect("nothing has panicked");
+    let stall = folder.1.budget.compaction.lock().expect("the lock is not poisoned");
     let mut table = Table::<Utf8, i64>::new(1);
     let (mut local, _) = folder.open(&mut table, 0).expect("the directory is writable");
     local.seal(&mut table, Some(at(0))).flush();
@@ -154,7 +154,7 @@ fn only_expired_stores_that_are_not_in_use_are_deleted() {
     drop((expired, recent));
     let store = |number: usize| folder.0.join(format!("store.{number}.lsm"));
     for number in [0, 1] {
-        fs::File::open(store(number)).and_then(|file| file.set_modified(std::time::UNIX_EPOCH)).expect("it is ours");
+        fs::File::open(store(number)).and_then(|file| file.set_modified(std::time::UNIX_EPOCH)).expect("the test owns the file");
     }
     folder.1.delete_expired();
     assert_eq!([0, 1, 2].map(|number| store(number).exists()), [true, false, true]);
