@@ -73,7 +73,7 @@ impl ProducerService {
         embed::connect(self.info, config, async move |service, connected| {
             let share = async |producer: Producer| {
                 connected.send(producer.clone()).ok();
-                service.ending().wait().await;
+                service.shutdown().wait().await;
                 producer.close();
                 Ok(())
             };
@@ -93,7 +93,7 @@ impl ProducerService {
         let extensions = self.extensions.iter().map(|factory| factory(service));
         let producer = producer.with_extensions(extensions.collect::<Result<_, _>>()?);
         producer.await_topics(service).await?;
-        if service.ending().is_set() {
+        if service.shutdown().is_set() {
             return Ok(());
         }
         service.readiness().started();
@@ -108,7 +108,7 @@ pub(crate) async fn drive(
     produce: impl Future<Output = Result<(), HandlerError>> + Send,
 ) -> Result<(), ServiceError> {
     let overdue = async {
-        service.ending().wait().await;
+        service.shutdown().wait().await;
         tokio::time::sleep(ShutdownDeadline::WORK).await;
     };
     tokio::select! {

@@ -17,7 +17,7 @@ impl Processor {
     }
 
     fn dispatch(self) -> ExitCode {
-        if script::is_asked_for() {
+        if script::is_requested() {
             return script::run(self);
         }
         std::cfg_select! {
@@ -39,7 +39,7 @@ impl Processor {
         // Joining the group would process live records during a test, or write state during a replay.
         let refusal =
             "`topology test`, `replay`, `history` and `aggregates` need a binary that calls `run`, not `spawn`";
-        if script::is_asked_for() {
+        if script::is_requested() {
             return Err(embed::Error(refusal.to_owned()));
         }
         std::cfg_select! {

@@ -98,7 +98,7 @@ impl Shutdown {
 pub(crate) struct Service {
     settings: Settings,
     context: Context,
-    ending: Shutdown,
+    shutdown: Shutdown,
     readiness: Arc<Readiness>,
     metrics: Arc<Metrics>,
     registry: Registry,
@@ -118,16 +118,16 @@ impl Service {
         let registry = Registry::new(settings.registry());
         registry.check_certificates()?;
         settings.security().credentials.certificate()?;
-        let (ending, readiness) = (Shutdown::new(), Arc::new(Readiness::new()));
+        let (shutdown, readiness) = (Shutdown::new(), Arc::new(Readiness::new()));
         let watch = watch::handle().map_err(ServiceError::Threads)?;
-        watch.spawn(watch::report_stopping(ending.clone(), Arc::clone(&readiness)));
-        let context = Context::new(info, settings.instance().to_owned(), ending.stop_signal.clone());
+        watch.spawn(watch::report_stopping(shutdown.clone(), Arc::clone(&readiness)));
+        let context = Context::new(info, settings.instance().to_owned(), shutdown.stop_signal.clone());
         let metrics = Metrics::new();
         metrics.service.get_or_init(|| (info, Arc::clone(&readiness)));
         Ok(Self {
             settings,
             context,
-            ending,
+            shutdown,
             readiness,
             metrics,
             registry,
@@ -147,8 +147,8 @@ impl Service {
         self.context.clone()
     }
 
-    pub(crate) fn ending(&self) -> &Shutdown {
-        &self.ending
+    pub(crate) fn shutdown(&self) -> &Shutdown {
+        &self.shutdown
     }
 
     pub(crate) fn readiness(&self) -> &Arc<Readiness> {
@@ -186,7 +186,7 @@ impl Service {
 
     /// Sleeps until the pause elapses or shutdown starts.
     pub(crate) async fn pause(&self, pause: Duration) {
-        tokio::select! { () = self.sleep(pause) => {}, _ = self.ending.wait() => {} }
+        tokio::select! { () = self.sleep(pause) => {}, _ = self.shutdown.wait() => {} }
     }
 
     /// A timer on the watch thread. A timer on an application's runtime would panic when that runtime shuts down.

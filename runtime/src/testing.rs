@@ -123,7 +123,7 @@ pub struct Harness {
     runnable: VecDeque<(&'static str, i32)>,
     now: Duration,
     /// When each task with an idle timeout last received a record.
-    heard: BTreeMap<(&'static str, i32), Duration>,
+    last_record_at: BTreeMap<(&'static str, i32), Duration>,
     /// The scheduled retries: due time, retry topic and record.
     later: Vec<(Duration, &'static str, OwnedRecord)>,
     /// `None` for a consumer, and without the feature `streams`.
@@ -207,7 +207,7 @@ impl Harness {
             skip_reasons: Vec::new(),
             runnable: VecDeque::new(),
             now: Duration::ZERO,
-            heard: BTreeMap::new(),
+            last_record_at: BTreeMap::new(),
             later: Vec::new(),
             state,
         }

@@ -29,7 +29,7 @@ use crate::schema::topic_schemas::SideSchemas;
 use crate::service::settings::Settings;
 use crate::service::{self, Service, ServiceError};
 use crate::streams::operator::global_table::follow::learn;
-use crate::streams::state::restore::reading_whole;
+use crate::streams::state::restore::for_bulk_reads;
 
 /// The number of records that [`Scan::next_batch`] reads.
 pub(super) const RECORDS_PER_BATCH: usize = 1000;
@@ -107,7 +107,7 @@ pub(super) fn run<O: Operation>(
 
 impl<O: Operation> Driver<O> {
     pub(super) fn connect(service: Service, group: &'static str, reports_progress: bool) -> Result<Self, ServiceError> {
-        let mut config = reading_whole(config::consumer_config(&service, group));
+        let mut config = for_bulk_reads(config::consumer_config(&service, group));
         // Many partitions are read at once, and each has its own fetch queue.
         config.set("queued.min.messages", "10000").set("queued.max.messages.kbytes", "2048");
         // A static member would fence an instance with the same id, and would stay in the group after the operation.
@@ -155,7 +155,7 @@ impl<O: Operation> Driver<O> {
     pub(super) async fn recover(&self, error: ProcessError) -> Result<(), ServiceError> {
         match error {
             ProcessError::UnknownSchema { schemas, id } => {
-                learn(self.service.registry(), self.service.ending(), &schemas, id).await;
+                learn(self.service.registry(), self.service.shutdown(), &schemas, id).await;
                 self.check_interrupt()
             }
             ProcessError::Fatal(error) => Err(error),
@@ -164,7 +164,7 @@ impl<O: Operation> Driver<O> {
 
     /// Fails if shutdown was requested.
     pub(super) fn check_interrupt(&self) -> Result<(), ServiceError> {
-        if self.service.ending().is_set() { Err(interrupted()) } else { Ok(()) }
+        if self.service.shutdown().is_set() { Err(interrupted()) } else { Ok(()) }
     }
 
     /// Sends a result to the CLI or the terminal. Fails if stdout is closed.
@@ -197,7 +197,7 @@ impl<O: Operation> Scan<'_, O> {
     ) -> Result<bool, ServiceError> {
         let driver = self.driver;
         for _ in 0..RECORDS_PER_BATCH {
-            let Some(index) = reader.next(driver.service.ending()).await else {
+            let Some(index) = reader.next(driver.service.shutdown()).await else {
                 return driver.check_interrupt().map(|()| false);
             };
             if let Some((topic, raw)) = reader.record(index) {

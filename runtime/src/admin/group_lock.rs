@@ -28,7 +28,7 @@ impl GroupLock {
         config: &ClientConfig,
         topics: &[&str],
         partitions: usize,
-        ending: &Shutdown,
+        shutdown: &Shutdown,
     ) -> Result<Self, ServiceError> {
         let mut config = config.clone();
         // This consumer ignores the records that it fetches, and does not poll during the swap.
@@ -37,14 +37,14 @@ impl GroupLock {
         let client = QuietContext::consumer(&config).map_err(ServiceError::client)?;
         client.subscribe(topics).map_err(ServiceError::client)?;
         let started = Instant::now();
-        while started.elapsed() < JOIN_TIMEOUT && !ending.is_set() {
+        while started.elapsed() < JOIN_TIMEOUT && !shutdown.is_set() {
             client.poll(POLL_TIMEOUT);
             let has_all = client.assignment().is_ok_and(|owned| owned.count() == partitions);
             if let Some(metadata) = GroupMetadata::of(&client).filter(|_| has_all) {
                 return Ok(Self { metadata, _client: client });
             }
         }
-        if ending.is_set() {
+        if shutdown.is_set() {
             return Err(interrupted());
         }
         let help = "stop all instances, and run the command again; nothing was changed";

@@ -141,7 +141,7 @@ impl History {
     /// The checkpoints of the rebuilt state.
     fn checkpoints(&self) -> Result<Vec<CheckpointRecord>, ServiceError> {
         let records = block_in_place(|| {
-            let recovery = Recovery::new(self.layout.clone(), &self.driver.config, self.driver.service.ending())?;
+            let recovery = Recovery::new(self.layout.clone(), &self.driver.config, self.driver.service.shutdown())?;
             Rewrite::new(&recovery)?.in_place()
         });
         records.map_err(|cause| {

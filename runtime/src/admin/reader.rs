@@ -183,7 +183,7 @@ impl MergingReader {
 
     /// Waits until every unfinished partition has a record, and returns the index of the one furthest behind. Returns
     /// `None` at the end, and on shutdown.
-    pub(super) async fn next(&mut self, ending: &Shutdown) -> Option<usize> {
+    pub(super) async fn next(&mut self, shutdown: &Shutdown) -> Option<usize> {
         loop {
             let (mut oldest, mut waiting): (Option<(i64, usize)>, _) = (None, None);
             for (index, cursor) in self.cursors.iter_mut().enumerate() {
@@ -196,9 +196,9 @@ impl MergingReader {
             let Some(index) = waiting else { return oldest.map(|(_, index)| index) };
             if let Some(PartitionCursor { topic, .. }) = self.cursors.iter().find(|cursor| cursor.is_denied) {
                 let help = "grant the principal `Read` on the topic, or use other credentials; nothing was changed";
-                ending.fail(error(format!("not authorized to read topic `{topic}`"), help));
+                shutdown.fail(error(format!("not authorized to read topic `{topic}`"), help));
             }
-            if ending.is_set() {
+            if shutdown.is_set() {
                 return None;
             }
             self.client.poll(Duration::ZERO);

@@ -58,7 +58,7 @@ pub(super) async fn run(
     let layout = processor.layout().filter(|layout| !layout.repair.is_aggregate);
     let layout = layout.ok_or_else(|| error("the service has no state that can move", "name a stateful processor"))?;
     let inputs = layout.inputs.clone();
-    let recovery = blocking(|| Recovery::new(layout, &driver.config, driver.service.ending()))?;
+    let recovery = blocking(|| Recovery::new(layout, &driver.config, driver.service.shutdown()))?;
     // Lock the group first, because the offsets and placements that are read next must not change.
     let mut transactions =
         if request.dry_run { None } else { Some(Transactions::begin(&processor, &inputs, &driver)?) };
@@ -175,7 +175,7 @@ impl Transactions {
         driver.require_inactive_group()?;
         let partitions = driver.partitions(inputs)?.len();
         let (writer, transaction) = Self::connect(processor, driver)?;
-        let lock = block_in_place(|| GroupLock::join(&driver.config, inputs, partitions, driver.service.ending()))?;
+        let lock = block_in_place(|| GroupLock::join(&driver.config, inputs, partitions, driver.service.shutdown()))?;
         Ok(Self { writer, transaction, lock })
     }
 

@@ -106,7 +106,7 @@ impl<'d> Replay<'d> {
             error("the processor has no state to rebuild", "use `topology replay --from` to reprocess records")
         })?;
         let pending = layout.pending.clone();
-        let recovery = blocking(|| Recovery::new(layout, config, service.ending()))?;
+        let recovery = blocking(|| Recovery::new(layout, config, service.shutdown()))?;
         let schemas = RecordedSchemas::new(&processor.streams.schemas, driver)?;
         let placements = Placements::new(processor.streams.topics.clone(), driver.partition_counts.clone());
         let identities = Identities::new(&processor, driver)?;

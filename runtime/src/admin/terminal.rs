@@ -52,7 +52,7 @@ impl Terminal {
     pub(super) fn print(&self, result: &impl Printable, json: serde_json::Result<String>) -> Result<(), ServiceError> {
         self.has_findings.fetch_or(result.is_finding(), Ordering::Relaxed);
         match self.format {
-            OutputFormat::Human => result.text().lines().try_for_each(|line| send_line(Ok(harmless(line)))),
+            OutputFormat::Human => result.text().lines().try_for_each(|line| send_line(Ok(sanitize(line)))),
             OutputFormat::Json => send_line(json),
         }
     }
@@ -65,11 +65,11 @@ impl Terminal {
 /// Prints a message that is not a result.
 pub(super) fn note(text: &str) {
     // A failed write to stderr cannot be reported anywhere.
-    writeln!(io::stderr(), "{}", harmless(text)).ok();
+    writeln!(io::stderr(), "{}", sanitize(text)).ok();
 }
 
 /// Replaces control characters, so that records cannot send commands to the terminal.
-fn harmless(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     text.replace(|character: char| character.is_control() && character != '\n', "\u{FFFD}")
 }
 

@@ -81,7 +81,7 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
 
 /// Adjusts the properties for a consumer of co-partitioned topics. A table rarely has new records, so a fetch for the
 /// table alone blocks for `fetch.wait.max.ms`. The other topics need enough prefetched records to cover that wait.
-pub(crate) fn reading_together(mut config: ClientConfig, service: &Service) -> ClientConfig {
+pub(crate) fn for_group_member(mut config: ClientConfig, service: &Service) -> ClientConfig {
     config.set("queued.min.messages", "6000");
     overridden(config, service.settings())
 }
@@ -261,7 +261,7 @@ where
     service.waits_quietly(Need::Topics, "fetching topic metadata from the cluster");
     for topic in topics {
         let mut backoff = Backoff::startup();
-        while !service.ending().is_set() {
+        while !service.shutdown().is_set() {
             let state = state.clone();
             let result = tokio::task::spawn_blocking(move || state(topic)).await.map_err(ServiceError::client)?;
             let TopicState::Unknown(reason) = result else { break };
@@ -272,7 +272,7 @@ where
             service.pause(backoff.pause()).await;
         }
     }
-    service.readiness().met(Need::Topics);
+    service.readiness().mark_met(Need::Topics);
     Ok(())
 }
 
@@ -288,7 +288,7 @@ pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
     }
     if brokers.any(|broker| broker.state == "UP" && (broker.waitresp_cnt == 0 || broker.rxidle < UNRESPONSIVE_MICROS)) {
         readiness.note_connection();
-        if readiness.met(Need::Brokers) {
+        if readiness.mark_met(Need::Brokers) {
             tracing::info!("connected to the cluster again");
         }
     } else if !readiness.was_connected(STATISTICS_INTERVAL * 3 / 2) {
@@ -374,9 +374,9 @@ mod tests {
     fn outage_requires_all_clients_to_be_disconnected() {
         let readiness = Readiness::new();
         note_brokers(&reported("INIT"), &readiness);
-        assert!(readiness.met(Need::Brokers), "the only client's report counts");
+        assert!(readiness.mark_met(Need::Brokers), "the only client's report counts");
         note_brokers(&reported("UP"), &readiness);
         note_brokers(&reported("INIT"), &readiness);
-        assert!(!readiness.met(Need::Brokers));
+        assert!(!readiness.mark_met(Need::Brokers));
     }
 }

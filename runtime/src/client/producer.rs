@@ -127,7 +127,7 @@ impl Producer {
 
     /// An in-memory producer that writes transactions with the clients that `connect` creates.
     #[cfg(test)]
-    pub(crate) fn in_model(topics: &[TopicSchemas], connect: target::Connect) -> Self {
+    pub(crate) fn simulated(topics: &[TopicSchemas], connect: target::Connect) -> Self {
         let client = Target::Memory(MemorySink::of(topics).with(connect));
         Self::of(client, topics, config::largest_record(topics) as usize, true)
     }
@@ -300,15 +300,15 @@ impl Producer {
     ///
     /// A transactional producer buffers the record for the next transaction instead.
     pub(crate) async fn write_for(&self, record: &Outgoing<'_>, acks: &mut AckTracker) -> Result<(), SendError> {
-        if record.bytes() > self.room() {
-            return Err(self.shared.client.refused_at_once(record.topic, RDKafkaErrorCode::MessageSizeTooLarge));
+        if record.bytes() > self.max_record_size() {
+            return Err(self.shared.client.immediate_error(record.topic, RDKafkaErrorCode::MessageSizeTooLarge));
         }
         let record = &Outgoing {
             partition: record.partition.or_else(|| self.shared.topics[record.topic].partitioning.partition(record.key)),
             ..*record
         };
         if self.shared.is_transactional {
-            acks.keep(record);
+            acks.buffer_record(record);
             return Ok(());
         }
         let receipt = acks.count(self.shared.client.ack_registry());
@@ -320,7 +320,7 @@ impl Producer {
     }
 
     /// The maximum size of a record, in bytes.
-    pub(crate) fn room(&self) -> usize {
+    pub(crate) fn max_record_size(&self) -> usize {
         self.shared.max_message_bytes.saturating_sub(BATCH_OVERHEAD)
     }
 
@@ -329,7 +329,7 @@ impl Producer {
         let mut receipt = receipt;
         while let Err(returned) = self.try_write(record, receipt)? {
             receipt = returned;
-            self.shared.client.room().await;
+            self.shared.client.queue_space().await;
         }
         Ok(())
     }
@@ -345,7 +345,7 @@ impl Producer {
             // A record that races with `close` may have missed the last flush.
             Ok(()) => self.check_open(record.topic).map(Ok),
             Err(Refused { code: RDKafkaErrorCode::QueueFull, receipt }) => Ok(Err(receipt)),
-            Err(Refused { code, .. }) => Err(self.shared.client.refused_at_once(record.topic, code)),
+            Err(Refused { code, .. }) => Err(self.shared.client.immediate_error(record.topic, code)),
         }
     }
 

@@ -233,8 +233,9 @@ impl<R: Clone> Application<R> {
         service: &Service,
     ) -> Result<Membership, ServiceError> {
         let offset_metadata = Arc::new(OffsetMetadata::new(metadata));
-        let begin =
-            |producer| block_in_place(|| Transactions::begin(producer, service.ending(), Arc::clone(&offset_metadata)));
+        let begin = |producer| {
+            block_in_place(|| Transactions::begin(producer, service.shutdown(), Arc::clone(&offset_metadata)))
+        };
         let failure_router = |producer| FailureRouter::new(self.failure_topics, producer, self.info.name);
         Ok(Membership {
             group: self.group,

@@ -86,7 +86,7 @@ impl EnrichConfig {
             // A record that cannot be decoded, or that makes a filter panic, fails in the same way in the stages.
             let message = raw.decode(&topic, schemas).ok()?;
             let future = catch_unwind(AssertUnwindSafe(|| call(message.key, message.value))).ok()??;
-            Some(Box::pin(async move { future.await.map(|answer| Box::new(answer) as EnrichResult) }))
+            Some(Box::pin(async move { future.await.map(|result| Box::new(result) as EnrichResult) }))
         };
         let permits = Arc::new(Semaphore::new(concurrency.get()));
         self.enrichers.push(Enricher {
@@ -121,7 +121,7 @@ impl EnrichConfig {
 
     fn expose_headers(&self, raw: &RawRecord<'_>) {
         if self.has_headers {
-            header::show(raw);
+            header::set_current(raw);
         }
     }
 }
@@ -166,19 +166,19 @@ impl Enrichment {
                 .remove(&(number, raw.offset))
                 .or_else(|| self.enrich_config.call(enricher, raw, schemas));
             let Some(mut call) = call else { continue };
-            let answer = match (&mut call.0).await {
+            let result = match (&mut call.0).await {
                 // The runtime is shutting down and cancels this task next. `on_error` must not skip the record.
                 Err(ended) if ended.is_cancelled() => std::future::pending().await,
-                answer => answer.map_err(|ended| Failure::Panicked(ended.to_string()))?,
+                result => result.map_err(|ended| Failure::Panicked(ended.to_string()))?,
             };
-            self.results[number] = Some(answer?);
+            self.results[number] = Some(result?);
         }
         Ok(())
     }
 
     /// Takes the result of an `enrich` for the current record.
-    pub(crate) fn answer<T: 'static>(&mut self, number: usize) -> Option<T> {
-        self.results.get_mut(number)?.take()?.downcast().ok().map(|answer| *answer)
+    pub(crate) fn result<T: 'static>(&mut self, number: usize) -> Option<T> {
+        self.results.get_mut(number)?.take()?.downcast().ok().map(|result| *result)
     }
 }
 

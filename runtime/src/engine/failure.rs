@@ -39,7 +39,7 @@ pub(crate) enum Failure {
     /// Application code panicked.
     Panicked(String),
     /// Application code exceeded its deadline.
-    Overdue(Duration),
+    DeadlineExceeded(Duration),
     /// The callback of a timer that fired before the record has failed. The timer fires again before the next record.
     Timer { changelog: &'static str, time: i64, cause: Box<Failure> },
     /// A stage failed to emit a result that the watermark made due. The result is due again before the next record.
@@ -53,7 +53,7 @@ impl Failure {
     pub(crate) fn is_retryable(&self) -> bool {
         match self {
             Self::Undecodable { .. } => false,
-            Self::UnknownSchema { .. } | Self::Panicked(_) | Self::Overdue(_) => true,
+            Self::UnknownSchema { .. } | Self::Panicked(_) | Self::DeadlineExceeded(_) => true,
             Self::Handler(error) => error.is_retryable(),
             Self::Timer { cause, .. } | Self::Due { cause, .. } => cause.is_retryable(),
             Self::Undelivered(error) => error.is_retryable(),
@@ -71,7 +71,9 @@ impl Failure {
                 error.cause().downcast_ref().is_none_or(|error| matches!(error, SendError::Refused { .. }))
             }
             Self::Timer { .. } | Self::Due { .. } => false,
-            Self::Undecodable { .. } | Self::UnknownSchema { .. } | Self::Panicked(_) | Self::Overdue(_) => true,
+            Self::Undecodable { .. } | Self::UnknownSchema { .. } | Self::Panicked(_) | Self::DeadlineExceeded(_) => {
+                true
+            }
         }
     }
 }
@@ -89,7 +91,7 @@ impl fmt::Display for Failure {
             Self::UnknownSchema { schemas, id } => write!(f, "schema id {id} of {} is not known yet", schemas.name()),
             Self::Handler(error) => write!(f, "{error}"),
             Self::Panicked(message) => write!(f, "the handler {message}"),
-            Self::Overdue(deadline) => write!(f, "the handler exceeded its deadline of {deadline:?}"),
+            Self::DeadlineExceeded(deadline) => write!(f, "the handler exceeded its deadline of {deadline:?}"),
             Self::Timer { changelog, time, cause } => {
                 let time = topology_codec::TimestampMillis(*time);
                 write!(
@@ -116,7 +118,7 @@ pub(crate) async fn bounded<T>(
     let handling = caught(handling);
     let handled = match deadline {
         None => handling.await,
-        Some(deadline) => timeout(deadline, handling).await.map_err(|_| Failure::Overdue(deadline))?,
+        Some(deadline) => timeout(deadline, handling).await.map_err(|_| Failure::DeadlineExceeded(deadline))?,
     };
     handled.map_err(Failure::Panicked)?.map_err(Failure::Handler)
 }

@@ -194,7 +194,7 @@ impl FailureRouter {
     }
 
     async fn admit_and_write(&self, record: &Outgoing<'_>, acks: &mut AckTracker) -> Result<(), SendError> {
-        if self.probes && self.producer.doubts(record) {
+        if self.probes && self.producer.needs_probe(record) {
             self.producer.admit(record).await?;
         }
         self.producer.write_for(record, acks).await
@@ -208,10 +208,10 @@ impl FailureRouter {
         failure.is_retryable() && failure.is_the_records_fault() && !self.has(topic) && self.circuit_breaker.failed()
     }
 
-    /// Waits until a held-back record may make its last attempt: see [`CircuitBreaker::turn`]. `backoff` is the maximum
+    /// Waits until a held-back record may make its last attempt: see [`CircuitBreaker::await_trial`]. `backoff` is the maximum
     /// retry backoff.
-    pub(crate) async fn turn(&self, backoff: Duration) -> bool {
-        self.circuit_breaker.turn(self.min_pause.max(backoff)).await
+    pub(crate) async fn await_trial(&self, backoff: Duration) -> bool {
+        self.circuit_breaker.await_trial(self.min_pause.max(backoff)).await
     }
 
     /// Records a success. Returns whether it closes the circuit breaker.

@@ -34,10 +34,10 @@ pub(crate) async fn run(
     membership: Membership,
     routes: Vec<Arc<dyn Route>>,
 ) -> Result<(), ServiceError> {
-    let (group, ending) = (membership.group, service.ending().clone());
+    let (group, shutdown) = (membership.group, service.shutdown().clone());
     // Handlers may block the timers of their own runtime.
     let overdue = service.watch().spawn(async move {
-        ending.wait().await;
+        shutdown.wait().await;
         sleep(ShutdownDeadline::GROUP).await;
     });
     tokio::select! {

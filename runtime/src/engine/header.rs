@@ -19,6 +19,6 @@ pub fn header(name: &str) -> Option<String> {
 }
 
 /// Makes this record the current record of the thread.
-pub(crate) fn show(raw: &RawRecord<'_>) {
+pub(crate) fn set_current(raw: &RawRecord<'_>) {
     CURRENT_HEADERS.set(raw.decoded_headers());
 }

@@ -41,7 +41,7 @@ impl LatencySampler {
     }
 
     /// Counts an attempt. Returns the current time if it ended the sample.
-    pub(super) fn tried(&mut self, metrics: &ConsumedTopic) -> Option<Instant> {
+    pub(super) fn record_attempt(&mut self, metrics: &ConsumedTopic) -> Option<Instant> {
         self.tries += 1;
         (self.tries >= self.length).then(|| self.finish(metrics))
     }
@@ -76,7 +76,7 @@ mod tests {
         let mut latency = LatencySampler::new();
         for _ in 0..1000 {
             latency.done();
-            latency.tried(&topic);
+            latency.record_attempt(&topic);
         }
         latency.finish(&topic);
         let text = metrics.text();

@@ -31,7 +31,7 @@ impl SpillConfig {
 /// A partition's task and its state, which is initially empty.
 pub(crate) trait OfflineTask: Send {
     /// Moves as much of the state as possible to disk. Called before the first record.
-    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()>;
+    fn spill(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()>;
 
     /// Combines its inputs. Called before the first record.
     fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue;
@@ -72,7 +72,7 @@ impl<H: EngineTask> OfflineRunner<H> {
 }
 
 impl<H: EngineTask> OfflineTask for OfflineRunner<H> {
-    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()> {
+    fn spill(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()> {
         self.task.spill(&mut self.task_state, partition, spill_config)
     }
 

@@ -131,7 +131,7 @@ impl Output {
 
     /// Publishes the stage counts to `/metrics`.
     pub(crate) fn publish_counts(&mut self) {
-        self.stages.tell();
+        self.stages.publish();
     }
 
     /// Writes one record to `topic`.
@@ -172,7 +172,7 @@ impl Output {
             partition: None,
             timestamp: self.time,
             headers,
-            earlier: Compaction::Stays,
+            earlier: Compaction::Keep,
             stamp: None,
         };
         Ok(self.records.push_mut(staged))
@@ -211,7 +211,7 @@ impl Output {
     pub fn enriched<T: 'static>(&mut self, number: usize) -> Result<T, HandlerError> {
         let why = "a filter upstream of an `enrich` gave two different results for the same record; the filter must \
             depend only on the record";
-        self.enrichment.answer(number).ok_or_else(|| HandlerError::retry(why))
+        self.enrichment.result(number).ok_or_else(|| HandlerError::retry(why))
     }
 
     /// Discards the output of the previous record.

@@ -146,7 +146,7 @@ impl PartitionState {
     }
 
     /// Records that the handler has started on the last taken record, or has returned from it.
-    pub(crate) fn turn(&self) {
+    pub(crate) fn mark_handler_transition(&self) {
         // Only the task writes it.
         self.handler_transitions.store(self.handler_transitions.load(Ordering::Relaxed) + 1, Ordering::Release);
     }
@@ -233,13 +233,13 @@ mod tests {
         let (partition_state, mut progress_sample) = (PartitionState::new(0), None);
         assert_eq!(partition_state.stuck_at(&mut progress_sample, Duration::ZERO), None);
         partition_state.take(5);
-        partition_state.turn();
+        partition_state.mark_handler_transition();
         let (offset, since) =
             partition_state.stuck_at(&mut progress_sample, Duration::ZERO).expect("the handler is running");
         assert_eq!(offset, 5);
         assert_eq!(partition_state.stuck_at(&mut progress_sample, Duration::ZERO), Some((5, since)));
         assert_eq!(partition_state.stuck_at(&mut progress_sample, Duration::from_hours(1)), None);
-        partition_state.turn();
+        partition_state.mark_handler_transition();
         assert_eq!(partition_state.stuck_at(&mut progress_sample, Duration::ZERO), None);
     }
 }

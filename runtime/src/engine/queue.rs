@@ -203,9 +203,9 @@ impl Records {
     }
 
     /// Whether the batch shows that event time has advanced. A repeated marker or a table row does not.
-    pub(crate) fn has_news(&self) -> bool {
+    pub(crate) fn has_source_progress(&self) -> bool {
         if let RecordSource::Sequenced(batch) = &self.from {
-            return batch.has_news;
+            return batch.has_source_progress;
         }
         true
     }

@@ -24,7 +24,7 @@ pub(crate) struct CommandHeaders {
     /// The correlation id, which identifies the waiting sender and its process.
     call: Option<u64>,
     /// For an event, the aggregate version that it produced.
-    pub(crate) made: Option<u64>,
+    pub(crate) event_version: Option<u64>,
 }
 
 impl CommandHeaders {
@@ -33,7 +33,12 @@ impl CommandHeaders {
         let find =
             |name: &str| headers.iter().find(|(known, _)| *known == name.as_bytes()).and_then(|(_, value)| *value);
         let number = |name| str::from_utf8(find(name)?).ok()?.parse().ok();
-        Self { id: find(COMMAND).map(fingerprint), version: number(EXPECTS), call: number(CALL), made: number(VERSION) }
+        Self {
+            id: find(COMMAND).map(fingerprint),
+            version: number(EXPECTS),
+            call: number(CALL),
+            event_version: number(VERSION),
+        }
     }
 }
 
@@ -139,7 +144,7 @@ impl Default for PendingReplies {
 pub(crate) struct ReplyReceiver<'a> {
     calls: &'a PendingReplies,
     pub(crate) call: u64,
-    pub(crate) answered: Receiver<CommandReply>,
+    pub(crate) response: Receiver<CommandReply>,
 }
 
 impl Drop for ReplyReceiver<'_> {
@@ -151,20 +156,20 @@ impl Drop for ReplyReceiver<'_> {
 impl PendingReplies {
     /// Allocates a correlation id and a reply channel for the next command.
     pub(crate) fn begin(&self) -> ReplyReceiver<'_> {
-        let (caller, answered) = channel();
+        let (caller, response) = channel();
         let call = self.next.fetch_add(1, Ordering::Relaxed);
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner).insert(call, caller);
-        ReplyReceiver { calls: self, call, answered }
+        ReplyReceiver { calls: self, call, response }
     }
 
     /// Creates an instance that records refused commands, for tests.
-    pub(crate) fn of_test() -> Self {
+    pub(crate) fn for_tests() -> Self {
         Self { refused: Some(Mutex::default()), ..Self::default() }
     }
 
     /// Records a refused command.
-    pub(crate) fn note(&self, raw: &RawRecord<'_>, answer: &CommandReply) {
-        let (Some(refused), Some(reason)) = (&self.refused, answer.reason()) else { return };
+    pub(crate) fn note(&self, raw: &RawRecord<'_>, reply: &CommandReply) {
+        let (Some(refused), Some(reason)) = (&self.refused, reply.reason()) else { return };
         let [key, value] = [raw.key, raw.value].map(|bytes| bytes.map(<[u8]>::to_vec));
         let command = RefusedCommand { key, value, timestamp: raw.timestamp, reason };
         refused.lock().unwrap_or_else(PoisonError::into_inner).push(command);
@@ -177,9 +182,13 @@ impl PendingReplies {
     }
 
     /// The callback that delivers the reply, if a sender is waiting for this command.
-    pub(crate) fn promise(&self, terms: CommandHeaders, answer: CommandReply) -> Option<CommitCallback> {
-        let caller = self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&terms.call?)?;
+    pub(crate) fn on_commit_reply(
+        &self,
+        command_headers: CommandHeaders,
+        reply: CommandReply,
+    ) -> Option<CommitCallback> {
+        let caller = self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&command_headers.call?)?;
         // The sender may have stopped waiting.
-        Some(Box::new(move || drop(caller.send(answer))))
+        Some(Box::new(move || drop(caller.send(reply))))
     }
 }

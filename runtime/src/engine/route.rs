@@ -29,7 +29,7 @@ pub(crate) trait Route: Send + Sync {
     }
 
     /// Whether stream time advances for its tasks while their input is idle.
-    fn passes_time(&self) -> bool {
+    fn advances_when_idle(&self) -> bool {
         false
     }
 

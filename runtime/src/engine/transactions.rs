@@ -38,7 +38,7 @@ use crate::client::producer::transactor::Transactor;
 use crate::engine::offset_metadata::OffsetMetadata;
 use crate::librdkafka::GroupMetadata;
 use crate::service::{ServiceError, Shutdown};
-use commit_loop::Committing;
+use commit_loop::CommitLoop;
 use memory::PendingMemory;
 use pending::{PendingCommit, Request};
 use writers::Writers;
@@ -72,13 +72,13 @@ impl Transactions {
     /// Ends the transactions of any earlier process, then starts the commit thread for `producer`. Blocks.
     pub(crate) fn begin(
         producer: &Producer,
-        ending: &Shutdown,
+        shutdown: &Shutdown,
         offset_metadata: Arc<OffsetMetadata>,
     ) -> Result<Self, ServiceError> {
-        let (new, committing) = Self::open(producer, ending, offset_metadata)?;
+        let (new, commit_loop) = Self::open(producer, shutdown, offset_metadata)?;
         thread::Builder::new()
             .name("transactions".to_owned())
-            .spawn(move || committing.run())
+            .spawn(move || commit_loop.run())
             .map_err(ServiceError::Threads)?;
         Ok(new)
     }
@@ -86,9 +86,9 @@ impl Transactions {
     /// Like [`begin`](Self::begin), but returns the commit loop for the caller to run.
     pub(crate) fn open(
         producer: &Producer,
-        ending: &Shutdown,
+        shutdown: &Shutdown,
         offset_metadata: Arc<OffsetMetadata>,
-    ) -> Result<(Self, Committing), ServiceError> {
+    ) -> Result<(Self, CommitLoop), ServiceError> {
         let (requests, taken) = channel();
         let requests = Arc::new(requests);
         // The prober must not keep the commit thread alive.
@@ -100,26 +100,26 @@ impl Transactions {
         };
         producer.shared.client.limits().prober.set(Prober(Box::new(probe))).ok();
         let group = Arc::default();
-        let mut committing = Committing {
+        let mut commit_loop = CommitLoop {
             producer: producer.clone(),
             group: Arc::clone(&group),
             offset_metadata,
             requests: taken,
             sending_offsets: Arc::default(),
-            ending: ending.clone(),
+            shutdown: shutdown.clone(),
             open: Vec::new(),
             attempted: 0,
             probes: Vec::new(),
             writers: Writers::of(producer)?,
         };
-        if let Err(error) = committing.init()
-            && !ending.is_set()
+        if let Err(error) = commit_loop.init()
+            && !shutdown.is_set()
         {
             return Err(ServiceError::client(error));
         }
-        let sending_offsets = Arc::clone(&committing.sending_offsets);
+        let sending_offsets = Arc::clone(&commit_loop.sending_offsets);
         let (producer, memory) = (producer.clone(), PendingMemory::default());
-        Ok((Self { producer, requests, group, sending_offsets, memory }, committing))
+        Ok((Self { producer, requests, group, sending_offsets, memory }, commit_loop))
     }
 
     /// Blocks until no offsets of lost partitions are being sent to the group coordinator.
@@ -162,7 +162,7 @@ impl Transactions {
         acks: &mut AckTracker,
     ) {
         let receipt = acks.count(self.producer.shared.client.ack_registry());
-        let (written, is_awaited) = (acks.take_kept(), acks.is_awaited());
+        let (written, is_awaited) = (acks.take_buffer(), acks.is_awaited());
         let sent = self.producer.shared.client.transactional().map_or_else(Instant::now, Transactor::now);
         let broadcasts = std::mem::take(&mut acks.broadcasts);
         acks.close();

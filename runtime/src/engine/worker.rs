@@ -86,7 +86,7 @@ pub(crate) struct Worker<H: EngineTask> {
     settled: Arc<Notify>,
     latency: LatencySampler,
     /// `None` if stream time advances only with records.
-    quiet: Option<IdleTimer>,
+    idle_timer: Option<IdleTimer>,
     /// Whether a record was processed that is not in flight and will not be committed.
     has_failed: bool,
     /// Set while the circuit breaker holds this task back.
@@ -119,10 +119,10 @@ impl<H: EngineTask> Worker<H> {
         partitions: Vec<(Arc<PartitionState>, Arc<TaskContext>)>,
         inputs: Vec<RecordQueue>,
     ) -> Self {
-        let (task_state, quiet) = (task.new_state(), task.punctuates().then(IdleTimer::new));
+        let (task_state, idle_timer) = (task.new_state(), task.punctuates().then(IdleTimer::new));
         let (partition_states, topics): (Vec<_>, Vec<_>) = partitions.into_iter().unzip();
         let task_context = Arc::clone(&topics[0]);
-        let context = task_context.context.apart();
+        let context = task_context.context.detached();
         let (in_flight, settled) = (VecDeque::new(), Arc::default());
         Self {
             task,
@@ -142,7 +142,7 @@ impl<H: EngineTask> Worker<H> {
             has_skipped_record: false,
             settled,
             latency: LatencySampler::new(),
-            quiet,
+            idle_timer,
             has_failed: false,
             outage: None,
             unacknowledged: None,
@@ -156,11 +156,11 @@ impl<H: EngineTask> Worker<H> {
             if let Err(error) =
                 self.task.restore(&mut self.task_state, &self.partition_states[0], &self.task_context).await
             {
-                return self.task_context.ending.fail(error);
+                return self.task_context.shutdown.fail(error);
             }
             self.record_queue = self.task.open(&mut self.task_state, partition, std::mem::take(&mut self.inputs));
-            if let Some(quiet) = self.task_context.quiet {
-                self.punctuate_idle(quiet, Vec::new()).await.ok();
+            if let Some(idle_time) = self.task_context.idle_time {
+                self.punctuate_idle(idle_time, Vec::new()).await.ok();
             }
             while self.step().await.is_ok() {
                 if self.task_context.yields {
@@ -216,7 +216,7 @@ impl<H: EngineTask> Worker<H> {
         {
             Box::pin(self.commit_without_records()).await?;
         }
-        let tick = self.quiet.as_ref().map(IdleTimer::next_tick).filter(|_| has_room && lingers.is_none());
+        let tick = self.idle_timer.as_ref().map(IdleTimer::next_tick).filter(|_| has_room && lingers.is_none());
         if tick.is_some_and(|tick| tick <= Instant::now()) {
             return Box::pin(self.tick()).await;
         }
@@ -237,7 +237,7 @@ impl<H: EngineTask> Worker<H> {
         let checked = sequencer
             .check(&self.partition_states, &mut |input, code| self.task_context.report(self.task.topic(input), code));
         checked.map_err(|reason| {
-            self.task_context.ending.fail(crate::service::ServiceError::Fatal { reason });
+            self.task_context.shutdown.fail(crate::service::ServiceError::Fatal { reason });
             Halted
         })
     }

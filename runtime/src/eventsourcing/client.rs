@@ -19,7 +19,7 @@ use super::forward::post;
 use super::gateway::Command;
 use crate::client::config;
 use crate::client::producer::Producer;
-use crate::librdkafka::partitions::{notes, partition_of};
+use crate::librdkafka::partitions::{offset_metadata, partition_of};
 use crate::producer_service::ProducerService;
 use crate::record::error::SendError;
 use crate::schema::format::Format;
@@ -130,19 +130,19 @@ impl<'a> IntoFuture for CommandRequest<'a> {
             let client = self.producer.extensions::<CommandClient>().find(|client| client.topic == self.topic);
             let client =
                 client.ok_or_else(|| unsent("the producer is not connected to a cluster (as in a test)".to_owned()))?;
-            let (began, mut is_in_doubt) = (Instant::now(), false);
+            let (started_at, mut is_in_doubt) = (Instant::now(), false);
             loop {
                 let (pending, request) = (Arc::clone(&client), Arc::clone(&request));
-                let answer = spawn_blocking(move || pending.ask(&request)).await;
-                let (answer, may_retry) = match answer {
+                let result = spawn_blocking(move || pending.ask(&request)).await;
+                let (result, may_retry) = match result {
                     Ok(Ok(HttpReply { outcome, is_denied })) => (outcome, !is_denied),
                     Ok(Err(error)) => (Err(error), true),
                     Err(error) => (Err(unsent(error.to_string())), true),
                 };
-                match answer {
+                match result {
                     // The command has an id, so retrying is idempotent.
                     Err(error @ (CommandError::Unsent { .. } | CommandError::Unknown { .. }))
-                        if may_retry && began.elapsed() < RETRY_TIMEOUT =>
+                        if may_retry && started_at.elapsed() < RETRY_TIMEOUT =>
                     {
                         is_in_doubt |= matches!(error, CommandError::Unknown { .. });
                         tracing::debug!(topic = self.topic, "retrying a command: {error}");
@@ -152,7 +152,7 @@ impl<'a> IntoFuture for CommandRequest<'a> {
                     Err(CommandError::Unsent { reason }) if is_in_doubt => {
                         return Err(CommandError::Unknown { reason });
                     }
-                    answer => return answer,
+                    result => return result,
                 }
             }
         })
@@ -202,15 +202,15 @@ impl CommandClient {
         let partition = partition_of(&request.key, self.partitions().map_err(unsent)?);
         let known = self.known().addresses.get(&partition).cloned();
         let address = known.map_or_else(|| self.address(partition), Ok).map_err(unsent)?;
-        let answer = post(&address, request, &self.tokens).map_err(|reason| CommandError::Unknown { reason });
-        let is_denied = matches!(answer, Ok((401, _)));
-        let answer = answer.and_then(|(status, text)| response(&address, status, &text));
-        if matches!(answer, Err(CommandError::Unsent { .. } | CommandError::Unknown { .. })) {
+        let result = post(&address, request, &self.tokens).map_err(|reason| CommandError::Unknown { reason });
+        let is_denied = matches!(result, Ok((401, _)));
+        let result = result.and_then(|(status, text)| response(&address, status, &text));
+        if matches!(result, Err(CommandError::Unsent { .. } | CommandError::Unknown { .. })) {
             self.known().addresses.remove(&partition);
         } else {
             self.known().addresses.insert(partition, address);
         }
-        Ok(HttpReply { outcome: answer, is_denied })
+        Ok(HttpReply { outcome: result, is_denied })
     }
 
     /// The partition count of the topic.
@@ -235,8 +235,8 @@ impl CommandClient {
 
     /// The address of the instance that owns a partition. The error is a phrase that gives the reason.
     fn address(&self, partition: i32) -> Result<String, String> {
-        let metadata =
-            notes(&self.client, &[(self.topic, partition)], REQUEST_TIMEOUT).map_err(|error| lookup_error(&error))?;
+        let metadata = offset_metadata(&self.client, &[(self.topic, partition)], REQUEST_TIMEOUT)
+            .map_err(|error| lookup_error(&error))?;
         let owner = metadata.into_iter().next().flatten().and_then(|note| note.parse::<InstanceAddress>().ok());
         let owner = owner.ok_or_else(|| {
             format!("no instance has committed an offset with its address for partition {partition} yet")

@@ -185,40 +185,42 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
 ) -> Vec<(u64, R::Event)> {
     let known = aggregates.get(id);
     let version = known.map_or(0, |known| known.version);
-    let terms = output.terms();
+    let command_headers = output.command_headers();
     // Older ids exist only once the aggregate's own list is full.
-    let oldest = known.zip(terms.id).and_then(|(known, _)| known.next_to_evict());
+    let oldest = known.zip(command_headers.id).and_then(|(known, _)| known.next_to_evict());
     let older = older.zip(oldest).map(|(older, oldest)| (older, key_fingerprint::<K>(id), oldest));
-    let repeated = known.zip(terms.id).and_then(|(known, command)| {
+    let repeated = known.zip(command_headers.id).and_then(|(known, command)| {
         known
             .version_after(command)
             .or_else(|| older.as_ref().and_then(|(older, key, _)| older.version((*key, command))))
     });
     if let Some(version) = repeated {
-        output.answer(CommandReply::repeated(version));
+        output.reply(CommandReply::repeated(version));
         return Vec::new();
     }
-    if terms.version.is_some_and(|expected| expected != version) {
-        output.answer(CommandReply::outdated(version));
+    if command_headers.version.is_some_and(|expected| expected != version) {
+        output.reply(CommandReply::outdated(version));
         return Vec::new();
     }
     let events = match R::decide(id, known.and_then(|known| known.state.as_ref()), command) {
         Ok(events) => events,
         Err(rejection) => {
-            output.answer(CommandReply::rejected(version, rejection.reason()));
+            output.reply(CommandReply::rejected(version, rejection.reason()));
             return Vec::new();
         }
     };
     if !events.is_empty() {
         aggregates.update(id, output.time(), |aggregate| {
             events.iter().for_each(|event| aggregate.happen::<R>(event));
-            terms.id.into_iter().for_each(|command| aggregate.record_command(command));
+            command_headers.id.into_iter().for_each(|command| aggregate.record_command(command));
         });
-        let (bytes, room) = (aggregates.bytes(id), output.room());
-        if bytes > room {
+        let (bytes, max_record_size) = (aggregates.bytes(id), output.max_record_size());
+        if bytes > max_record_size {
             aggregates.undo();
-            let reason = format!("the state would grow to {bytes} bytes, but a changelog record holds at most {room}");
-            output.answer(CommandReply::rejected(version, reason));
+            let reason = format!(
+                "the state would grow to {bytes} bytes, but a changelog record holds at most {max_record_size}"
+            );
+            output.reply(CommandReply::rejected(version, reason));
             return Vec::new();
         }
         if let Some((older, key, (command, version))) = older {
@@ -226,7 +228,7 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
         }
     }
     let versions = version + 1..;
-    output.answer(CommandReply::accepted(version + events.len() as u64));
+    output.reply(CommandReply::accepted(version + events.len() as u64));
     versions.zip(events).collect()
 }
 
@@ -248,27 +250,30 @@ pub fn apply<R: Decider, K: Key<Borrowed = R::Id>>(
     event: &R::Event,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    let (terms, known) = (output.terms(), aggregates.get(id));
+    let (command_headers, known) = (output.command_headers(), aggregates.get(id));
     let (version, has_own_events) = known.map_or((0, false), |known| (known.version, known.has_own_events));
-    if terms.made.is_none() && has_own_events {
+    if command_headers.event_version.is_none() && has_own_events {
         return Ok(());
     }
-    let begins = terms.made == Some(1) && !has_own_events;
+    let begins = command_headers.event_version == Some(1) && !has_own_events;
     let next = if begins { 1 } else { version + 1 };
-    if let Some(made) = terms.made.filter(|made| *made != next) {
-        return Err(HandlerError::reject(match made - next.min(made) {
-            0 => format!("event {made} of this aggregate is a duplicate: that version was already applied"),
-            1 => format!("found event {made} of this aggregate, but event {next} is missing"),
-            _ => format!("found event {made} of this aggregate, but events {next} to {} are missing", made - 1),
+    if let Some(event_version) = command_headers.event_version.filter(|event_version| *event_version != next) {
+        return Err(HandlerError::reject(match event_version - next.min(event_version) {
+            0 => format!("event {event_version} of this aggregate is a duplicate: that version was already applied"),
+            1 => format!("found event {event_version} of this aggregate, but event {next} is missing"),
+            _ => format!(
+                "found event {event_version} of this aggregate, but events {next} to {} are missing",
+                event_version - 1
+            ),
         }));
     }
     aggregates.update(id, output.time(), |aggregate| {
         if begins {
             *aggregate = AggregateState::default();
         }
-        aggregate.has_own_events = terms.made.is_some();
+        aggregate.has_own_events = command_headers.event_version.is_some();
         aggregate.happen::<R>(event);
-        terms.id.into_iter().for_each(|command| aggregate.record_command(command));
+        command_headers.id.into_iter().for_each(|command| aggregate.record_command(command));
     });
     Ok(())
 }

@@ -47,7 +47,7 @@ pub(crate) trait EventReplay: Send {
     fn apply(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure>;
 
     /// Visits the state of each aggregate as a changelog record: topic, key, value and timestamp.
-    fn each(&mut self, see: Visitor<'_>);
+    fn each(&mut self, visit: Visitor<'_>);
 
     /// The state of an aggregate as JSON.
     fn state_json(&self, key: &[u8]) -> String;
@@ -138,7 +138,7 @@ impl EventLog {
 
 fn record_key<K: Key>(state_type: StateType, id: &str, schemas: &SideSchemas) -> Result<Vec<u8>, String> {
     let shape = Shape::of::<K>();
-    if shape.has_place() {
+    if shape.is_partitionable() {
         return shape.parse(id).map_err(|expected| format!("expected {expected}"));
     }
     let json = serde_json::from_str(id).map_err(|cause| format!("expected JSON: {cause}"))?;
@@ -160,17 +160,17 @@ struct Replayed {
     settings: FlowSettings,
     stage: &'static str,
     keys: JsonPrinter,
-    has_places: bool,
+    is_partitionable: bool,
     printer: JsonPrinter,
 }
 
 impl Replayed {
     fn of(state_type: StateType, input: Arc<dyn Input>, settings: FlowSettings) -> Self {
-        let kept = StoreCatalog::of(state_type, Vec::new());
-        let stage = kept.stages.iter().find_map(|stage| Some((stage.name, stage.rows?)));
+        let catalog = StoreCatalog::of(state_type, Vec::new());
+        let stage = catalog.stages.iter().find_map(|stage| Some((stage.name, stage.rows?)));
         let (stage, rows) = stage.expect("an aggregate has a queryable state store");
-        let [keys, printer] = [rows.key, rows.value].map(|shape| shape.printer(&kept.described));
-        let has_places = rows.key.has_place();
+        let [keys, printer] = [rows.key, rows.value].map(|shape| shape.printer(&catalog.described));
+        let is_partitionable = rows.key.is_partitionable();
         Self {
             state: state_type.create(),
             input,
@@ -178,7 +178,7 @@ impl Replayed {
             settings,
             stage,
             keys,
-            has_places,
+            is_partitionable,
             printer,
         }
     }
@@ -196,9 +196,9 @@ impl EventReplay for Replayed {
         happened
     }
 
-    fn each(&mut self, see: Visitor<'_>) {
+    fn each(&mut self, visit: Visitor<'_>) {
         self.state.each(&mut |changelog, store| {
-            store.all(&mut |key, value, time| see(changelog, key, value.unwrap_or_default(), time));
+            store.all(&mut |key, value, time| visit(changelog, key, value.unwrap_or_default(), time));
         });
     }
 
@@ -206,7 +206,7 @@ impl EventReplay for Replayed {
         let wanted = QueryFilter { stage: self.stage, keys: Keys::One(key.to_vec()), time: (i64::MIN, i64::MAX) };
         let mut query = Query::new(Some(wanted));
         self.state.show(&mut query);
-        let (_, rows) = query.into_answer();
+        let (_, rows) = query.into_results();
         let value = rows.first().and_then(|row| row.value.as_deref());
         value.map_or_else(|| "null".to_owned(), |value| self.printer.json(value))
     }
@@ -216,7 +216,7 @@ impl EventReplay for Replayed {
     }
 
     fn keys_determine_partition(&self) -> bool {
-        self.has_places
+        self.is_partitionable
     }
 
     fn resume(&mut self, memory: &MemoryChangelogs, partition: i32) {

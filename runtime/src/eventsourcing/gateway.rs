@@ -160,11 +160,11 @@ impl CommandGateway {
         #[cfg(feature = "opentelemetry")]
         let delivery = opentelemetry::trace::FutureExt::with_context(delivery, command.trace.clone());
         delivery.await.map_err(CallError::Unwritten)?;
-        let began = Instant::now();
+        let started_at = Instant::now();
         // After a rebalance the new owner decides the command, and cannot reply to this sender.
-        while began.elapsed() < REPLY_TIMEOUT && queries.open_partitions(0).contains(&partition) {
-            if let Ok(answer) = tokio::time::timeout(POLL_INTERVAL, &mut waiting.answered).await {
-                return answer.map_err(|_| CallError::Unknown);
+        while started_at.elapsed() < REPLY_TIMEOUT && queries.open_partitions(0).contains(&partition) {
+            if let Ok(reply) = tokio::time::timeout(POLL_INTERVAL, &mut waiting.response).await {
+                return reply.map_err(|_| CallError::Unknown);
             }
         }
         Err(CallError::Unknown)

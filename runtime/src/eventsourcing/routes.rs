@@ -74,13 +74,13 @@ impl CommandServer {
             trace: crate::service::telemetry::propagation::extract(|name| Some(headers.get(name)?.as_bytes())),
             ..request
         };
-        let (is_forwarded, began) = (parameters.get(HERE).is_some(), Instant::now());
+        let (is_forwarded, started_at) = (parameters.get(HERE).is_some(), Instant::now());
         let mut in_doubt: Option<HttpError> = None;
         loop {
             match self.dispatch(gateway, &request, is_forwarded).await {
                 // Partitions move during a rebalance. The command has an id, so retrying is idempotent.
                 Err(refusal)
-                    if refusal.status.is_server_error() && !is_forwarded && began.elapsed() < RETRY_TIMEOUT =>
+                    if refusal.status.is_server_error() && !is_forwarded && started_at.elapsed() < RETRY_TIMEOUT =>
                 {
                     in_doubt = Some(refusal).filter(|error| error.status == StatusCode::GATEWAY_TIMEOUT).or(in_doubt);
                     tokio::time::sleep(RETRY_BACKOFF).await;
@@ -105,7 +105,7 @@ impl CommandServer {
             return gateway
                 .call(&self.server.queries, partition, request)
                 .await
-                .map(|answer| response(&answer))
+                .map(|reply| response(&reply))
                 .map_err(|error| call_error(&error));
         }
         if is_forwarded {
@@ -118,7 +118,7 @@ impl CommandServer {
 
     /// The gateway. In an aggregate, it is set before the service has started.
     fn gateway(&self) -> Result<&CommandGateway, HttpError> {
-        self.server.begun()?;
+        self.server.started()?;
         self.gateway.get().ok_or_else(|| {
             let error = format!("`{}` is not an aggregate", self.server.service);
             HttpError::new(StatusCode::NOT_FOUND, error, "only services declared under `aggregates` accept commands")
@@ -134,7 +134,7 @@ impl CommandServer {
 
     /// Forwards a command to the instance that owns the partition.
     fn forward_to_owner(&self, partition: i32, request: &Command) -> Result<(StatusCode, String), HttpError> {
-        let (parts, own) = self.server.begun()?;
+        let (parts, own) = self.server.started()?;
         let rebalancing =
             || HttpError::unavailable(format!("partition {partition} has no owner while the group rebalances"));
         let owners = self.server.owners(parts.first().ok_or_else(rebalancing)?, &[partition].into())?;
@@ -203,14 +203,14 @@ fn body_error(rejection: &BytesRejection) -> HttpError {
     HttpError::new(rejection.status(), format!("cannot read the request body: {}", rejection.body_text()), help)
 }
 
-fn response(answer: &CommandReply) -> (StatusCode, String) {
-    let status = match answer.refusal {
+fn response(reply: &CommandReply) -> (StatusCode, String) {
+    let status = match reply.refusal {
         None => StatusCode::OK,
         Some(Refused::Outdated) => StatusCode::CONFLICT,
         Some(Refused::Rejected(_)) => StatusCode::UNPROCESSABLE_ENTITY,
         Some(Refused::Failed(_)) => StatusCode::INTERNAL_SERVER_ERROR,
     };
-    (status, answer.document().to_string())
+    (status, reply.document().to_string())
 }
 
 fn call_error(error: &CallError) -> HttpError {

@@ -25,7 +25,7 @@ impl<'a, C: ClientContext> DeleteRecords<'a, C> {
     }
 
     /// Requests the deletion of all records before these offsets.
-    pub(crate) fn ask(&self, offsets: &[(&str, i32, i64)]) {
+    pub(crate) fn request(&self, offsets: &[(&str, i32, i64)]) {
         if offsets.is_empty() {
             return;
         }

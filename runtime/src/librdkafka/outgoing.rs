@@ -30,11 +30,11 @@ pub(crate) struct Outgoing<'a> {
 pub(crate) enum Compaction {
     /// Both are written.
     #[default]
-    Stays,
+    Keep,
     /// The new record replaces it.
-    IsReplaced,
+    Replace,
     /// The two are combined into one record.
-    IsJoined(CombineFn),
+    Combine(CombineFn),
 }
 
 /// Appends the combination of an earlier and a later value. Returns whether they could be combined.

@@ -27,7 +27,7 @@ pub(crate) fn partition_of(key: &[u8], count: i32) -> i32 {
 }
 
 /// The metadata of the last commit in each partition; `None` for a partition without a commit. Blocks.
-pub(crate) fn notes<C: ConsumerContext>(
+pub(crate) fn offset_metadata<C: ConsumerContext>(
     consumer: &BaseConsumer<C>,
     partitions: &[(&str, i32)],
     timeout: Duration,

@@ -149,7 +149,7 @@ impl<'a> Report<'a> {
                 value: bytes(message.payload, message.len),
                 timestamp: self.timestamp,
                 headers,
-                earlier: Compaction::Stays,
+                earlier: Compaction::Keep,
             }
         }
     }

@@ -30,7 +30,7 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
     }
 
     /// Sends a request.
-    pub(crate) fn ask(&self, topics: &[&str]) {
+    pub(crate) fn request(&self, topics: &[&str]) {
         // Kafka does not allow a zero byte in a topic name.
         let names: Vec<CString> = topics.iter().filter_map(|topic| CString::new(*topic).ok()).collect();
         let mut pointers: Vec<_> = names.iter().map(|name| name.as_ptr()).collect();
@@ -45,7 +45,7 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
 
     /// The response, if it arrives within `timeout`: the id of each topic, or `None` if the topic does not exist.
     /// Topics that the cluster could not describe are omitted.
-    pub(crate) fn answer(&self, timeout: Duration) -> Option<HashMap<String, Option<TopicId>>> {
+    pub(crate) fn poll_response(&self, timeout: Duration) -> Option<HashMap<String, Option<TopicId>>> {
         // SAFETY: the queue lives as long as `self`; null means that it is empty.
         let event = unsafe { bindings::rd_kafka_queue_poll(self.responses, milliseconds(timeout)) };
         if event.is_null() {
@@ -70,8 +70,8 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
     /// The ids of `topics`, as far as the cluster reports them within `timeout`. Blocks.
     pub(crate) fn fetch(client: &'a Client<C>, topics: &[&str], timeout: Duration) -> HashMap<String, Option<TopicId>> {
         let ids = Self::new(client);
-        ids.ask(topics);
-        ids.answer(timeout).unwrap_or_default()
+        ids.request(topics);
+        ids.poll_response(timeout).unwrap_or_default()
     }
 }
 

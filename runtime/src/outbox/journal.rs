@@ -107,12 +107,12 @@ impl Journal {
     /// Writes rows and their mark atomically. Blocks.
     pub(super) fn write(&self, rows: &[Row], encoder: &Encoder, mark: &str, batches: Batches) -> Result<(), Unwritten> {
         self.atomic.open()?;
-        if let Err((place, error)) = self.write_all(rows, encoder, batches) {
+        if let Err((index, error)) = self.write_all(rows, encoder, batches) {
             self.atomic.abort()?;
             return Err(match error {
                 SendError::TimedOut { .. } => Unwritten::Over(error.to_string()),
                 _ if batches == Batches::Full => Unwritten::Some,
-                SendError::Refused { .. } | SendError::UndeclaredTopic { .. } => Unwritten::Refused(place, error),
+                SendError::Refused { .. } | SendError::UndeclaredTopic { .. } => Unwritten::Refused(index, error),
                 _ => Unwritten::Over(error.to_string()),
             });
         }
@@ -123,10 +123,10 @@ impl Journal {
     /// Waits until every row is acknowledged or has failed. Returns the first error, with the index at which it was
     /// seen.
     fn write_all(&self, rows: &[Row], encoder: &Encoder, batches: Batches) -> Result<(), (usize, SendError)> {
-        for (place, row) in rows.iter().enumerate() {
+        for (index, row) in rows.iter().enumerate() {
             let written = encoder.number(&row.topic).and_then(|topic| self.write_one(row, topic));
             let written = written.and_then(|()| if batches == Batches::Single { self.atomic.flush() } else { Ok(()) });
-            written.map_err(|error| (place, error))?;
+            written.map_err(|error| (index, error))?;
         }
         self.atomic.flush().map_err(|error| (rows.len(), error))
     }

@@ -81,7 +81,7 @@ impl<D: Storage> Relay<D> {
     /// Runs until inserts have finished and the outbox is empty.
     pub(super) async fn run(mut self) {
         if let Err(error) = self.service.look_up(self.shared.encoder.topics()).await {
-            return self.service.ending().fail(error);
+            return self.service.shutdown().fail(error);
         }
         while let Err(reason) = self.relay().await {
             self.service.waits(Need::Outbox, &reason);
@@ -90,8 +90,8 @@ impl<D: Storage> Relay<D> {
     }
 
     async fn relay(&mut self) -> Result<(), Reason> {
-        let mut connection = answer(self.options.connect()).await?;
-        let Some(noted) = self.take_place(&mut connection).await? else { return Ok(()) };
+        let mut connection = with_timeout(self.options.connect()).await?;
+        let Some(noted) = self.take_over(&mut connection).await? else { return Ok(()) };
         self.service.waits_quietly(Need::Outbox, "the outbox relay is waiting for the cluster");
         let mut journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
         let is_written =
@@ -106,16 +106,16 @@ impl<D: Storage> Relay<D> {
             }
             let is_finishing = self.finishing.is_set();
             let mark = journal.mark(&unique());
-            let next = D::next(&mut connection, self.shared.name, &self.me, &written, &mark, tries.most);
-            let Next { mut rows, are_all } = answer(next).await?.ok_or(TAKEN_OVER)?;
+            let next = D::next(&mut connection, self.shared.name, &self.me, &written, &mark, tries.max_rows);
+            let Next { mut rows, are_all } = with_timeout(next).await?.ok_or(TAKEN_OVER)?;
             self.service.metrics().set_outbox(rows.first().map(|row| row.time));
             if rows.is_empty() {
                 NO_IDS.clone_into(&mut written);
-                self.service.readiness().met(Need::Outbox);
+                self.service.readiness().mark_met(Need::Outbox);
             } else {
                 self.complete(&mut rows).await?;
                 let outcome = block_in_place(|| journal.write(&rows, &self.shared.encoder, &mark, tries.batches));
-                written = self.judge(outcome, &rows, &mut tries).await?;
+                written = self.handle_outcome(outcome, &rows, &mut tries).await?;
             }
             let is_done = rows.is_empty() || written != NO_IDS;
             if is_finishing && are_all && is_done {
@@ -128,7 +128,7 @@ impl<D: Storage> Relay<D> {
     }
 
     /// Handles the outcome of a write attempt. Returns the ids of the produced rows: all or none.
-    async fn judge(
+    async fn handle_outcome(
         &self,
         outcome: Result<(), Unwritten>,
         rows: &[Row],
@@ -137,11 +137,11 @@ impl<D: Storage> Relay<D> {
         match outcome {
             Ok(()) => {
                 *tries = Attempts::new();
-                self.service.readiness().met(Need::Outbox);
+                self.service.readiness().mark_met(Need::Outbox);
                 return Ok(ids(rows));
             }
             Err(Unwritten::Over(reason)) => return Err(reason),
-            Err(Unwritten::Some) => (tries.most, tries.batches) = (MAX_UNBATCHED_ROWS, Batches::Single),
+            Err(Unwritten::Some) => (tries.max_rows, tries.batches) = (MAX_UNBATCHED_ROWS, Batches::Single),
             Err(Unwritten::Refused(0, error)) => {
                 let id = rows[0].id;
                 let reason = format!(
@@ -149,23 +149,23 @@ impl<D: Storage> Relay<D> {
                      topic's configuration, or delete the row"
                 );
                 self.service.waits(Need::Outbox, &reason);
-                tries.most = 1;
+                tries.max_rows = 1;
                 sleep(tries.pauses.pause()).await;
             }
             // Produce the rows before the rejected one first.
-            Err(Unwritten::Refused(place, _)) => {
-                *tries = Attempts { most: i64::try_from(place).unwrap_or(MAX_ROWS), ..Attempts::new() };
+            Err(Unwritten::Refused(index, _)) => {
+                *tries = Attempts { max_rows: i64::try_from(index).unwrap_or(MAX_ROWS), ..Attempts::new() };
             }
         }
         Ok(NO_IDS.to_owned())
     }
 
     /// Waits to become the active relay. Returns the last recorded batch, or `None` if this instance shuts down first.
-    async fn take_place(&mut self, connection: &mut D::Connection) -> Result<Option<Noted>, Reason> {
+    async fn take_over(&mut self, connection: &mut D::Connection) -> Result<Option<Noted>, Reason> {
         self.service.metrics().set_outbox(None);
         let (mut seen, mut since) = (Relayer::default(), Instant::now());
         loop {
-            let last = answer(D::relayer(connection, self.shared.name)).await?;
+            let last = with_timeout(D::relayer(connection, self.shared.name)).await?;
             if last != seen {
                 (seen, since) = (last.clone(), Instant::now());
             }
@@ -175,12 +175,12 @@ impl<D: Storage> Relay<D> {
                 if self.me.name.is_empty() { last.instance == self.me.instance } else { last.name == self.me.name };
             if is_mine || last.instance.is_empty() || since.elapsed() >= HEARTBEAT_TIMEOUT {
                 self.me.name = unique();
-                let relieved = answer(D::relieve(connection, self.shared.name, &last, &self.me)).await?;
+                let relieved = with_timeout(D::relieve(connection, self.shared.name, &last, &self.me)).await?;
                 if relieved.is_some() {
                     return Ok(relieved);
                 }
             }
-            self.service.readiness().met(Need::Outbox);
+            self.service.readiness().mark_met(Need::Outbox);
             if self.finishing.is_set() {
                 return Ok(None);
             }
@@ -190,9 +190,9 @@ impl<D: Storage> Relay<D> {
 
     /// Deletes the produced rows and resigns, so that another instance can take over at once.
     async fn leave(&self, connection: &mut D::Connection, written: &str) -> Result<(), Reason> {
-        answer(D::next(connection, self.shared.name, &self.me, written, "", 0)).await?;
+        with_timeout(D::next(connection, self.shared.name, &self.me, written, "", 0)).await?;
         let nobody = Relayer { instance: String::new(), ..self.me.clone() };
-        answer(D::relieve(connection, self.shared.name, &self.me, &nobody)).await.map(drop)
+        with_timeout(D::relieve(connection, self.shared.name, &self.me, &nobody)).await.map(drop)
     }
 
     /// Waits until there are rows or a heartbeat is due.
@@ -205,7 +205,7 @@ impl<D: Storage> Relay<D> {
                 () = self.shared.inserted.notified() => looks = Backoff::new(POLL_BACKOFF[0], POLL_BACKOFF[1]),
                 () = self.finishing.wait() => {}
             }
-            if answer(D::has_rows(connection, self.shared.name)).await? {
+            if with_timeout(D::has_rows(connection, self.shared.name)).await? {
                 break;
             }
         }
@@ -229,21 +229,21 @@ impl<D: Storage> Relay<D> {
 
 /// The batch size, batching and backoff of the next attempt, which change after a rejection.
 struct Attempts {
-    most: i64,
+    max_rows: i64,
     batches: Batches,
     pauses: Backoff,
 }
 
 impl Attempts {
     fn new() -> Self {
-        Self { most: MAX_ROWS, batches: Batches::Full, pauses: Backoff::new(RETRY_BACKOFF[0], RETRY_BACKOFF[1]) }
+        Self { max_rows: MAX_ROWS, batches: Batches::Full, pauses: Backoff::new(RETRY_BACKOFF[0], RETRY_BACKOFF[1]) }
     }
 }
 
 /// Runs a database operation with a timeout.
-pub(super) async fn answer<T>(step: impl Future<Output = sqlx::Result<T>>) -> Result<T, Reason> {
+pub(super) async fn with_timeout<T>(step: impl Future<Output = sqlx::Result<T>>) -> Result<T, Reason> {
     match timeout(DATABASE_TIMEOUT, step).await {
-        Ok(Ok(answer)) => Ok(answer),
+        Ok(Ok(with_timeout)) => Ok(with_timeout),
         // The error's message already includes its cause.
         Ok(Err(error)) => Err(format!("cannot read the outbox: {error}")),
         Err(_) => Err(format!("the outbox database did not respond within {DATABASE_TIMEOUT:?}")),

@@ -12,7 +12,7 @@ use sqlx::{ConnectOptions as _, Connection as _};
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::time::{sleep, timeout};
 
-use super::relay::{Relay, answer};
+use super::relay::{Relay, with_timeout};
 use super::row::{self, Encoder};
 use super::storage::{MAX_ROWS, NO_IDS, Relayer, Storage};
 use super::{Outbox, Shared};
@@ -89,7 +89,7 @@ impl<D: Storage> OutboxService<D> {
             let service = Arc::new(service);
             let share = async |outbox| {
                 connected.send(outbox).ok();
-                service.ending().wait().await;
+                service.shutdown().wait().await;
                 Ok(())
             };
             self.serve(&url, &service, share).await
@@ -104,7 +104,7 @@ impl<D: Storage> OutboxService<D> {
     {
         let options = D::options(url).map_err(|error| ServiceError::Database { reason: error.to_string() })?;
         await_database::<D>(service, &options).await;
-        if service.ending().is_set() {
+        if service.shutdown().is_set() {
             return Ok(());
         }
         let (shared, finishing) = (self.shared(), StopSignal::new());
@@ -162,8 +162,8 @@ impl<D: Storage> OutboxService<D> {
 /// Waits until the database is reachable or the service shuts down. Meanwhile `/ready` shows the reason.
 async fn await_database<D: Storage>(service: &Service, options: &<D::Connection as sqlx::Connection>::Options) {
     let mut backoff = Backoff::startup();
-    while !service.ending().is_set() {
-        match answer(options.connect()).await {
+    while !service.shutdown().is_set() {
+        match with_timeout(options.connect()).await {
             Ok(connection) => {
                 connection.close().await.ok();
                 break;
@@ -174,7 +174,7 @@ async fn await_database<D: Storage>(service: &Service, options: &<D::Connection 
             }
         }
     }
-    service.readiness().met(Need::Outbox);
+    service.readiness().mark_met(Need::Outbox);
 }
 
 /// Removes and returns all rows, acting as the only relay.

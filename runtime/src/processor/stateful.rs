@@ -47,7 +47,7 @@ pub(crate) struct Definition {
     /// The topics of each sub-topology.
     pub(crate) topics: Vec<StateTopics>,
     /// The state stores of each sub-topology.
-    kept: Vec<StoreCatalog>,
+    catalogs: Vec<StoreCatalog>,
     event_time: Declared,
     /// Whether it maintains standby replicas.
     pub(crate) has_standby: bool,
@@ -94,11 +94,11 @@ impl Processor {
             self.streams.dated.extend(store.has_dated_values().then_some(changelog));
             self.application.sink(Topic::<Bytes, Nullable<Bytes>>::on_cluster(changelog));
         });
-        let factory = TaskFactory::new(self.streams.kept.len(), part);
+        let factory = TaskFactory::new(self.streams.catalogs.len(), part);
         let topics: Vec<TopicSchemas> = factory.schemas().cloned().collect();
         let names: Vec<&'static str> = topics.iter().map(|schemas| schemas.topic).collect();
         self.streams.topics.push(StateTopics::of(state_type, names.clone()));
-        self.streams.kept.push(StoreCatalog::of(state_type, names));
+        self.streams.catalogs.push(StoreCatalog::of(state_type, names));
         for (input, schemas) in topics.into_iter().enumerate() {
             let factory = Arc::clone(&factory);
             self.application.source(schemas, move |resources| factory.route(input, resources));

@@ -69,9 +69,9 @@ pub(crate) enum RegistryError {
     Refused { url: String, status: u16, message: String },
     /// Redirects are not followed, because the request would lose its body and credentials.
     #[error(
-        "{url} has moved: status {status} redirects to {place}; set TOPOLOGY_SCHEMA_REGISTRY_URL to the new address"
+        "{url} has moved: status {status} redirects to {location}; set TOPOLOGY_SCHEMA_REGISTRY_URL to the new address"
     )]
-    Moved { url: String, status: u16, place: String },
+    Moved { url: String, status: u16, location: String },
     #[error("{url} did not return {expected}")]
     Unexpected { url: String, expected: &'static str },
     #[error(
@@ -117,14 +117,14 @@ impl Registry {
         self.on_blocking_thread(move |this| {
             let (mut versions, prefix) = (BTreeMap::new(), super::prefix::of_references(&subject));
             for reference in contract.references {
-                let question = question(contract.format, reference.text, reference.refers_to, &versions, prefix);
+                let lookup_body = lookup_body(contract.format, reference.text, reference.refers_to, &versions, prefix);
                 let path = format!("/subjects/{}", encoded(&format!("{prefix}{}", reference.name)));
-                let body = this.ask(&path, Some(question))?;
+                let body = this.request(&path, Some(lookup_body))?;
                 let version = body["version"].as_i64().ok_or_else(|| this.unexpected("a version"))?;
                 versions.insert(reference.name, version);
             }
-            let question = question(contract.format, contract.text, contract.refers_to, &versions, prefix);
-            let body = this.ask(&format!("/subjects/{}", encoded(&subject)), Some(question))?;
+            let lookup_body = lookup_body(contract.format, contract.text, contract.refers_to, &versions, prefix);
+            let body = this.request(&format!("/subjects/{}", encoded(&subject)), Some(lookup_body))?;
             id_of(&body).ok_or_else(|| this.unexpected("an id"))
         })
         .await
@@ -133,9 +133,9 @@ impl Registry {
     /// The schema id that a partitioning subject pins; none if there is no such subject.
     pub(crate) async fn pinned_id(&self, subject: &'static str) -> Result<Option<u32>, RegistryError> {
         self.on_blocking_thread(move |this| {
-            let body = match this.ask(&format!("/subjects/{}/versions/latest", encoded(subject)), None) {
+            let body = match this.request(&format!("/subjects/{}/versions/latest", encoded(subject)), None) {
                 Err(RegistryError::NotFound { .. }) => return Ok(None),
-                answer => answer?,
+                response => response?,
             };
             let pin: Value = serde_json::from_str(&this.text(&body)?).unwrap_or_default();
             let id = pin["fields"][0]["default"].as_u64().filter(|_| pin["name"] == PIN_FORMAT);
@@ -148,7 +148,7 @@ impl Registry {
     /// The schema with the given id, and all its references.
     pub(crate) async fn schema(&self, id: u32) -> Result<WriterSchema, RegistryError> {
         self.on_blocking_thread(move |this| {
-            let body = this.ask(&format!("/schemas/ids/{id}"), None)?;
+            let body = this.request(&format!("/schemas/ids/{id}"), None)?;
             let mut references = Vec::new();
             this.references(&body, &mut HashSet::new(), &mut references)?;
             let text = this.text(&body)?;
@@ -176,7 +176,8 @@ impl Registry {
             if visited.len() > MAX_REFERENCES {
                 return Err(self.unexpected("a schema of at most 1000 references"));
             }
-            let body = self.ask(&format!("/subjects/{}/versions/{version}?deleted=true", encoded(subject)), None)?;
+            let body =
+                self.request(&format!("/subjects/{}/versions/{version}?deleted=true", encoded(subject)), None)?;
             self.references(&body, visited, found)?;
             found.push(self.text(&body)?);
         }
@@ -188,7 +189,7 @@ impl Registry {
     }
 
     /// Sends a request and parses its JSON response. Uses POST if there is a body.
-    fn ask(&self, path: &str, body: Option<Value>) -> Result<Value, RegistryError> {
+    fn request(&self, path: &str, body: Option<Value>) -> Result<Value, RegistryError> {
         let server = self.server.as_ref().ok_or(RegistryError::NotConfigured)?;
         let url = format!("{}{path}", server.url);
         let request = server.http.request(server.authorization.as_deref())?.uri(&url).header("Accept", ACCEPT);
@@ -205,26 +206,26 @@ impl Registry {
             route: server.http.route(),
             cause: Box::new(cause),
         };
-        let mut answer = sent.map_err(unreachable)?;
-        let status = answer.status().as_u16();
+        let mut response = sent.map_err(unreachable)?;
+        let status = response.status().as_u16();
         if (300..400).contains(&status) {
-            let place = answer
+            let location = response
                 .headers()
                 .get("location")
-                .and_then(|place| place.to_str().ok())
+                .and_then(|location| location.to_str().ok())
                 .unwrap_or("an unspecified location");
             // The configured URL is the part before the request path.
-            let (place, path) = (auth::Url::from(place), path.split('?').next().unwrap_or(path));
-            let place = server.http.redact(place.address().strip_suffix(path).unwrap_or(place.address()));
-            return Err(RegistryError::Moved { url: server.url.clone(), status, place });
+            let (location, path) = (auth::Url::from(location), path.split('?').next().unwrap_or(path));
+            let location = server.http.redact(location.address().strip_suffix(path).unwrap_or(location.address()));
+            return Err(RegistryError::Moved { url: server.url.clone(), status, location });
         }
-        let text = answer.body_mut().read_to_string().map_err(unreachable)?;
+        let text = response.body_mut().read_to_string().map_err(unreachable)?;
         let text = if status >= 400 { server.http.redact(&text) } else { text };
         let body = serde_json::from_str(&text).unwrap_or(Value::Null);
-        self.judge(status, path, body)
+        self.check_status(status, path, body)
     }
 
-    fn judge(&self, status: u16, path: &str, body: Value) -> Result<Value, RegistryError> {
+    fn check_status(&self, status: u16, path: &str, body: Value) -> Result<Value, RegistryError> {
         match status {
             200..300 if body.is_null() => Err(self.unexpected("JSON")),
             200..300 => Ok(body),
@@ -248,10 +249,10 @@ impl Registry {
 
     async fn on_blocking_thread<T: Send + 'static>(
         &self,
-        ask: impl FnOnce(&Self) -> Result<T, RegistryError> + Send + 'static,
+        request: impl FnOnce(&Self) -> Result<T, RegistryError> + Send + 'static,
     ) -> Result<T, RegistryError> {
         let this = self.clone();
-        tokio::task::spawn_blocking(move || ask(&this))
+        tokio::task::spawn_blocking(move || request(&this))
             .await
             .unwrap_or_else(|error| Err(RegistryError::NotAsked { reason: error.to_string() }))
     }
@@ -272,25 +273,25 @@ impl std::fmt::Debug for Server {
 
 /// The request body of a schema lookup. A schema matches only with the references and versions that it was registered
 /// with.
-fn question(
+fn lookup_body(
     format: SchemaFormat,
     text: &str,
     refers_to: &[&str],
     versions: &BTreeMap<&str, i64>,
     prefix: &str,
 ) -> Value {
-    let mut question = json!({ "schema": text });
+    let mut lookup_body = json!({ "schema": text });
     if format != SchemaFormat::Avro {
-        question["schemaType"] = format.as_str().into();
+        lookup_body["schemaType"] = format.as_str().into();
     }
     if !refers_to.is_empty() {
         let references = refers_to.iter().map(|name| {
             let version = versions.get(name).copied().unwrap_or(1);
             json!({ "name": name, "subject": format!("{prefix}{name}"), "version": version })
         });
-        question["references"] = references.collect();
+        lookup_body["references"] = references.collect();
     }
-    question
+    lookup_body
 }
 
 impl WriterSchema {

@@ -113,7 +113,7 @@ impl Plan {
 
     /// Re-encodes a writer's record with the reader schema.
     pub(crate) fn transcode(&self, body: &[u8]) -> Result<Vec<u8>, ResolutionError> {
-        Resolver::new(&self.steps, body).whole(self.start)
+        Resolver::new(&self.steps, body).resolve_all(self.start)
     }
 }
 

@@ -108,13 +108,13 @@ pub(crate) enum Reading {
     /// The writer schema is incompatible.
     Refused(Arc<ResolutionError>),
     /// The id was not registered. The registry may be queried again after this instant.
-    Unregistered { ask_again: Instant },
+    Unregistered { expires_at: Instant },
 }
 
 impl Reading {
     /// Marks an id as unregistered for now: a schema may be registered after its first records are written.
     pub(crate) fn unregistered() -> Self {
-        Self::Unregistered { ask_again: Instant::now() + UNREGISTERED_TTL }
+        Self::Unregistered { expires_at: Instant::now() + UNREGISTERED_TTL }
     }
 
     /// Decides how records with this writer schema are read as one of the schemas of `side`.
@@ -263,7 +263,7 @@ impl SideSchemas {
                 let (indexes, body) = protobuf::split_indexes(body).ok_or(Undecodable::MessageIndexes(id))?;
                 decode(self.message(id, outline, &indexes)?, body)
             }
-            Some(Reading::Unregistered { ask_again }) if *ask_again <= Instant::now() => {
+            Some(Reading::Unregistered { expires_at }) if *expires_at <= Instant::now() => {
                 Err(Undecodable::UnknownId(id))
             }
             Some(Reading::Unregistered { .. }) => Err(Undecodable::UnregisteredId(id)),

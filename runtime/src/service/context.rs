@@ -33,7 +33,7 @@ impl Context {
     }
 
     /// A deep copy with its own reference count, so that tasks that clone it per record do not contend.
-    pub(crate) fn apart(&self) -> Self {
+    pub(crate) fn detached(&self) -> Self {
         Self { process: Arc::new(Process::clone(&self.process)), attempt: self.attempt }
     }
 

@@ -82,7 +82,7 @@ where
     let (publish, outcome) = watch::channel(None);
     let (finish, finished) = oneshot::channel();
     let handle = ServiceHandle::new(&service, routes, outcome.clone());
-    service.watch.spawn(supervise(finished, service.ending.clone(), Arc::clone(&service.readiness), publish));
+    service.watch.spawn(supervise(finished, service.shutdown.clone(), Arc::clone(&service.readiness), publish));
     stop_with_runtime(&runtime, &service, outcome);
     let run = move || {
         let outcome = catch_unwind(AssertUnwindSafe(|| runtime.block_on(body(service))));
@@ -115,12 +115,12 @@ where
 /// Publishes the outcome of a service, at the latest when its shutdown runs out of time. Runs on the watch thread.
 async fn supervise(
     finished: oneshot::Receiver<Result<(), ServiceError>>,
-    ending: Shutdown,
+    shutdown: Shutdown,
     readiness: Arc<Readiness>,
     publish: watch::Sender<Outcome>,
 ) {
     let overdue = async {
-        ending.wait().await;
+        shutdown.wait().await;
         sleep(ShutdownDeadline::PROCESS).await;
     };
     let outcome = tokio::select! {
@@ -129,11 +129,11 @@ async fn supervise(
     };
     // The service's other threads and tasks end on this signal.
     match outcome {
-        Ok(()) => ending.stop(),
-        Err(error) => ending.fail(error),
+        Ok(()) => shutdown.stop(),
+        Err(error) => shutdown.fail(error),
     }
     readiness.waits(Need::Stop, "stopping");
-    let error = ending.error().map(Error::of);
+    let error = shutdown.error().map(Error::of);
     if let Some(error) = &error {
         readiness.waits(Need::Restart, format!("failed: {error}"));
     }
@@ -143,7 +143,7 @@ async fn supervise(
 /// Stops the service when its runtime shuts down, and makes the runtime wait for that. Otherwise queued records would be lost
 /// when `main` returns, and a consumer would hold its partitions without any task to process them.
 fn stop_with_runtime(runtime: &Handle, service: &Service, mut outcome: watch::Receiver<Outcome>) {
-    let (guard, watch) = (StopOnDrop(service.ending.clone()), service.watch.clone());
+    let (guard, watch) = (StopOnDrop(service.shutdown.clone()), service.watch.clone());
     runtime.spawn(guard.hold());
     runtime.spawn_blocking(move || watch.block_on(outcome.wait_for(Option::is_some)).is_ok());
 }

@@ -28,10 +28,10 @@ pub(crate) fn begin(filter: EnvFilter, format: LogFormat) {
     // A store on disk reports these errors itself, with its path and their consequences.
     let filter = filter.add_directive("lsm_tree=off".parse().expect("it is a directive"));
     let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(io::stderr);
-    let begun = match format {
+    let installed = match format {
         LogFormat::Text => builder.with_ansi(false).with_target(false).try_init(),
         LogFormat::Json => builder.json().flatten_event(true).with_current_span(false).try_init(),
     };
     // A subscriber that a test or the user's `main` has already installed stays in place.
-    begun.ok();
+    installed.ok();
 }

@@ -22,7 +22,7 @@ impl Service {
     ///
     /// Fails if a schema is not registered, because its records could not be produced.
     pub(crate) async fn look_up(&self, topics: &[TopicSchemas]) -> Result<(), ServiceError> {
-        for (side, number) in written_or_read(topics) {
+        for (side, number) in all_contracts(topics) {
             self.look_up_one(side, number, REGISTRATION_TIMEOUT).await?;
         }
         for topic in topics {
@@ -30,14 +30,14 @@ impl Service {
                 self.look_up_pin(topic, number).await?;
             }
         }
-        self.readiness.met(Need::Schemas);
+        self.readiness.mark_met(Need::Schemas);
         Ok(())
     }
 
     /// Looks up the ids of all reader schemas. These need not be registered, because each record carries the id of its
     /// writer schema.
     pub(crate) async fn look_up_optional(&self, topics: &[TopicSchemas]) -> Result<(), ServiceError> {
-        for (side, number) in written_or_read(topics) {
+        for (side, number) in all_contracts(topics) {
             match self.look_up_one(side, number, Duration::ZERO).await {
                 Err(ServiceError::Unregistered { subject, .. }) => {
                     tracing::warn!(subject, "the service's reader schema is not registered");
@@ -45,7 +45,7 @@ impl Service {
                 outcome => outcome?,
             }
         }
-        self.readiness.met(Need::Schemas);
+        self.readiness.mark_met(Need::Schemas);
         Ok(())
     }
 
@@ -53,7 +53,7 @@ impl Service {
     async fn look_up_pin(&self, topic: &TopicSchemas, number: usize) -> Result<(), ServiceError> {
         let Some(subject) = topic.partitioning.subject(number) else { return Ok(()) };
         let mut backoff = Backoff::startup();
-        while !self.ending.is_set() {
+        while !self.shutdown.is_set() {
             match topic.partitioning.look_up(&topic.key, number, &self.registry).await {
                 Ok(()) => break,
                 Err(cause) if cause.is_permanent() => {
@@ -72,16 +72,16 @@ impl Service {
 
     async fn look_up_one(&self, side: &SideSchemas, number: usize, timeout: Duration) -> Result<(), ServiceError> {
         let Registered { subject, contract, .. } = &side.registered()[number];
-        let began = Instant::now();
+        let started_at = Instant::now();
         let mut backoff = Backoff::startup();
-        while !self.ending.is_set() {
+        while !self.shutdown.is_set() {
             match self.registry.look_up(subject, contract).await {
                 Ok(id) => {
                     side.set_id(number, id);
                     tracing::debug!(subject, id, "schema id");
                     return Ok(());
                 }
-                Err(RegistryError::NotFound { .. }) if began.elapsed() < timeout => {
+                Err(RegistryError::NotFound { .. }) if started_at.elapsed() < timeout => {
                     let reason = format!("schema `{}` is not registered under subject `{subject}` yet", contract.name);
                     self.waits(Need::Schemas, &reason);
                     self.pause(POLL_INTERVAL).await;
@@ -100,7 +100,7 @@ impl Service {
 }
 
 /// Every schema of these topics, as its side (key or value) and its index in that side.
-fn written_or_read(topics: &[TopicSchemas]) -> impl Iterator<Item = (&SideSchemas, usize)> {
+fn all_contracts(topics: &[TopicSchemas]) -> impl Iterator<Item = (&SideSchemas, usize)> {
     let sides = topics.iter().flat_map(TopicSchemas::sides);
     sides.flat_map(|side| (0..side.registered().len()).map(|number| (&**side, number)))
 }

@@ -70,8 +70,8 @@ where
     };
     #[cfg(not(feature = "opentelemetry"))]
     telemetry::report_missing_feature();
-    let watchdog = service.watch.spawn(shutdown::watchdog(service.ending.clone()));
-    let code = runtime.block_on(run_until_ended(service, report, body));
+    let watchdog = service.watch.spawn(shutdown::watchdog(service.shutdown.clone()));
+    let code = runtime.block_on(run_until_shutdown(service, report, body));
     // A handler that blocks its thread must not prevent the process from exiting.
     runtime.shutdown_timeout(Duration::from_millis(200));
     librdkafka::wait_for_clients(CLIENT_CLOSE_TIMEOUT);
@@ -83,20 +83,20 @@ where
     code
 }
 
-async fn run_until_ended<F>(service: Service, report: ErrorReporter, body: F) -> ExitCode
+async fn run_until_shutdown<F>(service: Service, report: ErrorReporter, body: F) -> ExitCode
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
-    let (watch, ending) = (service.watch.clone(), service.ending.clone());
-    let second_signal = watch.spawn(watch::second_signal(ending.clone(), Arc::clone(&service.readiness)));
+    let (watch, shutdown) = (service.watch.clone(), service.shutdown.clone());
+    let second_signal = watch.spawn(watch::second_signal(shutdown.clone(), Arc::clone(&service.readiness)));
     let outcome = tokio::select! {
         outcome = body(service) => outcome,
         _ = second_signal => return aborted(),
     };
-    match (ending.error(), outcome) {
+    match (shutdown.error(), outcome) {
         (Some(error), _) => report(error),
         // The watchdog takes the exit code from here if the last steps of the shutdown run out of time.
-        (None, Err(error)) => report(ending.error.get_or_init(|| error)),
+        (None, Err(error)) => report(shutdown.error.get_or_init(|| error)),
         (None, Ok(())) => {
             tracing::info!("shutdown complete");
             ExitCode::SUCCESS

@@ -122,7 +122,7 @@ impl Readiness {
     }
 
     /// Marks a precondition as met. Returns whether it was unmet before.
-    pub(crate) fn met(&self, need: Need) -> bool {
+    pub(crate) fn mark_met(&self, need: Need) -> bool {
         self.state().unmet.remove(&need).is_some()
     }
 
@@ -133,7 +133,7 @@ impl Readiness {
 
     /// Marks startup as complete.
     pub(crate) fn started(&self) {
-        self.met(Need::Start);
+        self.mark_met(Need::Start);
         if !self.state().unmet.contains_key(&Need::Stop) {
             tracing::info!("started");
         }
@@ -192,7 +192,7 @@ mod tests {
         assert!(!readiness.waits(Need::Topics, "topic `a` does not exist"));
         readiness.started();
         assert_eq!(readiness.report().reasons, ["topic `a` does not exist"]);
-        assert!(readiness.met(Need::Topics));
+        assert!(readiness.mark_met(Need::Topics));
         assert!(readiness.report().reasons.is_empty());
     }
 

@@ -5,11 +5,11 @@
 //! * [`environment`]: parses and validates each variable.
 //! * [`properties`]: variables that set a librdkafka property.
 //! * [`log_filter`]: validates the log filter.
-//! * [`near`]: suggestions for misspelt names.
+//! * [`suggest`]: suggestions for misspelt names.
 
 mod environment;
 mod log_filter;
-pub(crate) mod near;
+pub(crate) mod suggest;
 pub(crate) mod properties;
 
 use std::collections::BTreeMap;

@@ -28,11 +28,11 @@ impl ShutdownDeadline {
 }
 
 /// Terminates the process at the last deadline, with the exit code that it would have had. Runs on the watch thread.
-pub(super) async fn watchdog(ending: Shutdown) {
-    ending.wait().await;
+pub(super) async fn watchdog(shutdown: Shutdown) {
+    shutdown.wait().await;
     sleep(ShutdownDeadline::PROCESS).await;
     tracing::warn!("{}", ServiceError::ShutdownTimeout);
-    let Some(error) = ending.error() else { librdkafka::exit(0) };
+    let Some(error) = shutdown.error() else { librdkafka::exit(0) };
     failed(error);
     librdkafka::exit(1)
 }

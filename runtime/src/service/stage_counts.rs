@@ -33,7 +33,7 @@ impl StageCounts {
         }
     }
 
-    pub(crate) fn tell(&mut self) {
+    pub(crate) fn publish(&mut self) {
         for count in self.0.iter_mut().filter(|count| count.records > 0) {
             count.published.fetch_add(std::mem::take(&mut count.records), Relaxed);
         }
@@ -42,7 +42,7 @@ impl StageCounts {
 
 impl Drop for StageCounts {
     fn drop(&mut self) {
-        self.tell();
+        self.publish();
     }
 }
 
@@ -57,7 +57,7 @@ mod tests {
         for task in &mut tasks {
             [0, 0, 1, 7].into_iter().for_each(|stage| task.count(stage));
         }
-        tasks[0].tell();
+        tasks[0].publish();
         drop(tasks);
         let text = metrics.text();
         for line in

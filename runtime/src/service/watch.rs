@@ -32,13 +32,13 @@ pub(super) fn handle() -> io::Result<Handle> {
 }
 
 /// Makes the service unready when it shuts down after a failure, as a signal does.
-pub(super) async fn report_stopping(ending: Shutdown, readiness: Arc<Readiness>) {
-    ending.wait().await;
+pub(super) async fn report_stopping(shutdown: Shutdown, readiness: Arc<Readiness>) {
+    shutdown.wait().await;
     readiness.waits(Need::Stop, "stopping");
 }
 
 /// Starts a graceful shutdown on the first signal, and resolves on the second.
-pub(super) async fn second_signal(ending: Shutdown, readiness: Arc<Readiness>) {
+pub(super) async fn second_signal(shutdown: Shutdown, readiness: Arc<Readiness>) {
     let (Ok(mut terminate), Ok(mut interrupt)) = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))
     else {
         tracing::warn!("cannot install signal handlers; the service cannot shut down gracefully");
@@ -48,7 +48,7 @@ pub(super) async fn second_signal(ending: Shutdown, readiness: Arc<Readiness>) {
     received().await;
     readiness.waits(Need::Stop, "stopping");
     tracing::info!("shutting down; send the signal again to exit immediately");
-    ending.stop_signal.set();
+    shutdown.stop_signal.set();
     let repeated = async {
         loop {
             received().await;

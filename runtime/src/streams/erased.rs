@@ -78,13 +78,13 @@ impl AnyState {
 
     /// Visits every store, with the name of its changelog topic.
     #[inline]
-    pub(crate) fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    pub(crate) fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         if self.changelogs.is_empty() {
-            return self.state.each_store(see);
+            return self.state.each_store(visit);
         }
         let mut changelogs = self.changelogs.iter();
         self.state
-            .each_store(&mut |_, store| see(changelogs.next().expect("a state always has the same stores"), store));
+            .each_store(&mut |_, store| visit(changelogs.next().expect("a state always has the same stores"), store));
     }
 
     /// Registers every queryable stage with a query.
@@ -109,14 +109,14 @@ pub(crate) fn any_tick<S: State>(tick: Tick<S>) -> AnyTick {
 
 /// The methods of [`State`], which is not dyn compatible.
 trait DynState: Any + Send + Sync {
-    fn each_store(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store));
+    fn each_store(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store));
 
     fn show_stages(&self, query: &mut Query);
 }
 
 impl<S: State> DynState for S {
-    fn each_store(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        self.each(see);
+    fn each_store(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        self.each(visit);
     }
 
     fn show_stages(&self, query: &mut Query) {

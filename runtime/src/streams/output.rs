@@ -26,7 +26,7 @@ impl Output {
         key: &K::Borrowed,
         value: &V::Borrowed,
     ) -> Result<(), HandlerError> {
-        self.stage(topic, key, value)?.earlier = Compaction::IsReplaced;
+        self.stage(topic, key, value)?.earlier = Compaction::Replace;
         Ok(())
     }
 
@@ -42,7 +42,7 @@ impl Output {
         total: T,
     ) -> Result<(), HandlerError> {
         self.stage(&topic.with_subtotals::<T>(), key, &Subtotal::Of(total))?.earlier =
-            Compaction::IsJoined(partial_aggregate::join::<T>);
+            Compaction::Combine(partial_aggregate::join::<T>);
         Ok(())
     }
 

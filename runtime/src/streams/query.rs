@@ -87,7 +87,7 @@ impl Query {
     }
 
     /// The visited stages, and the selected rows.
-    pub(crate) fn into_answer(self) -> (Vec<QueryableStage>, Vec<Row>) {
+    pub(crate) fn into_results(self) -> (Vec<QueryableStage>, Vec<Row>) {
         (self.stages, self.rows)
     }
 
@@ -138,13 +138,13 @@ impl<S: Readable> Asked<'_, S> {
         let Some(wanted) = wanted.as_ref().filter(|wanted| wanted.stage == name) else { return };
         for key in wanted.keys(store) {
             let Some(own) = S::Key::read(&key) else { continue };
-            store.values(&key, &mut |span, kept, time| {
-                if !wanted.has(span.window()) || !kept.is_none_or(has_result) {
+            store.values(&key, &mut |span, stored, time| {
+                if !wanted.has(span.window()) || !stored.is_none_or(has_result) {
                     return;
                 }
-                let value = kept.map(|kept| {
+                let value = stored.map(|stored| {
                     let mut bytes = Vec::new();
-                    V::write(value(own.borrow(), span, kept).borrow(), &mut bytes);
+                    V::write(value(own.borrow(), span, stored).borrow(), &mut bytes);
                     bytes
                 });
                 rows.push(Row { key: key.clone(), window: span.window(), value, time });

@@ -28,7 +28,7 @@ pub trait State: Send + Sync + 'static {
     fn new() -> Self;
 
     /// Visits every store, with the name of its changelog topic.
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store));
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store));
 
     /// Whether all its stores are on disk, with a cache in memory. Default: they are in memory.
     fn is_on_disk() -> bool {

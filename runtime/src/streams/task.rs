@@ -72,7 +72,7 @@ pub(crate) struct StreamTaskState {
     latest: i64,
     sizes: StoreSizes,
     /// The changelog offsets up to which the state was restored.
-    marks: RestorePositions,
+    positions: RestorePositions,
     /// Marks this partition as local, so that no standby replica of it is maintained here.
     active: Option<ActivePartition>,
     /// Set until the state is restored.
@@ -120,8 +120,10 @@ impl StreamTask {
     }
 
     /// Moves changelog positions past the records that the brokers have acknowledged.
-    fn advance_marks(&self, marks: &mut RestorePositions, partition: i32) {
-        marks.iter_mut().for_each(|(topic, mark)| mark.next = mark.next.max(self.written(topic, partition)));
+    fn advance_positions(&self, positions: &mut RestorePositions, partition: i32) {
+        positions
+            .iter_mut()
+            .for_each(|(topic, position)| position.next = position.next.max(self.written(topic, partition)));
     }
 
     /// The end offset of the writes to a changelog since the last call.
@@ -141,7 +143,7 @@ impl Task for StreamTask {
     fn new_state(&self) -> StreamTaskState {
         let sizes = StoreSizes { metrics: Arc::clone(&self.resources.engine.metrics), reported: Vec::new() };
         let waiting = RestoreInProgress::begin(&self.resources.changelogs);
-        let (mut output, marks) = (self.resources.engine.output(), RestorePositions::new());
+        let (mut output, positions) = (self.resources.engine.output(), RestorePositions::new());
         let mut stores = Checkpointed::new(self.state_type);
         let (mut has_clock, mut has_own_clock) = (false, false);
         stores.state.each(&mut |_, store| {
@@ -163,7 +165,7 @@ impl Task for StreamTask {
             output,
             latest: i64::MIN,
             sizes,
-            marks,
+            positions,
             active: None,
             waiting,
             queries: None,
@@ -246,13 +248,16 @@ impl Task for StreamTask {
         }
         let output = &mut task_state.output;
         task_state.latest = output.time_of_record().max(task_state.latest);
-        if let (Some(calls), Some(answer)) = (&self.resources.calls, output.take_answer()) {
-            if let Some(reason) = answer.reason() {
+        if let (Some(calls), Some(reply)) = (&self.resources.calls, output.take_reply()) {
+            if let Some(reason) = reply.reason() {
                 self.resources.engine.metrics.refused();
                 tracing::debug!(topic = self.topic(raw.input), offset = raw.offset, "rejected a command: {reason}");
             }
-            calls.note(raw, &answer);
-            calls.promise(output.terms(), answer).into_iter().for_each(|promise| acks.on_commit(promise));
+            calls.note(raw, &reply);
+            calls
+                .on_commit_reply(output.command_headers(), reply)
+                .into_iter()
+                .for_each(|on_commit_reply| acks.on_commit(on_commit_reply));
         }
         Ok(())
     }
@@ -361,9 +366,9 @@ impl StreamTask {
 
 /// Attributes a failure to the timer that is firing, if there is one. Otherwise it is the failure of the record.
 fn of_timer(state: &mut AnyState, failure: Failure) -> Failure {
-    let mut rings = None;
-    state.each(&mut |changelog, store| rings = rings.or(store.rings().map(|time| (changelog, time))));
-    match (rings, failure) {
+    let mut firing = None;
+    state.each(&mut |changelog, store| firing = firing.or(store.rings().map(|time| (changelog, time))));
+    match (firing, failure) {
         (Some((changelog, time)), Failure::Due { cause, .. }) => Failure::Timer { changelog, time, cause },
         (Some((changelog, time)), failure) => Failure::Timer { changelog, time, cause: Box::new(failure) },
         (None, failure) => failure,

@@ -70,7 +70,7 @@ impl TaskFactory {
             let Stages { state_type, inputs, watermarks, idle, events, .. } = &self.part;
             let replicas = match &resources.changelogs {
                 Changelogs::Cluster(cluster) => {
-                    cluster.has_standby.as_ref().map(|ending| StandbyReplicas::begin(*state_type, cluster, ending))
+                    cluster.has_standby.as_ref().map(|shutdown| StandbyReplicas::begin(*state_type, cluster, shutdown))
                 }
                 Changelogs::Memory(_) => None,
             };
@@ -117,7 +117,7 @@ impl Route for InputRoute {
         self.factory.schemas().map(|schemas| schemas.topic).collect()
     }
 
-    fn passes_time(&self) -> bool {
+    fn advances_when_idle(&self) -> bool {
         self.factory.task.get().is_some_and(|task| task.idle.is_some() && task.plan.advances_time(self.input))
     }
 

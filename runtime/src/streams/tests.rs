@@ -60,20 +60,20 @@ impl Decode for Revenue {
     }
 }
 
-struct Kept {
+struct SalesState {
     totals: Table<Utf8, Revenue>,
     minutes: Windows<Utf8, Revenue>,
 }
 
-impl State for Kept {
+impl State for SalesState {
     fn new() -> Self {
         let pace = TimeWindows { size: 60, every: 60, grace: 10 };
         Self { totals: Table::new(1), minutes: Windows::new(2, pace) }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("totals-changelog", &mut self.totals);
-        see("minutes-changelog", &mut self.minutes);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("totals-changelog", &mut self.totals);
+        visit("minutes-changelog", &mut self.minutes);
     }
 
     fn show(&self, query: &mut Query) {
@@ -85,17 +85,17 @@ impl State for Kept {
 }
 
 /// Sums all sales of a key, and those of each minute once it closes. Fails for a sale of 13 after counting it.
-fn sale(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
+fn sale(key: &str, value: &i64, state: &mut SalesState, output: &mut Output) -> Result<(), HandlerError> {
     let time = output.time();
-    let (revenue, at) = kept.totals.update(key, time, |revenue| {
+    let (revenue, at) = state.totals.update(key, time, |revenue| {
         revenue.total.add(*value);
         revenue.sales.add();
     });
     output.at(at, |output| output.send(&TOTALS, key, &revenue.total.value()))?;
-    for window in kept.minutes.of(time) {
-        kept.minutes.update(key, window, time, |revenue| revenue.total.add(*value));
+    for window in state.minutes.of(time) {
+        state.minutes.update(key, window, time, |revenue| revenue.total.add(*value));
     }
-    while let Some(closed) = kept.minutes.next_final() {
+    while let Some(closed) = state.minutes.next_final() {
         let key = format!("{}@{}", closed.key, closed.window.start.0);
         output.at(closed.time, |output| output.send(&MINUTES, &key, &closed.value.total.value()))?;
     }
@@ -122,49 +122,50 @@ fn written(harness: &mut Harness, topic: &Topic<Utf8, Long>) -> Vec<(String, i64
 }
 
 /// The result of querying a stage: keys and values.
-fn asked(kept: &Kept, stage: &'static str, keys: Keys, time: (i64, i64)) -> Vec<(String, String)> {
+fn query_rows(state: &SalesState, stage: &'static str, keys: Keys, time: (i64, i64)) -> Vec<(String, String)> {
     let mut query = Query::new(Some(QueryFilter { stage, keys, time }));
-    kept.show(&mut query);
-    let (stages, rows) = query.into_answer();
+    state.show(&mut query);
+    let (stages, rows) = query.into_results();
     let shapes = stages.iter().find(|one| one.name == stage).and_then(|stage| stage.rows).expect("it has rows");
     let json = |shape: Shape, bytes: &[u8]| shape.printer(&[]).json(bytes);
-    let shown = rows.iter().map(|row| (json(shapes.key, &row.key), json(shapes.value, row.value.as_ref().unwrap())));
-    shown.collect()
+    let entries_of =
+        rows.iter().map(|row| (json(shapes.key, &row.key), json(shapes.value, row.value.as_ref().unwrap())));
+    entries_of.collect()
 }
 
 #[test]
 fn a_query_returns_the_results_of_a_stage() {
-    let mut kept = Kept::new();
+    let mut state = SalesState::new();
     for (key, time, value) in [("us", 5, 1), ("eu", 5, 10), ("asia", 70, 7), ("eu", 70, 20)] {
-        kept.totals.update(key, time, |revenue| revenue.total.add(value));
-        for window in kept.minutes.of(time) {
-            kept.minutes.update(key, window, time, |revenue| revenue.total.add(value));
+        state.totals.update(key, time, |revenue| revenue.total.add(value));
+        for window in state.minutes.of(time) {
+            state.minutes.update(key, window, time, |revenue| revenue.total.add(value));
         }
     }
     let pairs = |pairs: &[(&str, &str)]| -> Vec<(String, String)> {
         pairs.iter().map(|(key, value)| (format!("{key:?}"), (*value).to_owned())).collect()
     };
     let ever = (i64::MIN, i64::MAX);
-    assert_eq!(asked(&kept, "totals", Keys::One(b"eu".to_vec()), ever), pairs(&[("eu", "30")]));
-    assert_eq!(asked(&kept, "totals", Keys::One(b"mars".to_vec()), ever), []);
+    assert_eq!(query_rows(&state, "totals", Keys::One(b"eu".to_vec()), ever), pairs(&[("eu", "30")]));
+    assert_eq!(query_rows(&state, "totals", Keys::One(b"mars".to_vec()), ever), []);
     let first = |prefix: &str, limit| Keys::First { prefix: prefix.into(), limit };
-    assert_eq!(asked(&kept, "totals", first("", 2), ever), pairs(&[("asia", "7"), ("eu", "30")]));
-    assert_eq!(asked(&kept, "totals", first("u", 2), ever), pairs(&[("us", "1")]));
+    assert_eq!(query_rows(&state, "totals", first("", 2), ever), pairs(&[("asia", "7"), ("eu", "30")]));
+    assert_eq!(query_rows(&state, "totals", first("u", 2), ever), pairs(&[("us", "1")]));
     // The first minute has closed, and its value was removed.
     let until_120 = pairs(&[("eu", "\"eu has sold 20 until 120\"")]);
-    assert_eq!(asked(&kept, "minutes", Keys::One(b"eu".to_vec()), ever), until_120);
-    assert_eq!(asked(&kept, "minutes", first("", 5), (i64::MIN, 60)), []);
+    assert_eq!(query_rows(&state, "minutes", Keys::One(b"eu".to_vec()), ever), until_120);
+    assert_eq!(query_rows(&state, "minutes", first("", 5), (i64::MIN, 60)), []);
 }
 
 /// A window, its value and its timestamp.
-type Shown<V> = (Option<(i64, i64)>, Option<V>, i64);
+type QueriedEntry<V> = (Option<(i64, i64)>, Option<V>, i64);
 
 /// The queryable entries of a key: the bounds of each window, if any, with the value and its timestamp.
-fn shown<S: Readable<Kept: Clone>>(store: &S, key: &str) -> Vec<Shown<S::Kept>> {
+fn entries_of<S: Readable<Kept: Clone>>(store: &S, key: &str) -> Vec<QueriedEntry<S::Kept>> {
     let mut values = Vec::new();
-    store.values(key.as_bytes(), &mut |span, kept, time| {
+    store.values(key.as_bytes(), &mut |span, state, time| {
         let window = span.window().map(|window| (window.start.0, window.end.0));
-        values.push((window, kept.cloned(), time));
+        values.push((window, state.cloned(), time));
     });
     let mut keys = 0;
     store.keys(&mut |other, _| keys += usize::from(other == key.as_bytes()));
@@ -178,7 +179,7 @@ fn queries_return_open_windows_and_row_history() {
     for (time, row) in [(10, Some(1)), (20, None)] {
         rows.change("a", time, row);
     }
-    assert_eq!(shown(&rows, "a"), [(None, Some(1), 10), (None, None, 20)]);
+    assert_eq!(entries_of(&rows, "a"), [(None, Some(1), 10), (None, None, 20)]);
 
     let mut sessions = Sessions::<Utf8, i64>::new(1, SessionWindows { gap: 5, grace: 0 });
     let mut sliding = Sliding::<Utf8, i64>::new(1, SlidingWindows { reach: 10, grace: 0 });
@@ -192,15 +193,15 @@ fn queries_return_open_windows_and_row_history() {
         sessions.keep();
         sliding.keep();
     }
-    assert_eq!(shown(&sessions, "a"), [(Some((60, 61)), Some(1), 60)]);
+    assert_eq!(entries_of(&sessions, "a"), [(Some((60, 61)), Some(1), 60)]);
     // The window from 50 is closed, but retained to seed later ones.
-    assert_eq!((shown(&sliding, "a"), shown(&sliding, "b")), (vec![], vec![(Some((52, 63)), Some(1), 62)]));
+    assert_eq!((entries_of(&sliding, "a"), entries_of(&sliding, "b")), (vec![], vec![(Some((52, 63)), Some(1), 62)]));
 }
 
 /// Sums all sales of a key, and writes nothing.
-fn count(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
+fn count(key: &str, value: &i64, state: &mut SalesState, output: &mut Output) -> Result<(), HandlerError> {
     output.count(0);
-    kept.totals.update(key, output.time(), |revenue| revenue.total.add(*value));
+    state.totals.update(key, output.time(), |revenue| revenue.total.add(*value));
     Ok(())
 }
 
@@ -216,7 +217,7 @@ async fn a_task_answers_queries_between_records_and_while_idle() {
         calls: None,
     };
     let task_context = TaskContext::plain(crate::testing::context(INFO), Metrics::new().consumed(SALES.name()));
-    let route = TaskFactory::new(3, SubTopology::<Kept>::new().input(SALES, count).stages).route(0, resources);
+    let route = TaskFactory::new(3, SubTopology::<SalesState>::new().input(SALES, count).stages).route(0, resources);
     let ((records, record_queue), partition_state) = (unbounded_channel(), Arc::new(PartitionState::new(7)));
     let task = route.spawn(
         Arc::clone(&partition_state),
@@ -229,10 +230,10 @@ async fn a_task_answers_queries_between_records_and_while_idle() {
     }
     let wanted = QueryFilter { stage: "totals", keys: Keys::One(b"eu".to_vec()), time: (i64::MIN, i64::MAX) };
     let total = || {
-        let mut answers = block_in_place(|| queries.ask(3, &[6, 7], Some(&wanted)));
+        let mut answers = block_in_place(|| queries.query_tasks(3, &[6, 7], Some(&wanted)));
         let (_, rows) = answers.pop().and_then(|answer| answer.found.ok()).expect("the task answers");
-        let told = rows.into_iter().next().and_then(|row| row.value);
-        told.map_or(0, |value| i64::from_be_bytes(value.try_into().expect("it is a long")))
+        let emitted = rows.into_iter().next().and_then(|row| row.value);
+        emitted.map_or(0, |value| i64::from_be_bytes(value.try_into().expect("it is a long")))
     };
     let mut last = 0;
     for value in 1..=100_i64 {
@@ -240,9 +241,9 @@ async fn a_task_answers_queries_between_records_and_while_idle() {
         records
             .send(OwnedRecord { offset: value, key, value: sold, ..OwnedRecord::default() })
             .expect("the task takes records");
-        let told = total();
-        assert!((last..=value * (value + 1) / 2).contains(&told), "{told} after {last}");
-        last = told;
+        let emitted = total();
+        assert!((last..=value * (value + 1) / 2).contains(&emitted), "{emitted} after {last}");
+        last = emitted;
     }
     while total() < 5050 {
         yield_now().await;
@@ -294,8 +295,8 @@ impl State for Offers {
         Self(Timers::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("offers-changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("offers-changelog", &mut self.0);
     }
 }
 
@@ -331,9 +332,9 @@ impl State for Stock {
         Self { shelves: Table::new(1), pieces: Table::new(2) }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("shelves-changelog", &mut self.shelves);
-        see("pieces-changelog", &mut self.pieces);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("shelves-changelog", &mut self.shelves);
+        visit("pieces-changelog", &mut self.pieces);
     }
 }
 
@@ -408,8 +409,8 @@ impl State for Notebooks {
         Self(Table::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("notebooks-changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("notebooks-changelog", &mut self.0);
     }
 }
 

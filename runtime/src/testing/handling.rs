@@ -41,7 +41,7 @@ impl Harness {
     /// `outcome`.
     pub(super) fn drain(&mut self, mut outcome: Outcome) -> Outcome {
         while let Some((topic, partition)) = self.runnable.pop_front() {
-            self.hear(topic, partition);
+            self.reset_idle_time(topic, partition);
             let next = self.run_task((topic, partition), None);
             if outcome == Outcome::Done {
                 outcome = next;
@@ -50,15 +50,15 @@ impl Harness {
         outcome
     }
 
-    /// Runs the task of a partition, for its uncommitted records or after it has been idle for `quiet`.
-    pub(super) fn run_task(&mut self, (topic, partition): (&'static str, i32), quiet: Option<Duration>) -> Outcome {
-        let (ending, metrics) = (Shutdown::new(), Metrics::new().consumed(topic));
+    /// Runs the task of a partition, for its uncommitted records or after it has been idle for `idle_time`.
+    pub(super) fn run_task(&mut self, (topic, partition): (&'static str, i32), idle_time: Option<Duration>) -> Outcome {
+        let (shutdown, metrics) = (Shutdown::new(), Metrics::new().consumed(topic));
         let (skip_reasons, skipped) = std::sync::mpsc::channel();
         let task_context = Arc::new(TaskContext {
             on_error: self.on_error,
             failure_router: self.failure_router.clone(),
-            ending: ending.clone(),
-            quiet,
+            shutdown: shutdown.clone(),
+            idle_time,
             skip_reasons: Some(skip_reasons),
             ..TaskContext::plain(context(self.info), Arc::clone(&metrics))
         });
@@ -86,7 +86,7 @@ impl Harness {
             self.runtime.block_on(task).expect("handler panics are caught and reported as outcomes");
             partition_states.push((topic, partition_state));
         }
-        let error = ending.error();
+        let error = shutdown.error();
         for (topic, partition_state) in partition_states {
             partition_state.next().into_iter().for_each(|next| self.topics.commit(topic, partition, next));
             if error.is_some() {
@@ -96,14 +96,14 @@ impl Harness {
         }
         self.retries += metrics.retries();
         self.skip_reasons.extend(skipped.try_iter());
-        let is_aside =
+        let is_failure_topic =
             |topic: &str| self.failure_router.as_ref().is_some_and(|failure_router| failure_router.has(topic));
         let (failed, written): (Vec<_>, Vec<_>) =
-            self.producer.take_written().into_iter().partition(|(topic, _)| is_aside(topic));
+            self.producer.take_written().into_iter().partition(|(topic, _)| is_failure_topic(topic));
         for (topic, record) in written {
             self.take(topic, record);
         }
-        let failed = failed.into_iter().map(|(topic, record)| self.put_aside(topic, record)).last();
+        let failed = failed.into_iter().map(|(topic, record)| self.route_failed(topic, record)).last();
         match error {
             Some(error) => Outcome::Stopped(error.to_string()),
             None if metrics.has_skipped() => Outcome::Skipped,
@@ -130,7 +130,7 @@ impl Harness {
     }
 
     /// Handles a record that was sent to a retry topic or the dead-letter queue.
-    fn put_aside(&mut self, topic: &'static str, record: OwnedRecord) -> Outcome {
+    fn route_failed(&mut self, topic: &'static str, record: OwnedRecord) -> Outcome {
         let Some(delay) = self.failure_router.as_ref().and_then(|failure_router| failure_router.delay_of(topic)) else {
             let reason = record.headers.iter().find(|(name, _)| name == b"topology-error");
             let reason = reason.and_then(|(_, value)| value.as_deref()).unwrap_or_default();

@@ -11,11 +11,11 @@ const MIN_STEP: Duration = Duration::from_secs(1);
 
 impl Harness {
     /// Resets the idle time of a partition.
-    pub(super) fn hear(&mut self, topic: &'static str, partition: i32) {
+    pub(super) fn reset_idle_time(&mut self, topic: &'static str, partition: i32) {
         let route = self.route(topic);
-        if route.passes_time() {
+        if route.advances_when_idle() {
             let first = route.co_partitioned_topics()[0];
-            self.heard.insert((first, partition), self.now);
+            self.last_record_at.insert((first, partition), self.now);
         }
     }
 
@@ -33,9 +33,10 @@ impl Harness {
 
     /// Runs every idle task once. Returns the first outcome other than [`Outcome::Done`].
     fn tick(&mut self) -> Option<Outcome> {
-        let places: Vec<(&'static str, i32)> = self.heard.keys().copied().collect();
-        places.into_iter().find_map(|place| {
-            let outcome = self.run_task(place, Some(self.now.saturating_sub(self.heard[&place])));
+        let topic_partitions: Vec<(&'static str, i32)> = self.last_record_at.keys().copied().collect();
+        topic_partitions.into_iter().find_map(|topic_partition| {
+            let outcome =
+                self.run_task(topic_partition, Some(self.now.saturating_sub(self.last_record_at[&topic_partition])));
             Some(self.drain(outcome)).filter(|outcome| *outcome != Outcome::Done)
         })
     }

@@ -6,7 +6,7 @@
 //! | input | meaning |
 //! |---|---|
 //! | `{"ids": {SUBJECT: ID}, "partitions": {TOPIC: COUNT}}` | schema ids, and partition counts other than 1; always first |
-//! | `{"kept": KEPT}` | the durable state that the previous process left |
+//! | `{"durable_state": KEPT}` | the durable state that the previous process left |
 //! | a record: `topic`, `partition`, `timestamp`, `key`, `value`, `headers` | the processor consumes the record |
 //! | `{"backlog": true}` | queue the following records without processing them |
 //! | `{"backlog": false}` | process the queued records, one whole partition after another |
@@ -18,7 +18,7 @@
 //! | a record | the processor produced the record |
 //! | `{"rejected": RECORD, "reason": REASON}` | an aggregate rejected a command |
 //! | `{"outcomes": [{"outcome": .., "reason": ..}]}` | the input line is complete; the outcome of each attempted record |
-//! | `{"kept": KEPT}` | the durable state at exit, which a cluster would have stored |
+//! | `{"durable_state": KEPT}` | the durable state at exit, which a cluster would have stored |
 
 use std::collections::BTreeMap;
 use std::io;
@@ -39,7 +39,7 @@ use crate::service::logging;
 const TEST_VARIABLE: (&str, &str) = ("TOPOLOGY_TEST", "stdin");
 
 /// Whether the process was started for a test.
-pub(crate) fn is_asked_for() -> bool {
+pub(crate) fn is_requested() -> bool {
     std::env::var_os(TEST_VARIABLE.0).is_some_and(|value| value == TEST_VARIABLE.1)
 }
 
@@ -47,7 +47,7 @@ pub(crate) fn is_asked_for() -> bool {
 pub(crate) fn run(processor: Processor) -> ExitCode {
     logging::begin_test();
     // Stdout is not locked: expressions may print too.
-    match play(processor, io::stdin().lock(), io::stdout()) {
+    match serve(processor, io::stdin().lock(), io::stdout()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             writeln!(io::stderr(), "error: the test cannot continue: {error}").ok();
@@ -56,10 +56,10 @@ pub(crate) fn run(processor: Processor) -> ExitCode {
     }
 }
 
-fn play(processor: Processor, input: impl BufRead, mut output: impl Write) -> io::Result<()> {
+fn serve(processor: Processor, input: impl BufRead, mut output: impl Write) -> io::Result<()> {
     let mut lines = input.lines();
     let first: Value = serde_json::from_str(&lines.next().unwrap_or_else(|| Ok("null".to_owned()))?)?;
-    let ids = first["ids"].as_object().ok_or_else(|| strange(&first))?;
+    let ids = first["ids"].as_object().ok_or_else(|| protocol_error(&first))?;
     let ids: BTreeMap<String, u32> =
         ids.iter().filter_map(|(subject, id)| Some((subject.clone(), u32::try_from(id.as_u64()?).ok()?))).collect();
     let mut harness = Harness::of_processor(processor, &ids);
@@ -71,8 +71,8 @@ fn play(processor: Processor, input: impl BufRead, mut output: impl Write) -> io
     let mut is_backlog = false;
     for line in lines {
         let line: Value = serde_json::from_str(&line?)?;
-        let outcomes = if let Some(kept) = line.get("kept") {
-            harness.resume(kept).ok_or_else(|| strange(&line))?;
+        let outcomes = if let Some(durable_state) = line.get("kept") {
+            harness.resume(durable_state).ok_or_else(|| protocol_error(&line))?;
             continue;
         } else if let Some(time) = line["wait"].as_u64() {
             harness.advance(Duration::from_millis(time))
@@ -80,9 +80,9 @@ fn play(processor: Processor, input: impl BufRead, mut output: impl Write) -> io
             is_backlog = begins;
             if begins { Vec::new() } else { vec![harness.drain(Outcome::Done)] }
         } else if line["crash"] == true {
-            return writeln!(output, "{}", json!({ "kept": harness.kept() }));
+            return writeln!(output, "{}", json!({ "kept": harness.durable_state() }));
         } else {
-            let (topic, record) = harness.record(&line).ok_or_else(|| strange(&line))?;
+            let (topic, record) = harness.record(&line).ok_or_else(|| protocol_error(&line))?;
             if is_backlog {
                 Some(harness.enqueue(topic, vec![record]))
                     .filter(|outcome| *outcome != Outcome::Done)
@@ -101,7 +101,7 @@ fn play(processor: Processor, input: impl BufRead, mut output: impl Write) -> io
             writeln!(output, "{}", json!({ "rejected": record, "reason": reason }))?;
         }
         let skipped = harness.skip_reasons.drain(..).map(|reason| json!({ "outcome": "skipped", "reason": reason }));
-        let all: Vec<Value> = skipped.chain(outcomes.iter().filter_map(told)).collect();
+        let all: Vec<Value> = skipped.chain(outcomes.iter().filter_map(outcome_json)).collect();
         writeln!(output, "{}", json!({ "outcomes": all }))?;
         if matches!(outcomes.last(), Some(Outcome::Stopped(_))) {
             break;
@@ -111,13 +111,13 @@ fn play(processor: Processor, input: impl BufRead, mut output: impl Write) -> io
 }
 
 /// A protocol error. Only a different version of the CLI can cause one.
-fn strange(line: &Value) -> io::Error {
+fn protocol_error(line: &Value) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("invalid test protocol line: {line}"))
 }
 
 /// The JSON form of an outcome; `None` for skipped records. One outcome can stand for several of those, so they are
 /// reported by their reasons.
-fn told(outcome: &Outcome) -> Option<Value> {
+fn outcome_json(outcome: &Outcome) -> Option<Value> {
     Some(match outcome {
         Outcome::Done => json!({ "outcome": "done" }),
         Outcome::Skipped => return None,
@@ -129,7 +129,7 @@ fn told(outcome: &Outcome) -> Option<Value> {
 
 impl Harness {
     /// Exports the durable state: offsets, changelogs and scheduled retries.
-    fn kept(&self) -> Value {
+    fn durable_state(&self) -> Value {
         let later = self.later.iter().map(|(due, topic, record)| json!([millis(*due), document(topic, record)]));
         let documents = |records: Vec<(&str, OwnedRecord)>| -> Vec<Value> {
             records.iter().map(|(topic, record)| document(topic, record)).collect()
@@ -139,7 +139,7 @@ impl Harness {
             "now": millis(self.now),
             "ends": self.topics.ends,
             "committed": self.topics.committed.iter().collect::<Vec<_>>(),
-            "heard": self.heard.keys().collect::<Vec<_>>(),
+            "heard": self.last_record_at.keys().collect::<Vec<_>>(),
             "later": later.collect::<Vec<_>>(),
             "changes": changes,
             "globals": globals,
@@ -147,28 +147,34 @@ impl Harness {
     }
 
     /// Restores the durable state that another process exported.
-    fn resume(&mut self, kept: &Value) -> Option<()> {
-        self.now = Duration::from_millis(kept["now"].as_u64()?);
-        for (topic, end) in kept["ends"].as_object()? {
+    fn resume(&mut self, durable_state: &Value) -> Option<()> {
+        self.now = Duration::from_millis(durable_state["now"].as_u64()?);
+        for (topic, end) in durable_state["ends"].as_object()? {
             self.topics.ends.insert(self.read_topic(topic)?, end.as_i64()?);
         }
-        for committed in kept["committed"].as_array().into_iter().flatten() {
+        for committed in durable_state["committed"].as_array().into_iter().flatten() {
             let (topic, partition) = (committed[0][0].as_str()?, i32::try_from(committed[0][1].as_i64()?).ok()?);
             self.topics.commit(self.read_topic(topic)?, partition, committed[1].as_i64()?);
         }
-        for place in kept["heard"].as_array()? {
-            self.hear(self.read_topic(place[0].as_str()?)?, i32::try_from(place[1].as_i64()?).ok()?);
+        for topic_partition in durable_state["heard"].as_array()? {
+            self.reset_idle_time(
+                self.read_topic(topic_partition[0].as_str()?)?,
+                i32::try_from(topic_partition[1].as_i64()?).ok()?,
+            );
         }
-        for later in kept["later"].as_array()? {
+        for later in durable_state["later"].as_array()? {
             let (topic, record) = self.record(&later[1])?;
             self.later.push((Duration::from_millis(later[0].as_u64()?), topic, record));
         }
-        for change in kept["changes"].as_array()? {
+        for change in durable_state["changes"].as_array()? {
             let state = self.state.as_ref()?;
             let topic = state.changelogs().iter().find(|topic| change["topic"] == **topic)?;
-            state.store(topic, given(change).filter(|record| record.key.is_some() && record.timestamp.is_some())?);
+            state.store(
+                topic,
+                parse_record(change).filter(|record| record.key.is_some() && record.timestamp.is_some())?,
+            );
         }
-        for row in kept["globals"].as_array()? {
+        for row in durable_state["globals"].as_array()? {
             let (topic, record) = self.record(row)?;
             self.enqueue(topic, vec![record]);
         }
@@ -177,7 +183,7 @@ impl Harness {
 
     /// Parses a record for one of the service's input topics.
     fn record(&self, line: &Value) -> Option<(&'static str, OwnedRecord)> {
-        Some((self.read_topic(line["topic"].as_str()?)?, given(line)?))
+        Some((self.read_topic(line["topic"].as_str()?)?, parse_record(line)?))
     }
 
     fn read_topic(&self, name: &str) -> Option<&'static str> {
@@ -204,7 +210,7 @@ fn document(topic: &str, record: &OwnedRecord) -> Value {
 }
 
 /// Parses a record. Returns `None` if `document` is malformed.
-fn given(document: &Value) -> Option<OwnedRecord> {
+fn parse_record(document: &Value) -> Option<OwnedRecord> {
     let headers = document["headers"].as_array().map_or(&[][..], Vec::as_slice);
     let headers = headers.iter().map(|header| Some((bytes(&header[0])??, bytes(&header[1])?)));
     Some(OwnedRecord {

@@ -34,7 +34,7 @@ impl TestState for StreamState {
     }
 
     fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>, skip_reasons: &mut Vec<String>) -> Outcome {
-        let OfflineState { kept, globals, past, .. } = &self.shared;
+        let OfflineState { memory_changelogs, globals, past, .. } = &self.shared;
         if let Some(table) = globals.get(topic) {
             // A record that cannot be decoded leaves the table unchanged.
             let put = |record: OwnedRecord| {
@@ -48,7 +48,7 @@ impl TestState for StreamState {
             return records.into_iter().map(put).fold(Outcome::Done, |_, last| last);
         }
         let Some(past) = past else { return Outcome::Done };
-        let applied = records.iter().try_for_each(|record| past.apply_in(kept, &RawRecord::given(record)));
+        let applied = records.iter().try_for_each(|record| past.apply_in(memory_changelogs, &RawRecord::given(record)));
         applied.map_or_else(|failure| Outcome::Stopped(failure.to_string()), |()| Outcome::Done)
     }
 
@@ -62,11 +62,11 @@ impl TestState for StreamState {
 
     fn store(&self, changelog: &'static str, record: OwnedRecord) {
         let change = (record.value, record.timestamp.unwrap_or_default());
-        self.shared.kept.put(changelog, record.partition, record.key.unwrap_or_default(), change);
+        self.shared.memory_changelogs.put(changelog, record.partition, record.key.unwrap_or_default(), change);
     }
 
     fn export(&self) -> [Vec<(&'static str, OwnedRecord)>; 2] {
-        [self.shared.kept.all(), self.global_rows.clone()]
+        [self.shared.memory_changelogs.all(), self.global_rows.clone()]
     }
 
     fn take_refused(&self) -> Vec<RefusedCommand> {
@@ -90,7 +90,7 @@ impl Harness {
 
     /// The content of the changelogs.
     pub(crate) fn changelogs(&self) -> &crate::streams::state::changelog::MemoryChangelogs {
-        &self.shared().kept
+        &self.shared().memory_changelogs
     }
 
     /// The metrics of the tasks, as `/metrics` shows them.

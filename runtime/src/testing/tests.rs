@@ -78,8 +78,8 @@ impl BatchHandler<Utf8, Long> for Sums {
 fn only_the_record_that_fails_a_batch_is_dead_lettered() {
     let on_error = OnError { then: Then::DeadLetter, ..OnError::default() };
     let consumer = Consumer::new(SERVICE, "billing").on_error(on_error).failure_topics(FAILURE_TOPICS);
-    let most = const { std::num::NonZeroUsize::new(10).unwrap() };
-    let mut harness = Harness::from(consumer.batch_handler(ORDERS, most, Sums).sink(RECEIPTS));
+    let max_size = const { std::num::NonZeroUsize::new(10).unwrap() };
+    let mut harness = Harness::from(consumer.batch_handler(ORDERS, max_size, Sums).sink(RECEIPTS));
     let mut sent = |values: &[i64]| {
         let keyed: Vec<(&str, &i64)> = values.iter().map(|value| ("o", value)).collect();
         let outcome = harness.send_all(&ORDERS, &keyed);
@@ -177,8 +177,8 @@ impl BatchHandler<Utf8, Long> for Receipts {
 
 #[test]
 fn batch_output_identifies_its_source_record() {
-    let most = const { std::num::NonZeroUsize::new(10).unwrap() };
-    let consumer = Consumer::new(SERVICE, "billing").batch_handler(ORDERS, most, Receipts).sink(RECEIPTS);
+    let max_size = const { std::num::NonZeroUsize::new(10).unwrap() };
+    let consumer = Consumer::new(SERVICE, "billing").batch_handler(ORDERS, max_size, Receipts).sink(RECEIPTS);
     let order = |trace: &str, timestamp| Message {
         headers: [("trace".to_owned(), Some(trace.into())), ("empty".to_owned(), None)].into_iter().collect(),
         timestamp: Some(timestamp),
@@ -187,9 +187,9 @@ fn batch_output_identifies_its_source_record() {
     let mut harness = Harness::from(consumer);
     assert_eq!(harness.send_messages(&ORDERS, &[order("7", 70), order("8", 80)]), Outcome::Done);
     let receipts = harness.written(&RECEIPTS);
-    let told: Vec<_> =
+    let seen: Vec<_> =
         receipts.iter().map(|one| (one.timestamp, one.headers.get_str("trace"), one.headers.len())).collect();
-    assert_eq!(told, [(Some(70), Some("7"), 3), (Some(80), Some("8"), 3), (None, None, 0)]);
+    assert_eq!(seen, [(Some(70), Some("7"), 3), (Some(80), Some("8"), 3), (None, None, 0)]);
 }
 
 /// Writes each order to the partition that its amount selects.

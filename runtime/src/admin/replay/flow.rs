@@ -149,7 +149,7 @@ impl Flow {
             let internal = input.co_partitioned.iter().zip(&logs).filter(|(topic, _)| self.inputs[*topic].is_internal);
             internal.for_each(|(_, log)| log.set_end(Some(i64::MAX)));
             let mut offline_task = Arc::clone(&input.route).offline_task();
-            if let Err(error) = offline_task.move_out(partition, &self.spill) {
+            if let Err(error) = offline_task.spill(partition, &self.spill) {
                 self.spill_error = Some(error);
             }
             let record_queue = offline_task.open(partition, logs.iter().cloned().map(RecordQueue::Stored).collect());

@@ -43,7 +43,7 @@ impl Replay<'_> {
         if driver.terminal.is_some() {
             driver.await_inactive_group().await?;
         } else {
-            let confirmation = await_confirmation(driver.service.ending().clone());
+            let confirmation = await_confirmation(driver.service.shutdown().clone());
             driver.send(&ReplayOutput::Ready { ready: true })?;
             if confirmation.await.is_err() {
                 return Ok(());
@@ -54,7 +54,7 @@ impl Replay<'_> {
         let partitions = topics.len();
         topics.sort_unstable();
         topics.dedup();
-        let lock = block_in_place(|| GroupLock::join(&driver.config, &topics, partitions, driver.service.ending()))?;
+        let lock = block_in_place(|| GroupLock::join(&driver.config, &topics, partitions, driver.service.shutdown()))?;
         self.catch_up().await?;
         self.check_due_results()?;
         self.check_in_flight().await?;
@@ -128,7 +128,7 @@ impl Replay<'_> {
         transaction.open().map_err(not_replaced)?;
         let written = self.write_rows(writer, &checkpoints).map_err(not_replaced);
         let count = match written.and_then(|count| transaction.flush().map(|()| count).map_err(not_replaced)) {
-            Ok(count) if !self.driver.service.ending().is_set() => count,
+            Ok(count) if !self.driver.service.shutdown().is_set() => count,
             outcome => {
                 transaction.abort().map_err(not_replaced)?;
                 return outcome.and_then(|_| Err(interrupted()));
@@ -146,10 +146,10 @@ impl Replay<'_> {
     }
 
     fn write_rows(&mut self, writer: &StateWriter, checkpoints: &[CheckpointRecord]) -> io::Result<u64> {
-        let (ending, mut count) = (self.driver.service.ending(), 0);
+        let (shutdown, mut count) = (self.driver.service.shutdown(), 0);
         self.schemas.begin_rewrite(writer).map_err(io::Error::other)?;
         self.rows.replacements(|record| {
-            if ending.is_set() {
+            if shutdown.is_set() {
                 return Ok(());
             }
             count += 1;
@@ -168,7 +168,7 @@ impl Replay<'_> {
 }
 
 /// Waits for the CLI's confirmation on stdin. Shuts down when stdin closes, because the CLI is gone.
-fn await_confirmation(ending: Shutdown) -> oneshot::Receiver<()> {
+fn await_confirmation(shutdown: Shutdown) -> oneshot::Receiver<()> {
     let (sender, receiver) = oneshot::channel();
     thread::spawn(move || {
         let mut lines = io::stdin().lines();
@@ -176,7 +176,7 @@ fn await_confirmation(ending: Shutdown) -> oneshot::Receiver<()> {
             sender.send(()).ok();
             lines.for_each(drop);
         }
-        ending.stop();
+        shutdown.stop();
     });
     receiver
 }

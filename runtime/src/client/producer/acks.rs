@@ -150,13 +150,13 @@ impl AckTracker {
     }
 
     /// Buffers a record for a transaction.
-    pub(crate) fn keep(&mut self, record: &Outgoing<'_>) {
+    pub(crate) fn buffer_record(&mut self, record: &Outgoing<'_>) {
         self.buffer.push(self.index, record);
     }
 
     /// Whether a buffered record may combine the output of several input records.
-    pub(crate) fn joins(&self) -> bool {
-        self.buffer.joins()
+    pub(crate) fn may_combine(&self) -> bool {
+        self.buffer.may_combine()
     }
 
     /// The number of records that are buffered for a transaction.
@@ -179,7 +179,7 @@ impl AckTracker {
         self.buffer.truncate(first);
     }
 
-    pub(crate) fn take_kept(&mut self) -> RecordBuffer {
+    pub(crate) fn take_buffer(&mut self) -> RecordBuffer {
         std::mem::take(&mut self.buffer)
     }
 

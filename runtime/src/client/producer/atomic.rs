@@ -86,7 +86,7 @@ impl Producer {
     pub(crate) fn write_blocking(&self, record: &Outgoing<'_>) -> Result<(), SendError> {
         while let Err(code) = self.transactor().write(record) {
             if code != RDKafkaErrorCode::QueueFull {
-                return Err(self.shared.client.refused_at_once(record.topic, code));
+                return Err(self.shared.client.immediate_error(record.topic, code));
             }
             self.transactor().flush(QUEUE_FULL_WAIT);
         }

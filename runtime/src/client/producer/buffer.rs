@@ -59,7 +59,7 @@ struct Content {
 impl RecordBuffer {
     /// Copies an output record of the input record at this index.
     pub(crate) fn push(&mut self, index: usize, record: &Outgoing<'_>) {
-        if let Compaction::IsJoined(join) = record.earlier
+        if let Compaction::Combine(join) = record.earlier
             && self.join(record, join)
         {
             return;
@@ -69,8 +69,8 @@ impl RecordBuffer {
         let content = self.content(record, record.value);
         // A record without a key is never an update.
         let update_of =
-            (!matches!(record.earlier, Compaction::Stays) && record.key.is_some()).then(|| self.supersede(topic, key));
-        if let (Compaction::IsJoined(_), Some(Some(uncombined))) = (record.earlier, update_of) {
+            (!matches!(record.earlier, Compaction::Keep) && record.key.is_some()).then(|| self.supersede(topic, key));
+        if let (Compaction::Combine(_), Some(Some(uncombined))) = (record.earlier, update_of) {
             self.records[uncombined].is_superseded = false;
         }
         self.records.push(BufferedRecord { index, topic, partition, key, content, is_superseded: false, update_of });
@@ -108,7 +108,7 @@ impl RecordBuffer {
     }
 
     /// Whether the buffer may contain combined records.
-    pub(crate) fn joins(&self) -> bool {
+    pub(crate) fn may_combine(&self) -> bool {
         self.combined.has_any
     }
 
@@ -216,7 +216,7 @@ mod tests {
         let mut buffer = RecordBuffer::default();
         let push = |buffer: &mut RecordBuffer, topic, key: &str, value: &str, is_update| {
             let (key, value) = (Some(key.as_bytes()), Some(value.as_bytes()));
-            let earlier = if is_update { Compaction::IsReplaced } else { Compaction::Stays };
+            let earlier = if is_update { Compaction::Replace } else { Compaction::Keep };
             buffer.push(0, &Outgoing { topic, key, value, earlier, ..Outgoing::default() });
         };
         let written = |buffer: &RecordBuffer| {
@@ -242,7 +242,7 @@ mod tests {
         push(&mut buffer, 0, "c", "8", true);
         assert_eq!(written(&buffer), "12348");
         for value in [b"x", b"y"] {
-            buffer.push(0, &Outgoing { value: Some(value), earlier: Compaction::IsReplaced, ..Outgoing::default() });
+            buffer.push(0, &Outgoing { value: Some(value), earlier: Compaction::Replace, ..Outgoing::default() });
         }
         assert_eq!(written(&buffer), "12348xy");
     }
@@ -251,7 +251,7 @@ mod tests {
     fn combines_partial_aggregates_and_rolls_back_to_the_savepoint() {
         let mut buffer = RecordBuffer::default();
         let push = |buffer: &mut RecordBuffer, key: &str, value: &str, timestamp| {
-            let earlier = Compaction::IsJoined(|earlier, later, both| {
+            let earlier = Compaction::Combine(|earlier, later, both| {
                 both.extend_from_slice(&[earlier, later].concat());
                 true
             });
@@ -273,7 +273,7 @@ mod tests {
         push(&mut buffer, "a", "1", 5);
         push(&mut buffer, "b", "2", 5);
         push(&mut buffer, "a", "3", 4);
-        assert!(buffer.joins());
+        assert!(buffer.may_combine());
         let previous = ["a13 3 5", "b2 2 5"];
         assert_eq!(written(&buffer), previous);
         let mark = buffer.mark();

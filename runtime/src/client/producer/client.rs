@@ -23,7 +23,7 @@ use super::acks::{AckBatch, AckRegistry};
 use super::delivery::{Delivery, Ticket, refusal};
 use super::limits::{Limits, Refusal};
 use super::lost::Lost;
-use super::transactor::{TransactionReports, Turn};
+use super::transactor::{TransactionReports, WriterSlot};
 use crate::client::config;
 use crate::librdkafka::{Outgoing, Receipt, Refused, Report, Reports, Writer, WriterContext};
 use crate::record::error::SendError;
@@ -61,7 +61,7 @@ pub(crate) struct ClientState {
     /// The offset after the last written record, by topic index and partition.
     ends: Mutex<HashMap<(usize, i32), i64>>,
     pub(crate) readiness: Arc<Readiness>,
-    room: QueueCapacity,
+    queue_space: QueueCapacity,
     /// Notified after every client error.
     errored: Notify,
 }
@@ -80,7 +80,7 @@ impl ProducerClient {
             limits: Limits::new(topics.len()),
             ends: Mutex::default(),
             readiness: Arc::clone(service.readiness()),
-            room: QueueCapacity::of(config),
+            queue_space: QueueCapacity::of(config),
             errored: Notify::new(),
         });
         let resender =
@@ -95,18 +95,18 @@ impl ProducerClient {
             tasks.spawn(stop_on_fatal_error(
                 Arc::downgrade(&writer.writer),
                 Arc::clone(&state),
-                service.ending().clone(),
+                service.shutdown().clone(),
             ));
-            service.watch().spawn(fail_when_unacknowledged(Arc::downgrade(&writer.writer), service.ending().clone()));
+            service.watch().spawn(fail_when_unacknowledged(Arc::downgrade(&writer.writer), service.shutdown().clone()));
         }
         Ok(Self { writer, state, config: config.clone(), _tasks: tasks })
     }
 
     /// Creates another transactional client with the same settings.
-    pub(crate) fn transactor(&self, turn: Turn) -> Result<PolledWriter, ServiceError> {
+    pub(crate) fn transactor(&self, slot: WriterSlot) -> Result<PolledWriter, ServiceError> {
         let mut config = self.config.clone();
         if let Some(id) = self.config.get("transactional.id") {
-            config.set("transactional.id", turn.transactional_id(id));
+            config.set("transactional.id", slot.transactional_id(id));
         }
         let topics: Vec<&str> = self.state.topics.iter().map(|(name, _)| *name).collect();
         PolledWriter::new(&config, &topics, Callbacks::new(&self.state, None))
@@ -131,10 +131,10 @@ impl ProducerClient {
     }
 
     /// Resolves when the queue may have space again.
-    pub(crate) async fn room(&self) {
-        self.state.room.wanted.store(true, Ordering::Release);
+    pub(crate) async fn queue_space(&self) {
+        self.state.queue_space.wanted.store(true, Ordering::Release);
         // Another sender may take the space that caused the notification; the timeout prevents a hang.
-        timeout(CAPACITY_CHECK_INTERVAL, self.state.room.available.notified()).await.ok();
+        timeout(CAPACITY_CHECK_INTERVAL, self.state.queue_space.available.notified()).await.ok();
     }
 
     /// Waits until all sent records are acknowledged or have failed. Blocks.
@@ -183,29 +183,29 @@ impl QueueCapacity {
 /// A writer and the thread that polls it.
 pub(crate) struct PolledWriter {
     pub(crate) writer: Arc<Writer<Callbacks>>,
-    ending: Arc<AtomicBool>,
+    is_closing: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
 impl PolledWriter {
     fn new(config: &ClientConfig, topics: &[&str], callbacks: Callbacks) -> Result<Self, ServiceError> {
         let writer = Arc::new(Writer::connect(config, topics, callbacks).map_err(ServiceError::client)?);
-        let ending = Arc::new(AtomicBool::new(false));
-        let (polled, ended) = (Arc::clone(&writer), Arc::clone(&ending));
+        let is_closing = Arc::new(AtomicBool::new(false));
+        let (polled, closing) = (Arc::clone(&writer), Arc::clone(&is_closing));
         let poll = move || {
-            while !ended.load(Ordering::Acquire) {
+            while !closing.load(Ordering::Acquire) {
                 polled.poll(POLL_TIMEOUT);
-                polled.context().state.room.wake_senders(|| polled.in_flight());
+                polled.context().state.queue_space.wake_senders(|| polled.in_flight());
             }
         };
         let thread = thread::Builder::new().name("producer".to_owned()).spawn(poll).map_err(ServiceError::Threads)?;
-        Ok(Self { writer, ending, thread: Some(thread) })
+        Ok(Self { writer, is_closing, thread: Some(thread) })
     }
 }
 
 impl Drop for PolledWriter {
     fn drop(&mut self) {
-        self.ending.store(true, Ordering::Release);
+        self.is_closing.store(true, Ordering::Release);
         self.writer.wake();
         // The thread panics only on a bug in this crate, and the panic has already been reported.
         self.thread.take().map(JoinHandle::join);
@@ -215,28 +215,28 @@ impl Drop for PolledWriter {
 /// Stops the service after a fatal client error, since the client rejects every record from then on.
 ///
 /// The error callback reports the cause but not that it is fatal, so the client is checked after every error.
-async fn stop_on_fatal_error(writer: Weak<Writer<Callbacks>>, state: Arc<ClientState>, ending: Shutdown) {
+async fn stop_on_fatal_error(writer: Weak<Writer<Callbacks>>, state: Arc<ClientState>, shutdown: Shutdown) {
     loop {
         state.errored.notified().await;
         let Some(writer) = writer.upgrade() else { return };
         let resender = writer.context().resender();
         let fatal = writer.client().fatal_error().or_else(|| resender?.client().fatal_error());
         if let Some((_, reason)) = fatal {
-            return ending.fail(ServiceError::Fatal { reason });
+            return shutdown.fail(ServiceError::Fatal { reason });
         }
     }
 }
 
 /// Fails the service if records are still unacknowledged when its shutdown runs out of time.
-async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, ending: Shutdown) {
-    ending.wait().await;
+async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, shutdown: Shutdown) {
+    shutdown.wait().await;
     let waited = ShutdownDeadline::ACKNOWLEDGEMENTS;
     sleep(waited).await;
     let Some(writer) = writer.upgrade() else { return };
     let pending = |writer: &Writer<Callbacks>| writer.flush(Duration::ZERO);
     let records = pending(&writer) + writer.context().resender().map_or(0, pending);
     if records > 0 {
-        ending.fail(ServiceError::Unflushed { records, waited });
+        shutdown.fail(ServiceError::Unflushed { records, waited });
     }
 }
 
@@ -308,7 +308,7 @@ impl ClientState {
     }
 
     /// Counts a record that could not be enqueued, and returns its error.
-    pub(crate) fn refused_at_once(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
+    pub(crate) fn immediate_error(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
         let (name, metrics) = &self.topics[topic];
         metrics.failed();
         refusal(name, code)

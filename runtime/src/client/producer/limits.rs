@@ -40,7 +40,7 @@ pub(crate) struct Limits {
 struct TopicLimits {
     /// Whether each record is checked against the rules.
     is_watched: AtomicBool,
-    rules: Mutex<Rules>,
+    rules: Mutex<LearnedLimits>,
 }
 
 /// A topic's refusal of a record or a batch because of its content.
@@ -64,7 +64,7 @@ enum Dimension {
 struct Measures([i64; 3]);
 
 #[derive(Default)]
-struct Rules {
+struct LearnedLimits {
     /// Indexed by [`Dimension`].
     bounds: [Bound; 3],
     /// The remaining probes after a refusal that no dimension explains, such as a missing key or failed schema
@@ -99,7 +99,7 @@ enum Prediction {
 impl Producer {
     /// Whether a record has to pass [`admit`](Self::admit) before it is added to a transaction.
     #[inline]
-    pub(crate) fn doubts(&self, record: &Outgoing<'_>) -> bool {
+    pub(crate) fn needs_probe(&self, record: &Outgoing<'_>) -> bool {
         self.shared.is_transactional
             && (self.shared.client.limits().is_watched(record.topic)
                 || record.bytes() > self.declared_size(record.topic))
@@ -124,7 +124,7 @@ impl Producer {
             let measures = Measures::new(size, record.timestamp);
             limits.rules(record.topic).predict(measures, self.declared_size(record.topic))
         };
-        size <= self.room() && (!self.shared.is_transactional || predict() == Prediction::Accepted)
+        size <= self.max_record_size() && (!self.shared.is_transactional || predict() == Prediction::Accepted)
     }
 
     /// Checks a record against the known limits of its topic, and probes the broker if they are inconclusive.
@@ -134,15 +134,15 @@ impl Producer {
     /// [`SendError::Refused`] if the topic does not accept it.
     pub(crate) async fn admit(&self, record: &Outgoing<'_>) -> Result<(), SendError> {
         let (client, measures) = (&self.shared.client, Measures::of(record));
-        if record.bytes() > self.room() {
-            return Err(client.refused_at_once(record.topic, RDKafkaErrorCode::MessageSizeTooLarge));
+        if record.bytes() > self.max_record_size() {
+            return Err(client.immediate_error(record.topic, RDKafkaErrorCode::MessageSizeTooLarge));
         }
         let limits = client.limits();
         let Some(prober) = limits.prober.get() else { return Ok(()) };
         let prediction = limits.rules(record.topic).predict(measures, self.declared_size(record.topic));
         match prediction {
             Prediction::Accepted => return Ok(()),
-            Prediction::Refused(code) => return Err(client.refused_at_once(record.topic, code)),
+            Prediction::Refused(code) => return Err(client.immediate_error(record.topic, code)),
             Prediction::Unknown => {}
         }
         match prober.probe(record).await {
@@ -215,7 +215,7 @@ impl Limits {
         self.topics[topic].is_watched.load(Ordering::Relaxed)
     }
 
-    fn rules(&self, topic: usize) -> MutexGuard<'_, Rules> {
+    fn rules(&self, topic: usize) -> MutexGuard<'_, LearnedLimits> {
         self.topics[topic].rules.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -245,7 +245,7 @@ impl Measures {
     }
 }
 
-impl Rules {
+impl LearnedLimits {
     fn predict(&self, measures: Measures, declared_size: usize) -> Prediction {
         let size = measures.get(Dimension::Size);
         let is_oversized = usize::try_from(size).is_ok_and(|size| size > declared_size);

@@ -13,15 +13,15 @@ pub(crate) struct Prober(pub(crate) Box<dyn Fn(Probe) + Send + Sync>);
 #[derive(Debug)]
 pub(crate) struct Probe {
     pub(crate) record: RecordBuffer,
-    pub(crate) answer: oneshot::Sender<Result<(), Refusal>>,
+    pub(crate) responder: oneshot::Sender<Result<(), Refusal>>,
 }
 
 impl Prober {
     /// Returns the broker's verdict, or `None` if the probe failed for another reason.
     pub(crate) async fn probe(&self, record: &Outgoing<'_>) -> Option<Result<(), Refusal>> {
-        let ((answer, answered), mut buffer) = (oneshot::channel(), RecordBuffer::default());
+        let ((responder, response), mut buffer) = (oneshot::channel(), RecordBuffer::default());
         buffer.push(0, record);
-        (self.0)(Probe { record: buffer, answer });
-        answered.await.ok()
+        (self.0)(Probe { record: buffer, responder });
+        response.await.ok()
     }
 }

@@ -67,7 +67,7 @@ pub struct Queueing<'a, K: Format, V: Format> {
     timestamp: Option<i64>,
     headers: Vec<(&'a [u8], Option<&'a [u8]>)>,
     /// The pending wait for space in the client's queue.
-    room: Option<Pin<Box<dyn Future<Output = ()> + Send + 'a>>>,
+    queue_space: Option<Pin<Box<dyn Future<Output = ()> + Send + 'a>>>,
     /// Started by the first attempt, so that it includes the wait for space.
     #[cfg(feature = "opentelemetry")]
     span: Option<super::spans::RecordSpan>,
@@ -83,7 +83,7 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
             partition: None,
             timestamp: None,
             headers: Vec::new(),
-            room: None,
+            queue_space: None,
             #[cfg(feature = "opentelemetry")]
             span: None,
         }
@@ -120,7 +120,7 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
                 value: value.of(buffer),
                 timestamp: self.timestamp,
                 headers: &self.headers,
-                earlier: Compaction::Stays,
+                earlier: Compaction::Keep,
             };
             #[cfg(feature = "opentelemetry")]
             let (span, mut headers) = (self.span.get_or_insert_with(|| self.producer.create_span(&record)), Vec::new());
@@ -146,15 +146,15 @@ impl<K: Format, V: Format> Future for Queueing<'_, K, V> {
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         loop {
-            if let Some(room) = &mut self.room {
-                ready!(room.as_mut().poll(context));
-                self.room = None;
+            if let Some(queue_space) = &mut self.queue_space {
+                ready!(queue_space.as_mut().poll(context));
+                self.queue_space = None;
             }
             if self.try_queue()? {
                 return Poll::Ready(Ok(()));
             }
             let producer = self.producer;
-            self.room = Some(Box::pin(producer.shared.client.room()));
+            self.queue_space = Some(Box::pin(producer.shared.client.queue_space()));
         }
     }
 }

@@ -10,7 +10,7 @@ use super::client::ProducerClient;
 use super::delivery::{Delivery, Ticket, refusal};
 use super::limits::Limits;
 use super::lost::Lost;
-use super::transactor::{Transactor, Turn};
+use super::transactor::{Transactor, WriterSlot};
 use crate::librdkafka::{Outgoing, Receipt, Refused};
 use crate::record::error::SendError;
 use crate::record::owned::OwnedRecord;
@@ -38,7 +38,7 @@ pub(crate) struct MemorySink {
 }
 
 /// Creates a simulated transactional client.
-pub(crate) type Connect = Box<dyn Fn(Turn) -> Box<dyn Transactor> + Send + Sync>;
+pub(crate) type Connect = Box<dyn Fn(WriterSlot) -> Box<dyn Transactor> + Send + Sync>;
 
 impl Target {
     pub(crate) fn write(&self, record: &Outgoing<'_>, receipt: Receipt<Ticket>) -> Result<(), Refused<Ticket>> {
@@ -52,9 +52,9 @@ impl Target {
     }
 
     /// Resolves when a full queue may have space again.
-    pub(crate) async fn room(&self) {
+    pub(crate) async fn queue_space(&self) {
         if let Self::Cluster(client) = self {
-            client.room().await;
+            client.queue_space().await;
         }
     }
 
@@ -67,12 +67,12 @@ impl Target {
     }
 
     /// Creates another client for the commit thread.
-    pub(crate) fn transactor(&self, turn: Turn) -> Result<Box<dyn Transactor>, ServiceError> {
+    pub(crate) fn transactor(&self, slot: WriterSlot) -> Result<Box<dyn Transactor>, ServiceError> {
         match self {
-            Self::Cluster(client) => Ok(Box::new(client.transactor(turn)?)),
+            Self::Cluster(client) => Ok(Box::new(client.transactor(slot)?)),
             Self::Memory(memory) => {
                 let connect = memory.connect.as_ref().expect("the producer supports transactions");
-                Ok(connect(turn))
+                Ok(connect(slot))
             }
         }
     }
@@ -120,9 +120,9 @@ impl Target {
     }
 
     /// The error for a record that could not be enqueued.
-    pub(crate) fn refused_at_once(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
+    pub(crate) fn immediate_error(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
         match self {
-            Self::Cluster(client) => client.state().refused_at_once(topic, code),
+            Self::Cluster(client) => client.state().immediate_error(topic, code),
             Self::Memory(memory) => refusal(memory.topics[topic], code),
         }
     }
@@ -168,7 +168,7 @@ impl MemorySink {
     /// Writes transactions with the clients that `connect` creates.
     #[cfg(test)]
     pub(crate) fn with(self, connect: Connect) -> Self {
-        Self { transactor: Some(connect(Turn::First)), connect: Some(connect), ..self }
+        Self { transactor: Some(connect(WriterSlot::First)), connect: Some(connect), ..self }
     }
 
     fn write(&self, record: &Outgoing<'_>, receipt: Receipt<Ticket>) {

@@ -161,12 +161,12 @@ impl Transactor for PolledWriter {
 
 /// One of the two transactional clients that alternate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Turn {
+pub(crate) enum WriterSlot {
     First,
     Second,
 }
 
-impl Turn {
+impl WriterSlot {
     /// The transactional id of this client, given the id of the first.
     pub(crate) fn transactional_id(self, first: &str) -> String {
         match self {

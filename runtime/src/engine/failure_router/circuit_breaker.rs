@@ -44,14 +44,14 @@ impl CircuitBreaker {
 
     /// Waits until a record may make its last attempt. One record per service is admitted after each pause, which
     /// starts at `min_pause` and doubles. Returns `false` if another record has succeeded meanwhile.
-    pub(crate) async fn turn(&self, min_pause: Duration) -> bool {
+    pub(crate) async fn await_trial(&self, min_pause: Duration) -> bool {
         let mut closed = self.closed.subscribe();
-        let turn = async {
+        let await_trial = async {
             let _next = self.next.lock().await;
             sleep(pause(min_pause, self.trials.fetch_add(1, Ordering::Relaxed))).await;
         };
         tokio::select! {
-            () = turn => true,
+            () = await_trial => true,
             _ = closed.changed() => false,
         }
     }
@@ -84,7 +84,7 @@ mod tests {
     #[tokio::test]
     async fn a_success_releases_all_waiting_records() {
         let circuit_breaker = CircuitBreaker::default();
-        assert!(circuit_breaker.turn(Duration::ZERO).await);
+        assert!(circuit_breaker.await_trial(Duration::ZERO).await);
         assert!((0..FAILURE_THRESHOLD).any(|_| circuit_breaker.failed()));
         let released = async {
             tokio::task::yield_now().await;
@@ -92,7 +92,7 @@ mod tests {
         };
         let hour = Duration::from_hours(1);
         assert_eq!(
-            tokio::join!(circuit_breaker.turn(hour), circuit_breaker.turn(hour), released),
+            tokio::join!(circuit_breaker.await_trial(hour), circuit_breaker.await_trial(hour), released),
             (false, false, true)
         );
     }

@@ -94,7 +94,7 @@ pub(crate) fn kind(failure: &Failure) -> &'static str {
         Failure::Handler(_) | Failure::Timer { .. } | Failure::Due { .. } => "rejected",
         Failure::Panicked(_) => "panicked",
         Failure::Undelivered(SendError::Refused { .. }) => "refused",
-        Failure::Overdue(_) | Failure::Undelivered(_) => "failed",
+        Failure::DeadlineExceeded(_) | Failure::Undelivered(_) => "failed",
     }
 }
 

@@ -15,7 +15,7 @@ use crate::service::readiness::Stuck;
 
 /// An assigned partition, with its state and its task.
 #[derive(Debug)]
-pub(crate) struct Owned {
+pub(crate) struct AssignedPartition {
     pub(crate) partition_state: Arc<PartitionState>,
     pub(crate) task: JoinHandle<()>,
     /// Wakes the task, as a fetched record would.
@@ -36,7 +36,7 @@ pub(crate) struct Owned {
     progress_sample: Option<PartitionProgress>,
 }
 
-impl Owned {
+impl AssignedPartition {
     pub(crate) fn new(partition_state: Arc<PartitionState>, task: JoinHandle<()>, waker: Arc<Notify>) -> Self {
         let (stored, committed, progress_sample) = (None, None, None);
         Self {
@@ -70,15 +70,15 @@ impl Owned {
 
 /// All owned partitions. Only the polling thread changes it.
 #[derive(Debug, Default)]
-pub(crate) struct Assignment(HashMap<&'static str, HashMap<i32, Owned>>);
+pub(crate) struct Assignment(HashMap<&'static str, HashMap<i32, AssignedPartition>>);
 
 impl Assignment {
-    pub(crate) fn insert(&mut self, topic: &'static str, partition: i32, owned: Owned) {
+    pub(crate) fn insert(&mut self, topic: &'static str, partition: i32, owned: AssignedPartition) {
         self.0.entry(topic).or_default().insert(partition, owned);
     }
 
     /// Removes the listed partitions.
-    pub(crate) fn remove(&mut self, list: &TopicPartitionList) -> Vec<(&'static str, i32, Owned)> {
+    pub(crate) fn remove(&mut self, list: &TopicPartitionList) -> Vec<(&'static str, i32, AssignedPartition)> {
         let listed = list.elements();
         let mut removed = Vec::new();
         for (topic, partitions) in &mut self.0 {
@@ -90,18 +90,18 @@ impl Assignment {
         removed
     }
 
-    pub(crate) fn remove_all(&mut self) -> Vec<(&'static str, i32, Owned)> {
+    pub(crate) fn remove_all(&mut self) -> Vec<(&'static str, i32, AssignedPartition)> {
         let topics = self.0.drain();
         topics
             .flat_map(|(topic, all)| all.into_iter().map(move |(partition, owned)| (topic, partition, owned)))
             .collect()
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&'static str, i32, &Owned)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&'static str, i32, &AssignedPartition)> {
         self.0.iter().flat_map(|(topic, all)| all.iter().map(|(partition, owned)| (*topic, *partition, owned)))
     }
 
-    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (&'static str, i32, &mut Owned)> {
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (&'static str, i32, &mut AssignedPartition)> {
         self.0.iter_mut().flat_map(|(topic, all)| all.iter_mut().map(|(partition, owned)| (*topic, *partition, owned)))
     }
 
@@ -117,7 +117,7 @@ impl Assignment {
     /// The partitions for which nothing has been committed since they were assigned.
     pub(crate) fn unannounced(&self) -> TopicPartitionList {
         let mut list = TopicPartitionList::new();
-        let is_new = |owned: &Owned| {
+        let is_new = |owned: &AssignedPartition| {
             !owned.is_announced && owned.partition_state.is_idle() && owned.partition_state.next().is_none()
         };
         for (topic, partition, _) in self.iter().filter(|(_, _, owned)| is_new(owned)) {
@@ -191,7 +191,11 @@ impl Assignment {
 
 /// Waits for the tasks of revoked partitions to finish their current record, and aborts those that exceed `deadline`.
 /// Blocks. `clock` is a runtime whose threads no handler can block.
-pub(crate) fn finish(partitions: &mut [(&'static str, i32, Owned)], deadline: Duration, clock: &runtime::Handle) {
+pub(crate) fn finish(
+    partitions: &mut [(&'static str, i32, AssignedPartition)],
+    deadline: Duration,
+    clock: &runtime::Handle,
+) {
     if partitions.is_empty() {
         return;
     }

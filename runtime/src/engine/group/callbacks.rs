@@ -59,7 +59,7 @@ impl ConsumerContext for Member {
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);
         if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
             let mut positioned = partitions.clone();
-            positions::fill(client, &mut positioned, &self.ending);
+            positions::fill(client, &mut positioned, &self.shutdown);
             let rebalance = Rebalance::Assign(&positioned);
             self.pre_rebalance(client, &rebalance);
             // An auto-committing client must fetch the committed offsets itself, or its statistics lack them.
@@ -95,7 +95,7 @@ impl ConsumerContext for Member {
     fn post_rebalance(&self, _: &Client, rebalance: &Rebalance<'_>) {
         self.metrics.rebalanced();
         if let Rebalance::Assign(_) = rebalance {
-            self.readiness.met(Need::Group);
+            self.readiness.mark_met(Need::Group);
         }
         tracing::info!(group = self.group, "owns {}", self.describe());
     }

@@ -56,6 +56,6 @@ impl GroupHandle {
         partitions: &[(&'static str, i32)],
     ) -> Result<Vec<Option<String>>, KafkaError> {
         let client = self.0.upgrade().ok_or(KafkaError::Canceled)?;
-        crate::librdkafka::partitions::notes(&client, partitions, QUERY_TIMEOUT)
+        crate::librdkafka::partitions::offset_metadata(&client, partitions, QUERY_TIMEOUT)
     }
 }

@@ -21,7 +21,7 @@ use tokio::runtime;
 use tokio::sync::Semaphore;
 use topology_codec::offset_metadata::PendingResults;
 
-use super::assignment::{self, Assignment, Owned};
+use super::assignment::{self, AssignedPartition, Assignment};
 use super::checkpointer::Checkpointer;
 use super::co_partitioning::CoPartitioning;
 use super::handle::GroupHandle;
@@ -108,7 +108,7 @@ pub(crate) struct Member {
     pub(super) offset_metadata: Arc<OffsetMetadata>,
     on_gap: OnGap,
     protocol: GroupProtocol,
-    pub(super) ending: Shutdown,
+    pub(super) shutdown: Shutdown,
     assignment: Mutex<Assignment>,
     pub(super) co_partitioning: CoPartitioning,
     own_topics: Vec<&'static str>,
@@ -140,10 +140,10 @@ impl Member {
                 width: membership.concurrency.map_or(1, NonZeroUsize::get),
                 permits: permits.clone(),
                 transactions: membership.transactions.clone(),
-                quiet: None,
+                idle_time: None,
                 skip_reasons: None,
                 context: service.context(),
-                ending: service.ending().clone(),
+                shutdown: service.shutdown().clone(),
                 registry: service.registry().clone(),
                 readiness: Arc::clone(service.readiness()),
                 metrics: service.metrics().consumed(topic),
@@ -161,7 +161,7 @@ impl Member {
             offset_metadata: membership.offset_metadata,
             on_gap: service.settings().on_gap(),
             protocol: GroupProtocol::of(service.settings()),
-            ending: service.ending().clone(),
+            shutdown: service.shutdown().clone(),
             assignment: Mutex::default(),
             co_partitioning: CoPartitioning::default(),
             own_topics: membership.own_topics,
@@ -186,10 +186,10 @@ impl Member {
         let Some(client) = self.client.get().and_then(Weak::upgrade) else { return };
         let topics: Vec<&str> = self.routes.keys().copied().collect();
         if list.count() > 0 {
-            let asked = crate::record::time::now();
+            let requested_at = crate::record::time::now();
             RecreationWatch::fetch(&client, &topics, REQUEST_TIMEOUT)
                 .into_iter()
-                .for_each(|(topic, id)| self.observe(&topic, id, asked));
+                .for_each(|(topic, id)| self.observe(&topic, id, requested_at));
         }
         let mut assignment = self.assignment();
         for element in list.elements() {
@@ -212,7 +212,7 @@ impl Member {
                 Arc::clone(task_context),
                 &self.handlers,
             );
-            let mut owned = Owned::new(partition_state, task, waker);
+            let mut owned = AssignedPartition::new(partition_state, task, waker);
             owned.committed = start;
             owned.lacks_offset = element.offset() == Offset::Beginning;
             assignment.insert(topic, partition, owned);
@@ -224,7 +224,7 @@ impl Member {
         partition_state.checkpointer.clone_from(&self.checkpointer);
         self.identities[topic].id().into_iter().for_each(|id| partition_state.topic.observe(id));
         // A service that is shutting down has not waited for the committed offsets, and would read from the wrong ones.
-        if self.ending.is_set() {
+        if self.shutdown.is_set() {
             partition_state.halt();
         }
         Arc::new(partition_state)
@@ -253,7 +253,7 @@ impl Member {
     }
 
     /// Finishes the records in flight and commits them, unless the assignment was lost.
-    fn release(&self, client: &Client, mut partitions: Vec<(&'static str, i32, Owned)>) {
+    fn release(&self, client: &Client, mut partitions: Vec<(&'static str, i32, AssignedPartition)>) {
         if client.assignment_lost() {
             partitions.iter().for_each(|(_, _, owned)| owned.partition_state.lose());
         }
@@ -278,7 +278,7 @@ impl Member {
     }
 
     /// Records a topic's id, and makes its tasks restart from the beginning if the topic was recreated.
-    fn observe(&self, topic: &str, id: TopicId, asked: i64) {
+    fn observe(&self, topic: &str, id: TopicId, requested_at: i64) {
         let Some(identity) = self.identities.get(topic) else { return };
         identity.observe(id);
         if identity.is_outdated() {
@@ -288,7 +288,7 @@ impl Member {
         }
         let Some(newest) = identity.adopt() else { return };
         for (_, _, owned) in self.assignment().iter().filter(|(name, ..)| *name == topic) {
-            owned.partition_state.topic.observe_as_of(newest, asked);
+            owned.partition_state.topic.observe_as_of(newest, requested_at);
             if owned.partition_state.topic.is_outdated() {
                 owned.waker.notify_one();
             }

@@ -28,9 +28,9 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Sets each partition to its committed offset, or to its beginning. Blocks until the offsets are known or the service
 /// shuts down.
-pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, ending: &Shutdown) {
+pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, shutdown: &Shutdown) {
     let member = client.context();
-    while partitions.count() > 0 && !ending.is_set() {
+    while partitions.count() > 0 && !shutdown.is_set() {
         let Err(error) = try_to_fill(client, partitions) else { return };
         let cause = match error.rdkafka_error_code() {
             // The client retries internally until the timeout.
@@ -59,17 +59,17 @@ fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaRes
             Ok(()) => offsets.push(GroupOffset::of(&reported)),
         }
     }
-    let Member { pending, ending, checkpointer, offset_metadata, .. } = &**client.context();
+    let Member { pending, shutdown, checkpointer, offset_metadata, .. } = &**client.context();
     if let Some(reason) = offsets.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata)) {
         // During a shutdown, new tasks start halted, so nothing overwrites the metadata.
-        ending.fail(ServiceError::Record {
+        shutdown.fail(ServiceError::Record {
             record: format!("processor `{}` would lose results: {reason}", pending.service),
             help: format!("roll back to the previous flow, or {}", pending.remedy()),
         });
     } else if let Some(checkpointer) = checkpointer {
         match checkpointer.check_assigned(&offsets)? {
             Ok(()) => checkpointer.recover(&mut offsets)?,
-            Err(error) => ending.fail(error),
+            Err(error) => shutdown.fail(error),
         }
     }
     for offset in offsets.iter().filter(|offset| pending.inputs.contains(&offset.topic)) {

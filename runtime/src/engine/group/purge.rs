@@ -30,7 +30,7 @@ impl<'a, C: ClientContext> Purge<'a, C> {
     pub(super) fn request(&mut self, committed: impl FnOnce() -> Vec<(&'static str, i32, i64)>) {
         if self.requested.elapsed() >= INTERVAL {
             self.requested = Instant::now();
-            self.requests.ask(&committed());
+            self.requests.request(&committed());
         }
     }
 

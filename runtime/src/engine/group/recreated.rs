@@ -68,13 +68,14 @@ impl<'a> RecreationWatch<'a> {
         if self.requested_at.is_none_or(|requested_at| requested_at.elapsed() >= INTERVAL) {
             self.requested_at = Some(Instant::now());
             self.unanswered.push_back(time::now());
-            self.ids.ask(self.topics);
+            self.ids.request(self.topics);
         }
         let mut found = Vec::new();
-        let answers =
-            from_fn(|| Some((self.ids.answer(Duration::ZERO)?, self.unanswered.pop_front().unwrap_or_default())));
+        let responses = from_fn(|| {
+            Some((self.ids.poll_response(Duration::ZERO)?, self.unanswered.pop_front().unwrap_or_default()))
+        });
         for ((topic, id), requested_at) in
-            answers.flat_map(|(ids, requested_at)| ids.into_iter().zip(repeat(requested_at)))
+            responses.flat_map(|(ids, requested_at)| ids.into_iter().zip(repeat(requested_at)))
         {
             if let Some(id) = id {
                 self.missing.remove(&topic);
@@ -107,10 +108,10 @@ impl TopicIdentity {
 
     /// Requests the topic id unless it was reported within `max_age`. A request without a response is not repeated for
     /// a whole lease.
-    pub(crate) fn confirm(&self, max_age: Duration, ask: impl FnOnce() -> Option<TopicId>) {
+    pub(crate) fn confirm(&self, max_age: Duration, request: impl FnOnce() -> Option<TopicId>) {
         let now = time::now();
         if now.saturating_sub(self.checked.load(Ordering::Relaxed)) > time::milliseconds(max_age) {
-            match ask() {
+            match request() {
                 Some(id) => self.observe_as_of(id, now),
                 None => self.checked.store(time::now() + time::milliseconds(LEASE), Ordering::Relaxed),
             }

@@ -37,14 +37,14 @@ pub(crate) async fn position(
     }
     let topics: Vec<&'static str> = topics.iter().copied().filter(|topic| !checkpointed.contains(topic)).collect();
     let mut backoff = Backoff::startup();
-    while !service.ending().is_set() {
+    while !service.shutdown().is_set() {
         let (client, topics) = (Arc::clone(client), topics.clone());
         let result = tokio::task::spawn_blocking(move || commit_ends(&client, &topics)).await;
         let Err(error) = result.map_err(ServiceError::client)? else { break };
         service.waits(Need::Topics, &format!("waiting to commit the group's initial offsets: {error}"));
         service.pause(backoff.pause()).await;
     }
-    service.readiness().met(Need::Topics);
+    service.readiness().mark_met(Need::Topics);
     Ok(())
 }
 
@@ -53,12 +53,12 @@ async fn verify(service: &Service, client: &Client) -> Result<Vec<&'static str>,
     let Some(checkpointer) = &client.context().checkpointer else { return Ok(Vec::new()) };
     service.waits_quietly(Need::Topics, "verifying the group's offsets against the changelogs");
     let mut backoff = Backoff::startup();
-    while !service.ending().is_set() {
+    while !service.shutdown().is_set() {
         let checkpointer = Arc::clone(checkpointer);
         match tokio::task::spawn_blocking(move || checkpointer.verify()).await.map_err(ServiceError::client)? {
             Ok(verified) => {
                 return verified.inspect(|_| {
-                    service.readiness().met(Need::Topics);
+                    service.readiness().mark_met(Need::Topics);
                 });
             }
             Err(error) => service.waits(Need::Topics, &format!("waiting to verify the group's offsets: {error}")),

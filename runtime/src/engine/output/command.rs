@@ -22,34 +22,34 @@ impl Output {
     }
 
     /// The headers of the current command.
-    pub(crate) fn terms(&self) -> CommandHeaders {
+    pub(crate) fn command_headers(&self) -> CommandHeaders {
         self.command.headers.unwrap_or_default()
     }
 
     /// Sets the reply to the current command.
-    pub(crate) fn answer(&mut self, answer: CommandReply) {
-        self.command.reply = Some(answer);
+    pub(crate) fn reply(&mut self, reply: CommandReply) {
+        self.command.reply = Some(reply);
     }
 
     /// The maximum size of an output record, in bytes.
-    pub(crate) fn room(&self) -> usize {
-        self.producer.as_ref().map_or(usize::MAX, Producer::room)
+    pub(crate) fn max_record_size(&self) -> usize {
+        self.producer.as_ref().map_or(usize::MAX, Producer::max_record_size)
     }
 
     /// Whether the current command found no earlier event of its aggregate.
     pub(crate) fn was_for_new_aggregate(&self) -> bool {
-        self.command.reply.as_ref().is_some_and(|answer| answer.version <= self.records.len() as u64)
+        self.command.reply.as_ref().is_some_and(|reply| reply.version <= self.records.len() as u64)
     }
 
     /// Rejects the current command because one of its events cannot be written.
     pub(crate) fn refuse(&mut self, error: &SendError) {
         let events = std::mem::take(&mut self.records).len() as u64;
-        let version = self.command.reply.take().map_or(0, |answer| answer.version.saturating_sub(events));
+        let version = self.command.reply.take().map_or(0, |reply| reply.version.saturating_sub(events));
         self.command.reply = Some(CommandReply::rejected(version, format!("its effects cannot be written: {error}")));
     }
 
     /// Takes the reply for the command's sender.
-    pub(crate) fn take_answer(&mut self) -> Option<CommandReply> {
+    pub(crate) fn take_reply(&mut self) -> Option<CommandReply> {
         self.command.reply.take()
     }
 

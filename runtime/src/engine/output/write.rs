@@ -50,21 +50,21 @@ impl Output {
             };
             // A partial aggregate has the latest timestamp of its records, so combining this record would make a sink
             // refuse all of them.
-            if let Compaction::IsJoined(_) = record.earlier
+            if let Compaction::Combine(_) = record.earlier
                 && record.timestamp
                     > Some(*latest_joined.get_or_insert_with(|| crate::record::time::now() + MAX_COMBINED_SKEW_MS))
             {
-                record.earlier = Compaction::Stays;
+                record.earlier = Compaction::Keep;
             }
             #[cfg(feature = "opentelemetry")]
             let (span, mut headers) = (producer.create_span(&record), Vec::new());
             #[cfg(feature = "opentelemetry")]
             let mut record = span.inject(&record, &mut headers);
             let mut written = Ok(());
-            if producer.doubts(&record) {
+            if producer.needs_probe(&record) {
                 // Combining the partial aggregate later would change the record that was admitted.
-                if let Compaction::IsJoined(_) = record.earlier {
-                    record.earlier = Compaction::Stays;
+                if let Compaction::Combine(_) = record.earlier {
+                    record.earlier = Compaction::Keep;
                 }
                 written = Box::pin(producer.admit(&record)).await;
             }

@@ -364,9 +364,9 @@ mod tests {
     }
 
     fn offsets(queue: &mut FetchedQueue, count: usize, limit: usize) -> Vec<i64> {
-        let (mut offsets, began) = (Vec::new(), Instant::now());
+        let (mut offsets, started_at) = (Vec::new(), Instant::now());
         while offsets.len() < count {
-            assert!(began.elapsed() < TEST_TIMEOUT, "only {offsets:?} have come");
+            assert!(started_at.elapsed() < TEST_TIMEOUT, "only {offsets:?} have come");
             offsets.extend(records(&queue.take(limit.min(count - offsets.len()))).map(Fetched::offset));
         }
         offsets

@@ -65,7 +65,7 @@ impl GapReporter {
              `topology offsets reset {} --topic {topic} --partition {partition} --to earliest`",
             task_context.context.service().name
         );
-        task_context.ending.fail(ServiceError::Record { record: what, help });
+        task_context.shutdown.fail(ServiceError::Record { record: what, help });
         false
     }
 }

@@ -56,7 +56,7 @@ pub(crate) struct MergedBatch {
     pub(crate) bounds: Vec<Bound>,
     pub(crate) partition: i32,
     /// Whether it restarts the idle timeout.
-    pub(crate) has_news: bool,
+    pub(crate) has_source_progress: bool,
 }
 
 /// A record or a control event of an input.
@@ -137,7 +137,7 @@ impl Item {
     /// Whether the item shows that a source has a new record with an event time. For the records of a shuffle, their
     /// marker shows it.
     #[inline]
-    pub(crate) fn is_news(&self) -> bool {
+    pub(crate) fn is_source_progress(&self) -> bool {
         match self.kind {
             Kind::Direct | Kind::End | Kind::Shuffled(None) => self.time != UNKNOWN,
             Kind::Marker(Marker { is_repeat, .. }) => !is_repeat,

@@ -30,13 +30,13 @@ pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// The state of the commit thread.
-pub(crate) struct Committing {
+pub(crate) struct CommitLoop {
     pub(super) producer: Producer,
     pub(super) group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
     pub(super) offset_metadata: Arc<OffsetMetadata>,
     pub(super) requests: Receiver<Request>,
     pub(super) sending_offsets: Arc<Mutex<()>>,
-    pub(super) ending: Shutdown,
+    pub(super) shutdown: Shutdown,
     pub(super) open: Vec<PendingCommit>,
     /// How many of the pending commits belong to a transaction whose commit was requested.
     pub(super) attempted: usize,
@@ -82,7 +82,7 @@ impl From<TransactionError> for Aborted {
     }
 }
 
-impl Committing {
+impl CommitLoop {
     pub(super) fn writer(&self) -> &dyn Transactor {
         self.writers.current(&self.producer)
     }
@@ -113,10 +113,10 @@ impl Committing {
 
     /// Stops the service. A client that fails during a shutdown loses nothing, and does not change the exit code.
     fn end(mut self, error: ServiceError) {
-        if self.ending.is_set() && matches!(error, ServiceError::Fatal { .. }) {
+        if self.shutdown.is_set() && matches!(error, ServiceError::Fatal { .. }) {
             tracing::warn!("abandoning the last transaction; a restart resumes from the last commit: {error}");
         } else {
-            self.ending.fail(error);
+            self.shutdown.fail(error);
         }
         self.open.drain(..).for_each(PendingCommit::abandon);
         self.requests.try_iter().for_each(Request::abandon);
@@ -260,7 +260,7 @@ impl Committing {
     pub(super) fn with_retries(&self, step: impl Fn() -> Result<(), TransactionError>) -> Result<(), TransactionError> {
         loop {
             match step() {
-                Err(error) if error.is_retryable && !self.ending.is_set() => {
+                Err(error) if error.is_retryable && !self.shutdown.is_set() => {
                     tracing::debug!("retrying a transactional call: {error}")
                 }
                 outcome => return outcome,

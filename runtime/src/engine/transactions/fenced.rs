@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::commit_loop::{CALL_TIMEOUT, Committing, POLL_INTERVAL, fatal};
+use super::commit_loop::{CALL_TIMEOUT, CommitLoop, POLL_INTERVAL, fatal};
 use super::pending::{PendingCommit, ProcessedOffset};
 use super::writers::Writers;
 use crate::client::producer::acks::AckBatch;
@@ -26,14 +26,14 @@ const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// A topic and the number of one of its partitions.
 type Partition = (&'static str, i32);
 
-impl Committing {
+impl CommitLoop {
     /// Replaces both clients after `error`, which ends their open transaction. Returns an error if the service must
     /// stop.
     pub(super) fn recover(&mut self, error: ServiceError) -> Result<(), ServiceError> {
         let ServiceError::Fatal { reason } = &error else { return Err(error) };
         self.require_intact()?;
         // During a shutdown the id may belong to the process that succeeds this one.
-        if self.writer().is_rejected() || (self.writer().is_fenced() && self.ending.is_set()) {
+        if self.writer().is_rejected() || (self.writer().is_fenced() && self.shutdown.is_set()) {
             return Err(error);
         }
         if self.has_duplicate_id() {
@@ -51,7 +51,7 @@ impl Committing {
             self.writers = Writers::successors(&self.producer, self.writer().now())?;
             match self.init() {
                 Ok(()) => break,
-                Err(cause) if self.writer().is_rejected() || self.ending.is_set() => return Err(fatal(&cause)),
+                Err(cause) if self.writer().is_rejected() || self.shutdown.is_set() => return Err(fatal(&cause)),
                 Err(cause) => tracing::warn!("the new transactional producer cannot be initialized yet: {cause}"),
             }
             self.pause(backoff.pause());
@@ -73,7 +73,7 @@ impl Committing {
         let group = loop {
             match self.group.get().and_then(|group| group.metadata()) {
                 Some(group) => break group,
-                None if self.ending.is_set() => return false,
+                None if self.shutdown.is_set() => return false,
                 None => self.pause(POLL_INTERVAL),
             }
         };
@@ -103,7 +103,7 @@ impl Committing {
             }
             match self.group.get().and_then(|group| group.committed(&partitions)) {
                 Some(committed) => break partitions.into_iter().zip(committed).collect(),
-                None if self.ending.is_set() => return self.open.drain(..).for_each(PendingCommit::abandon),
+                None if self.shutdown.is_set() => return self.open.drain(..).for_each(PendingCommit::abandon),
                 None => self.pause(POLL_INTERVAL),
             }
         };

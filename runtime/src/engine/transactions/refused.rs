@@ -3,7 +3,7 @@
 //! A broker refuses a whole batch, which aborts the transaction. The pending commits are then committed one at a time,
 //! first in small batches and then, from the refused batch on, record by record.
 
-use super::commit_loop::{Aborted, Committing};
+use super::commit_loop::{Aborted, CommitLoop};
 use crate::client::producer::probe::Probe;
 use crate::engine::worker::RollbackCause;
 use crate::record::error::{DisplayKey, SendError};
@@ -21,7 +21,7 @@ pub(super) struct RefusedOutput {
     pub(super) error: SendError,
 }
 
-impl Committing {
+impl CommitLoop {
     /// Writes the first pending commit in small batches, and each record from index `singly_from` on in its own batch.
     pub(super) fn write_first(&self, singly_from: usize) -> Result<(), Aborted> {
         let pending = &self.open[0];
@@ -78,12 +78,12 @@ impl Committing {
 
     /// Answers the pending probes. No transaction is open.
     pub(super) fn answer_probes(&mut self) -> Result<(), ServiceError> {
-        while let Some(Probe { record, answer }) = self.probes.pop() {
+        while let Some(Probe { record, responder }) = self.probes.pop() {
             let written = self.begin().and_then(|()| record.each(|_, record| self.write_one(record)));
             // The task may have ended meanwhile.
             match written.and_then(|()| self.flush()) {
-                Ok(()) => drop(answer.send(Ok(()))),
-                Err(Aborted::Refused(refusal)) => drop(answer.send(Err(refusal))),
+                Ok(()) => drop(responder.send(Ok(()))),
+                Err(Aborted::Refused(refusal)) => drop(responder.send(Err(refusal))),
                 Err(Aborted::Fatal(error)) => return Err(error),
                 Err(_) => {}
             }

@@ -5,12 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use super::commit_loop::Committing;
+use super::commit_loop::CommitLoop;
 use super::pending::ProcessedOffset;
 use crate::client::producer::transactor::TORN;
 use crate::service::ServiceError;
 
-impl Committing {
+impl CommitLoop {
     /// Fails if the transaction that has just failed is torn.
     pub(super) fn require_intact(&self) -> Result<(), ServiceError> {
         if !self.writer().is_torn() {

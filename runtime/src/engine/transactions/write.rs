@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rdkafka::error::RDKafkaErrorCode;
 
-use super::commit_loop::{Aborted, CALL_TIMEOUT, Committing, POLL_INTERVAL};
+use super::commit_loop::{Aborted, CALL_TIMEOUT, CommitLoop, POLL_INTERVAL};
 use super::pending::{PendingCommit, Request};
 use crate::client::producer::Broadcast;
 use crate::client::producer::limits::Refusal;
@@ -25,7 +25,7 @@ const MAX_WRITE_TIME: Duration = Duration::from_secs(1);
 /// The approximate maximum number of records in a transaction.
 const MAX_TRANSACTION_RECORDS: usize = 100_000;
 
-impl Committing {
+impl CommitLoop {
     /// Writes the pending commits, and those that arrive within the commit interval.
     pub(super) fn write_all(&mut self) -> Result<(), Aborted> {
         let started = self.writer().now();
@@ -115,7 +115,7 @@ impl Committing {
                     if code == RDKafkaErrorCode::State {
                         self.flush()?;
                     }
-                    let error = self.producer.shared.client.refused_at_once(record.topic, code);
+                    let error = self.producer.shared.client.immediate_error(record.topic, code);
                     let is_refused =
                         matches!(error, SendError::Refused { .. }) || code == RDKafkaErrorCode::UnknownPartition;
                     return Err(if is_refused {

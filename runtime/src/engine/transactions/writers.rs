@@ -6,14 +6,14 @@
 use std::time::Instant;
 
 use crate::client::producer::Producer;
-use crate::client::producer::transactor::{Transactor, Turn};
+use crate::client::producer::transactor::{Transactor, WriterSlot};
 use crate::service::ServiceError;
 
 pub(super) struct Writers {
     /// `None` while the producer's own client is the first.
     first: Option<Box<dyn Transactor>>,
     second: Box<dyn Transactor>,
-    turn: Turn,
+    slot: WriterSlot,
     /// When these clients replaced their predecessors.
     pub(super) since: Option<Instant>,
 }
@@ -21,36 +21,38 @@ pub(super) struct Writers {
 impl Writers {
     /// Pairs the producer's own client with a new one.
     pub(super) fn of(producer: &Producer) -> Result<Self, ServiceError> {
-        let second = producer.shared.client.transactor(Turn::Second)?;
-        Ok(Self { first: None, second, turn: Turn::First, since: None })
+        let second = producer.shared.client.transactor(WriterSlot::Second)?;
+        Ok(Self { first: None, second, slot: WriterSlot::First, since: None })
     }
 
     /// Creates two new clients to replace the current ones.
     pub(super) fn successors(producer: &Producer, now: Instant) -> Result<Self, ServiceError> {
-        let first = Some(producer.shared.client.transactor(Turn::First)?);
+        let first = Some(producer.shared.client.transactor(WriterSlot::First)?);
         Ok(Self { first, since: Some(now), ..Self::of(producer)? })
     }
 
     /// Replaces the client for the current transaction with a new one, which is not initialized yet.
     pub(super) fn replace_current(&mut self, producer: &Producer) -> Result<(), ServiceError> {
-        let new = producer.shared.client.transactor(self.turn)?;
-        match self.turn {
-            Turn::First => self.first = Some(new),
-            Turn::Second => self.second = new,
+        let new = producer.shared.client.transactor(self.slot)?;
+        match self.slot {
+            WriterSlot::First => self.first = Some(new),
+            WriterSlot::Second => self.second = new,
         }
         Ok(())
     }
 
     /// The client for the current transaction.
     pub(super) fn current<'a>(&'a self, producer: &'a Producer) -> &'a dyn Transactor {
-        match (self.turn, &self.first) {
-            (Turn::Second, _) => &*self.second,
-            (Turn::First, Some(first)) => &**first,
-            (Turn::First, None) => producer.shared.client.transactional().expect("the producer supports transactions"),
+        match (self.slot, &self.first) {
+            (WriterSlot::Second, _) => &*self.second,
+            (WriterSlot::First, Some(first)) => &**first,
+            (WriterSlot::First, None) => {
+                producer.shared.client.transactional().expect("the producer supports transactions")
+            }
         }
     }
 
     pub(super) fn next(&mut self) {
-        self.turn = if self.turn == Turn::First { Turn::Second } else { Turn::First };
+        self.slot = if self.slot == WriterSlot::First { WriterSlot::Second } else { WriterSlot::First };
     }
 }

@@ -83,12 +83,12 @@ impl<H: EngineTask> Worker<H> {
         loop {
             let _permit = self.permit().await;
             self.context.set_attempt(1);
-            self.partition_states[0].turn();
+            self.partition_states[0].mark_handler_transition();
             let outcome = traced!(
                 self.batch_span(raws),
                 self.task.process_batch(raws, &self.context, &mut self.task_state, acks)
             );
-            self.partition_states[0].turn();
+            self.partition_states[0].mark_handler_transition();
             match outcome {
                 Err(Failure::UnknownSchema { schemas, id }) => self.learn(records.arrived, &schemas, id).await?,
                 outcome => return Ok(outcome),

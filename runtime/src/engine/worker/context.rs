@@ -29,13 +29,13 @@ pub(crate) struct TaskContext {
     /// Commits the offsets, if the service uses transactions instead of the consumer's auto-commit.
     pub(crate) transactions: Option<Arc<Transactions>>,
     /// How long the input has been idle when a task starts. Only tests set it.
-    pub(crate) quiet: Option<Duration>,
+    pub(crate) idle_time: Option<Duration>,
     /// Receives the reason for each skipped record. Only tests set it.
     pub(crate) skip_reasons: Option<std::sync::mpsc::Sender<String>>,
     /// Whether the task yields after each fetch, so that a backlog does not starve the tasks of an application.
     pub(crate) yields: bool,
     pub(crate) context: Context,
-    pub(crate) ending: Shutdown,
+    pub(crate) shutdown: Shutdown,
     pub(crate) registry: Registry,
     pub(crate) readiness: Arc<Readiness>,
     pub(crate) metrics: Arc<ConsumedTopic>,
@@ -54,11 +54,11 @@ impl TaskContext {
             width: 1,
             permits: None,
             transactions: None,
-            quiet: None,
+            idle_time: None,
             skip_reasons: None,
             yields: false,
             context,
-            ending: Shutdown::new(),
+            shutdown: Shutdown::new(),
             registry: Registry::new(None),
             readiness: Arc::new(Readiness::new()),
             metrics,

@@ -56,14 +56,14 @@ impl<H: EngineTask> Worker<H> {
     /// Advances time by the idle period. Time does not advance while the service is unready or records are still in
     /// transit.
     pub(super) async fn tick(&mut self) -> Result<(), Halted> {
-        let Some(quiet) = &mut self.quiet else { return Ok(()) };
+        let Some(idle_timer) = &mut self.idle_timer else { return Ok(()) };
         let is_drained = self.record_queue.is_drained() && self.task_context.readiness.report().reasons.is_empty();
         // A process that was paused has not seen the records that arrived meanwhile.
-        if !is_drained || quiet.last_tick.elapsed() > 3 * TICK {
-            quiet.reset();
+        if !is_drained || idle_timer.last_tick.elapsed() > 3 * TICK {
+            idle_timer.reset();
         }
-        (quiet.last_tick, quiet.is_interrupted) = (Instant::now(), false);
-        let (idle_time, positions) = (quiet.since.elapsed(), self.record_queue.positions());
+        (idle_timer.last_tick, idle_timer.is_interrupted) = (Instant::now(), false);
+        let (idle_time, positions) = (idle_timer.since.elapsed(), self.record_queue.positions());
         if !is_drained || positions.iter().all(Option::is_none) {
             return Ok(());
         }
@@ -103,21 +103,23 @@ impl<H: EngineTask> Worker<H> {
             Err(failure) => return self.fail_punctuation(&failure),
         };
         let is_interrupted = self.task.take_interruption(&mut self.task_state);
-        self.quiet.iter_mut().for_each(|quiet| (quiet.failures, quiet.is_interrupted) = (0, is_interrupted));
+        self.idle_timer
+            .iter_mut()
+            .for_each(|idle_timer| (idle_timer.failures, idle_timer.is_interrupted) = (0, is_interrupted));
         self.task.publish(&mut self.task_state);
         if is_due { self.submit(batch).await } else { Ok(()) }
     }
 
     /// Handles a failure without an input record to skip: it is retried at each tick, and then stops the service.
     fn fail_punctuation(&mut self, failure: &Failure) -> Result<(), Halted> {
-        let Some(quiet) = &mut self.quiet else { return Ok(()) };
-        quiet.failures += 1;
-        let (tries, partition) = (quiet.failures, self.partition_states[0].partition());
+        let Some(idle_timer) = &mut self.idle_timer else { return Ok(()) };
+        idle_timer.failures += 1;
+        let (tries, partition) = (idle_timer.failures, self.partition_states[0].partition());
         if failure.is_retryable() && tries <= self.task_context.on_error.retries {
             tracing::warn!(partition, "attempt {tries} to emit the due results of an idle partition failed: {failure}");
             return Ok(());
         }
-        self.task_context.ending.fail(ServiceError::Record {
+        self.task_context.shutdown.fail(ServiceError::Record {
             record: format!(
                 "a result that was due in idle partition {}[{partition}] has failed: {failure}",
                 self.task.topic(0)

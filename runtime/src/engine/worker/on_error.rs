@@ -210,7 +210,7 @@ impl Origins {
             Poll::Pending => unreachable!("a transactional write only buffers the record"),
         }
         task_context.metrics.failed();
-        outputs.replace(index, &acks.take_kept());
+        outputs.replace(index, &acks.take_buffer());
         Ok(())
     }
 }

@@ -84,7 +84,7 @@ impl<H: EngineTask> Worker<H> {
             }
         }
         self.latency.finish(&self.task_context.metrics);
-        self.quiet.iter_mut().filter(|_| records.has_news()).for_each(IdleTimer::reset);
+        self.idle_timer.iter_mut().filter(|_| records.has_source_progress()).for_each(IdleTimer::reset);
         self.task.publish(&mut self.task_state);
         // A pending reply must not wait for more records.
         if outcome.is_ok() && self.may_stay_open(&batch) && !batch.acks.is_awaited() {
@@ -97,7 +97,7 @@ impl<H: EngineTask> Worker<H> {
     /// Whether a batch may stay open for later records. A larger batch writes fewer state changes and partial
     /// aggregates per key.
     fn may_stay_open(&self, batch: &PendingBatch) -> bool {
-        self.task_context.transactions.is_some() && (self.task.is_stateful() || batch.acks.joins())
+        self.task_context.transactions.is_some() && (self.task.is_stateful() || batch.acks.may_combine())
     }
 
     /// Completes a successful record, or adds it to the batch if it must wait for acknowledgements.
@@ -114,7 +114,7 @@ impl<H: EngineTask> Worker<H> {
 
     /// Whether the batch should be closed before the next record.
     fn should_close(&mut self, batch: &PendingBatch) -> bool {
-        let now = self.latency.tried(&self.task_context.metrics);
+        let now = self.latency.record_attempt(&self.task_context.metrics);
         // Transactional output is invisible until it is committed, and the next handler call may take arbitrarily long.
         (self.task_context.transactions.is_some() && self.task.may_wait())
             || self.is_full(batch)
@@ -153,7 +153,7 @@ impl<H: EngineTask> Worker<H> {
     ) -> Result<(), Failure> {
         let _permit = self.permit().await;
         self.context.set_attempt(attempt);
-        self.partition_states[0].turn();
+        self.partition_states[0].mark_handler_transition();
         let outcome = {
             let mut handling = pin!(self.task.process(raw, &self.context, &mut self.task_state, acks));
             match poll_fn(|context| Poll::Ready(handling.as_mut().poll(context))).await {
@@ -164,7 +164,7 @@ impl<H: EngineTask> Worker<H> {
                 }
             }
         };
-        self.partition_states[0].turn();
+        self.partition_states[0].mark_handler_transition();
         outcome
     }
 }

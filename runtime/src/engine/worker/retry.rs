@@ -49,7 +49,7 @@ impl<H: EngineTask> Worker<H> {
                     if was_last || !self.trips_breaker(raw, &failure) {
                         return self.apply_on_error(raw, &failure, tries, acks).await;
                     }
-                    was_last = self.turn().await?;
+                    was_last = self.await_trial().await?;
                     self.outage.take_if(|_| !was_last);
                 } else {
                     let pause = backoff.pause();
@@ -94,10 +94,10 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// Waits until the record may make its last attempt (`true`), or until another record has succeeded (`false`).
-    async fn turn(&self) -> Result<bool, Halted> {
+    async fn await_trial(&self) -> Result<bool, Halted> {
         let Some(failure_router) = &self.task_context.failure_router else { return Ok(true) };
         tokio::select! {
-            is_last = failure_router.turn(self.task_context.on_error.backoff_max) => Ok(is_last),
+            is_last = failure_router.await_trial(self.task_context.on_error.backoff_max) => Ok(is_last),
             () = self.partition_states[0].halted() => Err(Halted),
         }
     }
@@ -122,7 +122,7 @@ impl<H: EngineTask> Worker<H> {
         let applied =
             self.topics[raw.input].apply_on_error(self.task.topic(raw.input), raw, (tries, failure), acks).await;
         if let Err(error) = applied {
-            self.task_context.ending.fail(error);
+            self.task_context.shutdown.fail(error);
             return Err(Halted);
         }
         self.task.reply_failure(raw, failure, acks);

@@ -55,7 +55,7 @@ impl Rollback {
 impl<H: EngineTask> Worker<H> {
     /// Discards all uncommitted work, and rewinds the inputs. The state is then ready to be restored.
     pub(super) fn roll_back(&mut self, cause: RollbackCause) -> Result<(), Halted> {
-        if self.partition_state().is_halted() || self.task_context.ending.is_set() {
+        if self.partition_state().is_halted() || self.task_context.shutdown.is_set() {
             return Err(Halted);
         }
         let (topic, partition) = (self.task.topic(0), self.partition_state().partition());
@@ -63,7 +63,7 @@ impl<H: EngineTask> Worker<H> {
             RollbackCause::Refused { error, key } => {
                 self.rollbacks += 1;
                 if self.rollbacks > MAX_ROLLBACKS || !matches!(error, SendError::Refused { .. }) {
-                    self.task_context.ending.fail(self.unattributed(&error, key));
+                    self.task_context.shutdown.fail(self.unattributed(&error, key));
                     return Err(Halted);
                 }
                 tracing::warn!(topic, partition, "rolling back to the last commit to find the input record: {error}");
@@ -71,7 +71,7 @@ impl<H: EngineTask> Worker<H> {
             RollbackCause::CorruptStore(reason) => {
                 self.rollbacks += 1;
                 if self.rollbacks > MAX_ROLLBACKS {
-                    self.task_context.ending.fail(ServiceError::CorruptStore(std::io::Error::other(reason)));
+                    self.task_context.shutdown.fail(ServiceError::CorruptStore(std::io::Error::other(reason)));
                     return Err(Halted);
                 }
                 tracing::warn!(topic, partition, "rebuilding a state store from its changelog: {reason}");
@@ -93,7 +93,7 @@ impl<H: EngineTask> Worker<H> {
         self.sent.fill(None);
         (self.has_failed, self.unacknowledged, self.outage) = (false, None, None);
         self.rollback = Rollback::new(&self.settled);
-        self.quiet = self.task.punctuates().then(IdleTimer::new);
+        self.idle_timer = self.task.punctuates().then(IdleTimer::new);
         self.task_state = self.task.new_state();
         self.inputs = std::mem::replace(&mut self.record_queue, RecordQueue::closed()).into_inputs();
         self.inputs

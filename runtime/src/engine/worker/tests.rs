@@ -81,7 +81,7 @@ struct Fixture {
     script: Arc<Script>,
     partition_state: Arc<PartitionState>,
     queue: UnboundedSender<OwnedRecord>,
-    ending: Shutdown,
+    shutdown: Shutdown,
     metrics: Arc<Metrics>,
     task: JoinHandle<()>,
 }
@@ -126,18 +126,18 @@ impl Fixture {
             receipts: Mutex::default(),
             batch_size,
         });
-        let ending = Shutdown::new();
+        let shutdown = Shutdown::new();
         let metrics = Metrics::new();
         let context = crate::testing::context(ServiceInfo { topology: "t", name: "s" });
         let mut task_context =
-            TaskContext { ending: ending.clone(), ..TaskContext::plain(context, metrics.consumed("source")) };
+            TaskContext { shutdown: shutdown.clone(), ..TaskContext::plain(context, metrics.consumed("source")) };
         set(&mut task_context);
         let partition_state = Arc::new(PartitionState::new(0));
         let (queue, records) = unbounded_channel();
         let record_queue = RecordQueue::Given(records, None);
         let worker =
             Worker::new(Arc::clone(&script), Arc::clone(&partition_state), record_queue, Arc::new(task_context));
-        Self { script, partition_state, queue, ending, metrics, task: tokio::spawn(worker.run()) }
+        Self { script, partition_state, queue, shutdown, metrics, task: tokio::spawn(worker.run()) }
     }
 
     fn send(&self, offset: i64) {
@@ -194,9 +194,9 @@ async fn stops_the_service_after_the_last_retry_and_does_not_commit() {
     let fixture = Fixture::new(Then::Stop, vec![retry(), retry(), retry()]);
     fixture.send(0);
     fixture.send(1);
-    let ending = fixture.ending.clone();
+    let shutdown = fixture.shutdown.clone();
     assert_eq!(fixture.finish().await, (None, vec![(0, 1), (0, 2), (0, 3)]));
-    let message = ending.error().unwrap().to_string();
+    let message = shutdown.error().unwrap().to_string();
     assert!(message.starts_with("record at source[0] offset 0: busy\n  help: "), "{message}");
     assert!(message.contains("run `topology offsets skip s source:0:0`"), "{message}");
 }
@@ -321,9 +321,9 @@ async fn never_skips_a_record_because_of_a_cluster_error() {
         for results in [vec![by_the_client(), by_the_client(), by_the_client()], vec![by_a_handler()]] {
             let fixture = Fixture::new(Then::Skip, results);
             fixture.send(0);
-            let ending = fixture.ending.clone();
+            let shutdown = fixture.shutdown.clone();
             assert_eq!(fixture.finish().await.0, None, "{error}");
-            assert!(ending.error().is_some(), "{error}");
+            assert!(shutdown.error().is_some(), "{error}");
         }
     }
 }
@@ -340,7 +340,7 @@ async fn skips_a_record_whose_output_is_refused() {
 /// A registry follower that catches up with its leader only `after` this time.
 async fn follower(after: Duration) -> Registry {
     let started = Instant::now();
-    let answer = move || async move {
+    let handler = move || async move {
         if started.elapsed() < after {
             return (axum::http::StatusCode::NOT_FOUND, r#"{"error_code":40403,"message":"Schema not found"}"#);
         }
@@ -348,7 +348,7 @@ async fn follower(after: Duration) -> Registry {
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(handler)).into_future());
     Registry::new(Some(&RegistrySettings { url, ..Default::default() }))
 }
 

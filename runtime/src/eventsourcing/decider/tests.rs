@@ -52,8 +52,8 @@ impl State for Accounts {
         Self(Aggregates::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("changelog", &mut self.0);
     }
 
     fn show(&self, query: &mut Query) {
@@ -62,14 +62,14 @@ impl State for Accounts {
 }
 
 fn processor() -> Processor {
-    let ask = |id: &str, amount: &i64, accounts: &mut Accounts, output: &mut Output| {
+    let execute = |id: &str, amount: &i64, accounts: &mut Accounts, output: &mut Output| {
         let mut events = accounts.0.decide::<Account>(id, amount, output).into_iter();
         events.try_for_each(|(version, event)| output.of_version(version, |output| output.send(&EVENTS, id, &event)))
     };
     let again = |id: &str, event: &i64, accounts: &mut Accounts, output: &mut Output| {
         accounts.0.happen::<Account>(id, event, output)
     };
-    let part = SubTopology::new().input(COMMANDS, ask).past(EVENTS, again);
+    let part = SubTopology::new().input(COMMANDS, execute).past(EVENTS, again);
     Processor::new(ServiceInfo { topology: "bank", name: "account" }, "account")
         .part(part)
         .commands(COMMANDS)
@@ -99,7 +99,7 @@ fn kept(replay: &mut dyn EventReplay) -> BTreeMap<Vec<u8>, Vec<u8>> {
 }
 
 /// A deterministic generator of pseudo-random numbers below a bound.
-fn dice(seed: u64) -> impl FnMut(u32) -> u32 {
+fn rng(seed: u64) -> impl FnMut(u32) -> u32 {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     move |sides| {
         state ^= state << 13;
@@ -110,7 +110,7 @@ fn dice(seed: u64) -> impl FnMut(u32) -> u32 {
 }
 
 /// The reference: the events according to the decider alone. A command id that has produced events produces no more.
-fn by_the_rules(commands: &[Message<String, i64>]) -> Vec<(String, i64)> {
+fn reference(commands: &[Message<String, i64>]) -> Vec<(String, i64)> {
     let (mut states, mut ids, mut events) = (BTreeMap::<&str, i64>::new(), Vec::new(), Vec::new());
     for Message { key, value, headers, .. } in commands {
         let id = headers.get_str(COMMAND).map(|id| (key, id));
@@ -129,7 +129,7 @@ fn by_the_rules(commands: &[Message<String, i64>]) -> Vec<(String, i64)> {
 #[test]
 fn restored_state_equals_a_replay_of_all_events() {
     for seed in 0..100 {
-        let mut below = dice(seed);
+        let mut below = rng(seed);
         let commands = (0..below(90)).map(|_| {
             let id = (below(2) == 0).then(|| (COMMAND.to_owned(), Some(below(20).to_string().into())));
             let command = message(&COMMANDS, format!("account-{}", below(4)), i64::from(below(100)));
@@ -143,7 +143,7 @@ fn restored_state_equals_a_replay_of_all_events() {
         }
         let events = harness.written(&EVENTS);
         let written: Vec<(String, i64)> = events.iter().map(|event| (event.key.clone(), event.value)).collect();
-        assert_eq!(written, by_the_rules(&commands), "seed {seed}");
+        assert_eq!(written, reference(&commands), "seed {seed}");
         let (mut from_the_beginning, mut from_the_snapshots) = (replay(), replay());
         for Message { key, value, headers, .. } in &events {
             let headers = headers.iter().map(|(name, value)| (name.into(), value.map(<[u8]>::to_vec))).collect();

@@ -38,7 +38,7 @@ pub(crate) struct OfflineProcessor {
 /// The state that the tasks of an [`OfflineProcessor`] share.
 pub(crate) struct OfflineState {
     /// The content of the changelogs, and their names.
-    pub(crate) kept: MemoryChangelogs,
+    pub(crate) memory_changelogs: MemoryChangelogs,
     pub(crate) changelogs: Vec<&'static str>,
     /// The changelogs whose values include their age.
     pub(crate) dated: Vec<&'static str>,
@@ -58,12 +58,12 @@ impl Processor {
     ) -> OfflineProcessor {
         let Self { application, streams, .. } = self;
         let state = OfflineState {
-            kept: MemoryChangelogs::default(),
+            memory_changelogs: MemoryChangelogs::default(),
             changelogs: streams.changelogs,
             dated: streams.dated,
             globals: Arc::new(Globals(streams.globals)),
             past: streams.past,
-            calls: Arc::new(PendingReplies::of_test()),
+            calls: Arc::new(PendingReplies::for_tests()),
             ends: Arc::new(Ends::new(streams.event_time, config.buffer)),
             metrics: Metrics::new(),
         };
@@ -73,7 +73,7 @@ impl Processor {
                 global_tables: Some(Arc::clone(&state.globals) as _),
                 ..engine
             },
-            changelogs: config.changelogs.unwrap_or_else(|| Changelogs::Memory(state.kept.clone())),
+            changelogs: config.changelogs.unwrap_or_else(|| Changelogs::Memory(state.memory_changelogs.clone())),
             ends: Arc::clone(&state.ends),
             horizon: config.horizon,
             queries: Arc::default(),

@@ -28,7 +28,7 @@ use crate::streams::state::changelog::Changelogs;
 use crate::streams::state::disk::budget::Budget;
 use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::local::service_error;
-use crate::streams::state::restore::{ClusterChangelogs, reading_whole};
+use crate::streams::state::restore::{ClusterChangelogs, for_bulk_reads};
 use crate::streams::state::snapshot::Snapshots;
 use crate::streams::watermark::ends::Ends;
 use crate::streams::watermark::poller;
@@ -59,23 +59,24 @@ impl Processor {
         if let Some(delay) = service.settings().max_producer_delay() {
             self = self.max_producer_delay(delay);
         }
-        let config = reading_whole(config::consumer_config(service, self.application.group));
-        let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.ending()).map(Arc::new));
+        let config = for_bulk_reads(config::consumer_config(service, self.application.group));
+        let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.shutdown()).map(Arc::new));
         let recovery = recovery.transpose().map_err(ServiceError::client)?;
         let Self { mut application, streams, .. } = self;
-        let has_state = !streams.kept.is_empty() || !streams.globals.is_empty();
+        let has_state = !streams.catalogs.is_empty() || !streams.globals.is_empty();
         let outputs = with_commands(application.outputs(), streams.commands.as_ref());
         let connecting = application.connect(&outputs, service);
         let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), service, connecting).await?;
         let guard = CheckpointGuard::start(recovery.as_ref(), service).await?;
         service.look_up_optional(&application.inputs).await?;
         let calls = match streams.commands {
-            Some(commands) => Some(endpoints.accept_commands(commands, &streams.kept, service).await?),
+            Some(commands) => Some(endpoints.accept_commands(commands, &streams.catalogs, service).await?),
             None => None,
         };
         // Clients of earlier releases read all of an aggregate's offset metadata as its address, so changelog ids are
         // omitted. An aggregate detects lost state from its events instead.
-        let metadata = endpoints.accept_queries(streams.kept, guard.as_deref().filter(|_| calls.is_none()), service);
+        let metadata =
+            endpoints.accept_queries(streams.catalogs, guard.as_deref().filter(|_| calls.is_none()), service);
         let mut membership = application.membership(producer.as_ref(), &metadata, service)?;
         membership.hooks = GroupHooks {
             checkpointer: guard.clone().map(|guard| guard as _),
@@ -91,7 +92,7 @@ impl Processor {
         let mut changelogs = ClusterChangelogs::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
         changelogs.directory = directory;
         let changelogs =
-            if streams.has_standby { changelogs.standing_by(service.ending().clone()) } else { changelogs };
+            if streams.has_standby { changelogs.with_standby(service.shutdown().clone()) } else { changelogs };
         let engine = application.take_resources(producer.clone(), Arc::clone(service.metrics()));
         let resources = StreamResources {
             engine: TaskResources { global_tables: Some(globals), ..engine },

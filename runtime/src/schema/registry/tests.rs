@@ -14,20 +14,20 @@ fn percent_encodes_path_segments() {
 
 #[test]
 fn lookups_include_the_schema_type_and_reference_versions() {
-    assert_eq!(question(SchemaFormat::Avro, "{}", &[], &BTreeMap::new(), ""), json!({ "schema": "{}" }));
+    assert_eq!(lookup_body(SchemaFormat::Avro, "{}", &[], &BTreeMap::new(), ""), json!({ "schema": "{}" }));
     let versions = BTreeMap::from([("money.proto", 3), ("other.proto", 1)]);
-    let asked = question(SchemaFormat::Protobuf, "syntax = \"proto3\";", &["money.proto"], &versions, "");
+    let look_up = lookup_body(SchemaFormat::Protobuf, "syntax = \"proto3\";", &["money.proto"], &versions, "");
     let references = json!([{ "name": "money.proto", "subject": "money.proto", "version": 3 }]);
     let expected = json!({ "schema": "syntax = \"proto3\";", "schemaType": "PROTOBUF", "references": references });
-    assert_eq!(asked, expected);
+    assert_eq!(look_up, expected);
 }
 
 /// Looks up a schema in a mock registry that records the requests, and responds to each with the next number as id and
 /// version.
-async fn asked(contract: &'static Contract) -> (u32, Vec<(String, Value)>) {
+async fn look_up(contract: &'static Contract) -> (u32, Vec<(String, Value)>) {
     let questions: Arc<Mutex<Vec<(String, Value)>>> = Arc::default();
     let keep = Arc::clone(&questions);
-    let answer = move |uri: axum::http::Uri, body: String| async move {
+    let handler = move |uri: axum::http::Uri, body: String| async move {
         let mut questions = keep.lock().unwrap();
         questions.push((uri.path().to_owned(), serde_json::from_str(&body).unwrap()));
         let number = questions.len();
@@ -35,7 +35,7 @@ async fn asked(contract: &'static Contract) -> (u32, Vec<(String, Value)>) {
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let server = tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+    let server = tokio::spawn(axum::serve(listener, axum::Router::new().fallback(handler)).into_future());
     let id = Registry::new(Some(&RegistrySettings { url, ..Default::default() })).look_up("a b", contract).await;
     server.abort();
     let questions = questions.lock().unwrap().clone();
@@ -54,7 +54,7 @@ async fn looks_up_references_before_their_schema() {
         ],
         ..Contract::avro("shop.Customer", "root")
     };
-    let (id, questions) = asked(&CONTRACT).await;
+    let (id, questions) = look_up(&CONTRACT).await;
     assert_eq!(id, 3);
     let reference = |name: &str, version: i64| json!([{ "name": name, "subject": name, "version": version }]);
     let expected = [
@@ -74,33 +74,33 @@ async fn looks_up_references_before_their_schema() {
 #[test]
 fn distinguishes_a_missing_schema_from_a_wrong_url() {
     let registry = Registry::new(None);
-    let missing = registry.judge(404, "/subjects/a", json!({ "error_code": 40401 })).unwrap_err();
+    let missing = registry.check_status(404, "/subjects/a", json!({ "error_code": 40401 })).unwrap_err();
     assert!(matches!(missing, RegistryError::NotFound { .. }));
-    let elsewhere = registry.judge(404, "/subjects/a", Value::Null).unwrap_err();
+    let elsewhere = registry.check_status(404, "/subjects/a", Value::Null).unwrap_err();
     assert!(matches!(elsewhere, RegistryError::Refused { status: 404, .. }));
 }
 
 #[test]
 fn retries_only_transient_errors() {
     let registry = Registry::new(None);
-    let busy = registry.judge(503, "/", Value::Null).unwrap_err();
+    let busy = registry.check_status(503, "/", Value::Null).unwrap_err();
     assert!(!busy.is_permanent());
-    let denied = registry.judge(401, "/", Value::Null).unwrap_err();
+    let denied = registry.check_status(401, "/", Value::Null).unwrap_err();
     assert!(denied.is_permanent());
 }
 
 /// A mock registry that responds to these paths with these statuses and bodies, and to any other path with 404.
-async fn registry_of(answers: &'static [(&str, u16, &str)]) -> Registry {
-    let answer = move |uri: axum::http::Uri| async move {
+async fn registry_of(responses: &'static [(&str, u16, &str)]) -> Registry {
+    let handler = move |uri: axum::http::Uri| async move {
         let path = uri.path_and_query().map(ToString::to_string).unwrap_or_default();
-        let found = answers.iter().find(|(asked, ..)| *asked == path);
+        let found = responses.iter().find(|(look_up, ..)| *look_up == path);
         let (_, status, body) = found.unwrap_or(&("", 404, r#"{"error_code":40402,"message":"Version not found."}"#));
         let location = if (300..400).contains(status) { *body } else { "" };
         (axum::http::StatusCode::from_u16(*status).unwrap(), [("location", location)], *body)
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(handler)).into_future());
     Registry::new(Some(&RegistrySettings { url, ..Default::default() }))
 }
 
@@ -131,6 +131,9 @@ async fn rejects_a_redirect_and_reports_its_target() {
     let registry = registry_of(&[("/subjects/b", 301, "https://new.example.com/registry/subjects/b")]).await;
     let error = registry.look_up("b", &CONTRACT).await.unwrap_err();
     assert!(error.is_permanent());
-    let told = error.to_string();
-    assert!(told.contains("redirects to https://new.example.com/registry; set TOPOLOGY_SCHEMA_REGISTRY_URL"), "{told}");
+    let message = error.to_string();
+    assert!(
+        message.contains("redirects to https://new.example.com/registry; set TOPOLOGY_SCHEMA_REGISTRY_URL"),
+        "{message}"
+    );
 }

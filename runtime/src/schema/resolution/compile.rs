@@ -47,8 +47,8 @@ impl<'a> Compiler<'a> {
         self.depth += 1;
         let step = self.compile(writer, reader);
         self.depth -= 1;
-        if let Some(place) = self.steps.get_mut(id.0) {
-            *place = step?;
+        if let Some(position) = self.steps.get_mut(id.0) {
+            *position = step?;
         }
         Ok(id)
     }
@@ -135,7 +135,7 @@ impl<'a> Compiler<'a> {
     fn record(&mut self, written: &[Field], read: &[Field]) -> Result<Step, ResolutionError> {
         let mut slots: Vec<Option<Slot>> = read.iter().map(|_| None).collect();
         let mut fields = Vec::with_capacity(written.len());
-        for (place, field) in written.iter().enumerate() {
+        for (position, field) in written.iter().enumerate() {
             self.path.push(field.name.clone());
             let earlier = || earlier_name(field, written, read).filter(|_| self.origin != Origin::Topic);
             let target =
@@ -143,7 +143,7 @@ impl<'a> Compiler<'a> {
             let step = match target {
                 Some((slot, reader)) => {
                     if let Some(open) = slots.get_mut(slot) {
-                        *open = Some(Slot::Written(place));
+                        *open = Some(Slot::Written(position));
                     }
                     self.step(field.node, reader.node)?
                 }

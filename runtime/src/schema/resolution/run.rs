@@ -83,7 +83,7 @@ impl<'a> Resolver<'a> {
     }
 
     /// Rewrites the whole record. Trailing bytes are an error.
-    pub(super) fn whole(self, start: StepId) -> Result<Vec<u8>, ResolutionError> {
+    pub(super) fn resolve_all(self, start: StepId) -> Result<Vec<u8>, ResolutionError> {
         let (record, rest) = self.first(start)?;
         rest.finish()?;
         Ok(record)
@@ -194,7 +194,7 @@ impl<'a> Resolver<'a> {
         for slot in &record.slots {
             let bytes = match slot {
                 Slot::Default(bytes) => Some(bytes.as_slice()),
-                Slot::Written(place) => spans.get(*place).and_then(|span| written.get(span.clone())),
+                Slot::Written(position) => spans.get(*position).and_then(|span| written.get(span.clone())),
             };
             self.out.extend_from_slice(bytes.unwrap_or_default());
         }

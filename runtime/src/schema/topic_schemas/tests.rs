@@ -56,10 +56,10 @@ fn framed_records_round_trip() {
 
 #[test]
 fn reports_unframed_records() {
-    let told = |payload: &[u8]| read(&subject(), payload).unwrap_err().to_string();
-    assert!(told(b"").ends_with("found 0 bytes"));
-    assert!(told(&[0, 0, 0, 7]).ends_with("found 4 bytes"));
-    assert!(told(b"{\"x\":1}").ends_with("found first byte 0x7b"));
+    let message = |payload: &[u8]| read(&subject(), payload).unwrap_err().to_string();
+    assert!(message(b"").ends_with("found 0 bytes"));
+    assert!(message(&[0, 0, 0, 7]).ends_with("found 4 bytes"));
+    assert!(message(b"{\"x\":1}").ends_with("found first byte 0x7b"));
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn retries_an_id_that_the_registry_did_not_have() {
     let payload = [0, 0, 0, 0, 9, 2];
     subject.learn(9, Reading::unregistered());
     assert!(matches!(read(&subject, &payload), Err(Undecodable::UnregisteredId(9))));
-    subject.learn(9, Reading::Unregistered { ask_again: Instant::now() });
+    subject.learn(9, Reading::Unregistered { expires_at: Instant::now() });
     assert!(matches!(read(&subject, &payload), Err(Undecodable::UnknownId(9))));
     subject.learn(9, Reading::of(&subject, &writer(CONTRACTS[0].text)));
     assert_eq!(read(&subject, &payload).unwrap(), [2]);
@@ -137,10 +137,10 @@ fn matches_messages_of_another_version_by_name() {
     several.learn(9, Reading::of(&several, &writer));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 9, 2, 2, 5]).unwrap(), (2, vec![5]));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 9, 2, 4, 5]).unwrap(), (1, vec![5]));
-    let told = |payload: &[u8]| numbered(&several, payload).unwrap_err().to_string();
-    assert!(told(&[0, 0, 0, 0, 9, 0]).starts_with("it is `p.New` of schema id 9, not the Avro record `a.R`, "));
-    assert!(told(&[0, 0, 0, 0, 9, 2, 8]).starts_with("it is message [4] of schema id 9, not "));
-    assert!(told(&[0, 0, 0, 0, 9, 2]).starts_with("the message indexes after schema id 9 are truncated"));
+    let message = |payload: &[u8]| numbered(&several, payload).unwrap_err().to_string();
+    assert!(message(&[0, 0, 0, 0, 9, 0]).starts_with("it is `p.New` of schema id 9, not the Avro record `a.R`, "));
+    assert!(message(&[0, 0, 0, 0, 9, 2, 8]).starts_with("it is message [4] of schema id 9, not "));
+    assert!(message(&[0, 0, 0, 0, 9, 2]).starts_with("the message indexes after schema id 9 are truncated"));
 }
 
 #[test]
@@ -161,7 +161,7 @@ async fn pinning_registry() -> crate::schema::registry::Registry {
     use axum::http::{StatusCode, Uri};
     use serde_json::json;
 
-    let answer = |uri: Uri| async move {
+    let handler = |uri: Uri| async move {
         let schema = match uri.path() {
             "/subjects/pinned/versions/latest" => {
                 r#"{"type":"record","name":"TopologyPartitioning1","fields":[{"name":"schema_id","type":"long","default":40}]}"#
@@ -174,7 +174,7 @@ async fn pinning_registry() -> crate::schema::registry::Registry {
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(handler)).into_future());
     crate::schema::registry::Registry::new(Some(&crate::service::settings::RegistrySettings {
         url,
         ..Default::default()

@@ -52,7 +52,7 @@ impl ServiceHandle {
     pub(super) fn new(service: &Service, routes: Routes, outcome: watch::Receiver<Outcome>) -> Self {
         Self(Arc::new(RunningService {
             name: service.context.service().name,
-            stop: StopOnDrop(service.ending.clone()),
+            stop: StopOnDrop(service.shutdown.clone()),
             outcome,
             readiness: Arc::clone(&service.readiness),
             metrics: Arc::clone(&service.metrics),

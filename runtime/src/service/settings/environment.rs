@@ -9,7 +9,7 @@ use std::time::Duration;
 use auth::{Credentials, Server, Url};
 use ureq::http::Uri;
 
-use super::{OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, log_filter, near, properties};
+use super::{OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, log_filter, properties, suggest};
 use crate::schema::prefix;
 use crate::service::logging::LogFormat;
 use crate::service::token::HttpTokens;
@@ -28,7 +28,7 @@ pub(super) struct Environment {
     /// The names of variables without the prefix, which may be misspelt.
     others: Vec<String>,
     /// The names looked up so far. After all settings are read, these are all known names.
-    asked: Vec<String>,
+    read_names: Vec<String>,
     /// The names that an application has set in code.
     explicit: Vec<String>,
     problems: Vec<Problem>,
@@ -66,11 +66,11 @@ impl Environment {
     /// Returns all problems, including misspelt names.
     pub(super) fn into_problems(mut self) -> Vec<Problem> {
         let unread = std::mem::take(&mut self.variables).into_keys().chain(std::mem::take(&mut self.others));
-        let asked = std::mem::take(&mut self.asked);
-        let known: Vec<&str> = asked.iter().map(String::as_str).collect();
-        for name in unread.filter(|name| !asked.contains(name)) {
-            if let Some(meant) = near::meant(&name, &known, KAFKA_PREFIX) {
-                self.problem(&name, format!("unknown variable; did you mean `{meant}`?"));
+        let read_names = std::mem::take(&mut self.read_names);
+        let known: Vec<&str> = read_names.iter().map(String::as_str).collect();
+        for name in unread.filter(|name| !read_names.contains(name)) {
+            if let Some(suggest) = suggest::suggest(&name, &known, KAFKA_PREFIX) {
+                self.problem(&name, format!("unknown variable; did you mean `{suggest}`?"));
             } else if self.explicit.contains(&name) {
                 self.problem(&name, "unknown variable");
             }
@@ -80,7 +80,7 @@ impl Environment {
 
     /// A variable's value; an empty one counts as not set, as in shells and Compose files.
     pub(super) fn take(&mut self, name: &str) -> Option<String> {
-        self.asked.push(name.to_owned());
+        self.read_names.push(name.to_owned());
         self.variables.get(name).filter(|value| !value.is_empty()).cloned()
     }
 
@@ -261,7 +261,7 @@ impl Environment {
     /// Unlike other variables, an empty one is a problem: an empty Secret must not turn authentication off.
     pub(super) fn http_tokens(&mut self) -> HttpTokens {
         const TOKEN: &str = "TOPOLOGY_HTTP_TOKEN";
-        self.asked.push(TOKEN.to_owned());
+        self.read_names.push(TOKEN.to_owned());
         let Some(list) = self.variables.remove(TOKEN) else { return HttpTokens::default() };
         HttpTokens::parse(&list).map_err(|expected| self.problem(TOKEN, expected)).unwrap_or_default()
     }

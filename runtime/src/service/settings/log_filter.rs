@@ -5,7 +5,7 @@
 
 use tracing_subscriber::EnvFilter;
 
-use super::near;
+use super::suggest;
 
 const LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 const EXPECTED: &str = "expected off, error, warn, info, debug or trace, optionally with levels per target, as in \
@@ -35,5 +35,5 @@ fn is_crate(word: &str) -> bool {
 
 fn is_nearly_a_level(word: &str) -> bool {
     let word = word.to_ascii_lowercase();
-    LEVELS.iter().any(|level| near::distance(&word, level) <= 2 || level.starts_with(&word) || word == "warning")
+    LEVELS.iter().any(|level| suggest::distance(&word, level) <= 2 || level.starts_with(&word) || word == "warning")
 }

@@ -9,8 +9,8 @@ fn read(variables: &[(&str, &str)]) -> Result<Settings, SettingsError> {
 /// The problems reported for these variables and a valid broker list, one per line.
 fn problems(variables: &[(&str, &str)]) -> Vec<String> {
     let all: Vec<_> = [("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092")].iter().chain(variables).copied().collect();
-    let told = read(&all).err().map(|error| error.to_string()).unwrap_or_default();
-    told.lines().skip(1).map(|line| line.trim().to_owned()).collect()
+    let message = read(&all).err().map(|error| error.to_string()).unwrap_or_default();
+    message.lines().skip(1).map(|line| line.trim().to_owned()).collect()
 }
 
 #[test]
@@ -87,9 +87,9 @@ fn never_prints_a_secret() {
 
 #[test]
 fn reports_the_missing_feature_of_a_secure_protocol() {
-    let told = problems(&[("TOPOLOGY_SECURITY_PROTOCOL", "SASL_SSL")]);
-    assert_eq!(told.is_empty(), cfg!(feature = "tls"), "{told:?}");
-    assert!(told.iter().all(|problem| problem.contains("`sasl_ssl` needs the cargo feature `tls`")), "{told:?}");
+    let message = problems(&[("TOPOLOGY_SECURITY_PROTOCOL", "SASL_SSL")]);
+    assert_eq!(message.is_empty(), cfg!(feature = "tls"), "{message:?}");
+    assert!(message.iter().all(|problem| problem.contains("`sasl_ssl` needs the cargo feature `tls`")), "{message:?}");
 }
 
 #[test]
@@ -97,8 +97,11 @@ fn rejects_a_misspelt_log_level() {
     for wrong in
         ["inf", "warning", "banana", "info,debg", "info,kafka:debug", "kafka=debg", "info,kafka=", "warn ,info"]
     {
-        let told = problems(&[("TOPOLOGY_LOG", wrong)]);
-        assert!(told.len() == 1 && told[0].contains("off, error, warn, info, debug or trace"), "{wrong}: {told:?}");
+        let message = problems(&[("TOPOLOGY_LOG", wrong)]);
+        assert!(
+            message.len() == 1 && message[0].contains("off, error, warn, info, debug or trace"),
+            "{wrong}: {message:?}"
+        );
     }
     for right in
         ["info", "WARN", "off", "3", "info,kafka=debug", "kafka=trace", "info,shop_billing", "warn,a::b=off,", ""]
@@ -109,13 +112,13 @@ fn rejects_a_misspelt_log_level() {
 
 #[test]
 fn suggests_the_nearest_variable() {
-    let told =
+    let message =
         problems(&[("TOPOLOGY_LOGS", "info"), ("TOPOLGY_INSTANCE", "1"), ("TOPOLOGY_ENV", "local"), ("PATH", "/")]);
     let expected = [
         "TOPOLOGY_LOGS: unknown variable; did you mean `TOPOLOGY_LOG`?",
         "TOPOLGY_INSTANCE: unknown variable; did you mean `TOPOLOGY_INSTANCE`?",
     ];
-    assert_eq!(told, expected);
+    assert_eq!(message, expected);
 }
 
 #[test]
@@ -134,8 +137,8 @@ fn lists_the_allowed_values() {
         ("TOPOLOGY_SCHEMA_REGISTRY_URL", "http://a:1,http://b:1", "one URL"),
     ];
     for (variable, value, expected) in wrong {
-        let told = problems(&[(variable, value)]);
-        assert!(told.len() == 1 && told[0].starts_with(variable) && told[0].contains(expected), "{told:?}");
+        let message = problems(&[(variable, value)]);
+        assert!(message.len() == 1 && message[0].starts_with(variable) && message[0].contains(expected), "{message:?}");
     }
     for right in ["90s", "5m", "500ms", "1h", "off"] {
         assert!(problems(&[("TOPOLOGY_STUCK_AFTER", right)]).is_empty(), "{right}");
@@ -157,16 +160,16 @@ fn has_one_name_for_each_property() {
     assert_eq!(properties, [("compression.type", "none"), ("message.timeout.ms", "9000")]);
 
     let both = [("TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS", "9000"), ("TOPOLOGY_KAFKA_MESSAGE_TIMEOUT_MS", "8000")];
-    let told = problems(&both);
-    assert!(told[0].contains("the same property as TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS"), "{told:?}");
+    let message = problems(&both);
+    assert!(message[0].contains("the same property as TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS"), "{message:?}");
     assert!(problems(&[("TOPOLOGY_KAFKA_ISOLATION_LEVEL", "read_uncommitted")])[0].contains("aborted transactions"));
     assert!(problems(&[("TOPOLOGY_KAFKA_REQUEST_REQUIRED_ACKS", "1")])[0].contains("records could be lost"));
 }
 
 #[test]
 fn never_repeats_the_value_of_a_property() {
-    let told = problems(&[("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "hunter2")]);
-    assert!(told.len() == 1 && !told[0].contains("hunter2"), "{told:?}");
+    let message = problems(&[("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "hunter2")]);
+    assert!(message.len() == 1 && !message[0].contains("hunter2"), "{message:?}");
 }
 
 #[test]

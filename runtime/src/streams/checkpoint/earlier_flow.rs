@@ -84,7 +84,7 @@ impl Recovery {
         partitions.retain(|(_, number)| *number == 0 || without.iter().any(|(input, _)| input.partition == *number));
         let ends = self.probe.offsets(&partitions, Offset::End)?;
         let mut scan = self.added.lock().unwrap_or_else(PoisonError::into_inner);
-        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.ending)?;
+        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
         let checkpoints = scan.inputs_in(changelog);
         Ok(without.into_iter().any(|(input, offset)| {
             let is_same = |own: &&InputOffset| own.topic == input.topic && own.partition == input.partition;

@@ -19,7 +19,7 @@ use crate::engine::transactions::ProcessedOffset;
 use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
 use crate::service::{Service, ServiceError};
-use crate::streams::operator::global_table::follow::ended;
+use crate::streams::operator::global_table::follow::join_blocking;
 
 /// How often a service that waits for its topics checks whether a changelog was deleted.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -45,11 +45,11 @@ impl CheckpointGuard {
     ) -> Result<Option<Arc<Self>>, ServiceError> {
         let Some(recovery) = recovery else { return Ok(None) };
         let mut backoff = Backoff::startup();
-        while !service.ending().is_set() {
+        while !service.shutdown().is_set() {
             let recovery = Arc::clone(recovery);
-            match ended(spawn_blocking(move || Self::identify(recovery))).await {
+            match join_blocking(spawn_blocking(move || Self::identify(recovery))).await {
                 Ok(guard) => {
-                    service.readiness().met(Need::Topics);
+                    service.readiness().mark_met(Need::Topics);
                     Arc::clone(&guard.monitor).spawn(Arc::clone(&guard.recovery))?;
                     return Ok(Some(Arc::new(guard)));
                 }
@@ -71,8 +71,8 @@ impl CheckpointGuard {
         let deleted = async {
             loop {
                 service.sleep(CHECK_INTERVAL).await;
-                let asked = Arc::clone(recovery);
-                if let Ok(Some(changelog)) = ended(spawn_blocking(move || find_deleted(&asked))).await {
+                let shared = Arc::clone(recovery);
+                if let Ok(Some(changelog)) = join_blocking(spawn_blocking(move || find_deleted(&shared))).await {
                     return recovery.layout.repair.lost_state(changelog, Loss::Deleted);
                 }
             }
@@ -95,7 +95,7 @@ impl CheckpointGuard {
             if let Ok([.., (_, last)]) = self.recovery.probe.partitions(&[topic]).as_deref() {
                 return Some(last + 1);
             }
-            if self.recovery.ending.is_set() {
+            if self.recovery.shutdown.is_set() {
                 return None;
             }
             std::thread::sleep(backoff.pause());

@@ -49,7 +49,7 @@ impl Monitor {
     pub(super) fn spawn(self: Arc<Self>, recovery: Arc<Recovery>) -> Result<(), ServiceError> {
         let run = move || {
             let mut suspected = None;
-            for tick in (1..=TICKS_PER_CHECK).cycle().take_while(|_| !recovery.ending.is_set()) {
+            for tick in (1..=TICKS_PER_CHECK).cycle().take_while(|_| !recovery.shutdown.is_set()) {
                 thread::sleep(TICK);
                 if tick < TICKS_PER_CHECK {
                     continue;
@@ -58,10 +58,10 @@ impl Monitor {
                 // One broker can lag behind the others, and not know a topic that was just created.
                 if let Some((changelog, loss)) = found.filter(|(_, loss)| *loss != Loss::Deleted || found == suspected)
                 {
-                    recovery.ending.fail(recovery.layout.repair.lost_state(changelog, loss));
+                    recovery.shutdown.fail(recovery.layout.repair.lost_state(changelog, loss));
                 }
                 suspected = found;
-                self.check_inputs(&recovery).unwrap_or_else(|error| recovery.ending.fail(error));
+                self.check_inputs(&recovery).unwrap_or_else(|error| recovery.shutdown.fail(error));
             }
         };
         thread::Builder::new().name("changelogs".to_owned()).spawn(run).map(drop).map_err(ServiceError::Threads)

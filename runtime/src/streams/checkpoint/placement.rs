@@ -22,7 +22,7 @@ use crate::librdkafka::partitions::partition_of;
 use crate::service::ServiceError;
 use crate::service::backoff::Backoff;
 use crate::streams::erased::StateType;
-use crate::streams::operator::global_table::follow::ended;
+use crate::streams::operator::global_table::follow::join_blocking;
 use crate::streams::state::key::KeyLayout;
 use crate::streams::state::restore::RestoreInProgress;
 use crate::streams::watermark::checkpoint::Checkpointed;
@@ -105,7 +105,7 @@ pub(crate) async fn verify(
         });
         tokio::select! {
             () = partition_state.halted() => return Ok(None),
-            found = ended(look_up) => match found {
+            found = join_blocking(look_up) => match found {
                 Ok(found) => break found,
                 Err(error) => tracing::debug!(partition, "cannot check the partition count of the state yet: {error}"),
             },

@@ -78,9 +78,9 @@ impl Probe {
     }
 
     fn offsets_of_cached_leaders(&self, partitions: &[(&str, i32)], which: Offset) -> KafkaResult<Vec<i64>> {
-        let mut asked = list(partitions);
-        asked.set_all_offsets(which)?;
-        let found = self.0.offsets_for_times(asked, REQUEST_TIMEOUT)?;
+        let mut request = list(partitions);
+        request.set_all_offsets(which)?;
+        let found = self.0.offsets_for_times(request, REQUEST_TIMEOUT)?;
         let offset = |(topic, partition): &(&str, i32)| {
             let element = found.find_partition(topic, *partition).filter(|element| element.error().is_ok());
             match element.map(|element| element.offset()) {

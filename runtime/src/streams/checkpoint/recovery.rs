@@ -37,7 +37,7 @@ pub(crate) struct Layout {
 pub(crate) struct Recovery {
     pub(super) layout: Layout,
     pub(super) probe: Probe,
-    pub(super) ending: Shutdown,
+    pub(super) shutdown: Shutdown,
     pub(super) config: ClientConfig,
     scan: Mutex<Scan>,
     /// A scan of only those changelogs that the flow of some committed offset did not have.
@@ -55,9 +55,9 @@ pub(super) struct Recovered {
 
 impl Recovery {
     /// `config` configures a consumer of the processor's group that reads partitions to their ends.
-    pub(crate) fn new(layout: Layout, config: &ClientConfig, ending: &Shutdown) -> KafkaResult<Self> {
-        let (probe, ending, config) = (Probe::new(config)?, ending.clone(), config.clone());
-        Ok(Self { layout, probe, ending, config, scan: Mutex::default(), added: Mutex::default() })
+    pub(crate) fn new(layout: Layout, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Self> {
+        let (probe, shutdown, config) = (Probe::new(config)?, shutdown.clone(), config.clone());
+        Ok(Self { layout, probe, shutdown, config, scan: Mutex::default(), added: Mutex::default() })
     }
 
     /// The offsets at which the processor continues in all its input partitions.
@@ -139,21 +139,23 @@ impl Recovery {
 
     /// Looks up checkpoints for the offsets that the processor has not committed itself.
     pub(super) fn find(&self, offsets: &[GroupOffset]) -> KafkaResult<Vec<Recovered>> {
-        let place = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
+        let topic_partition = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
         let is_foreign = |index: &usize| !offsets[*index].has_checkpoint();
         let foreign: Vec<usize> = (0..offsets.len()).filter(is_foreign).collect();
-        let ends = self.probe.offsets(&foreign.iter().copied().map(place).collect::<Vec<_>>(), Offset::End)?;
+        let ends =
+            self.probe.offsets(&foreign.iter().copied().map(topic_partition).collect::<Vec<_>>(), Offset::End)?;
         let wanted: Vec<(usize, i64)> = foreign.into_iter().zip(ends).filter(|(_, end)| *end > 0).collect();
         if wanted.is_empty() {
             return Ok(Vec::new());
         }
-        let places: Vec<_> = wanted.iter().map(|(index, _)| place(*index)).collect();
-        let numbers: BTreeSet<i32> = places.iter().map(|(_, partition)| *partition).chain([0]).collect();
+        let topic_partitions: Vec<_> = wanted.iter().map(|(index, _)| topic_partition(*index)).collect();
+        let numbers: BTreeSet<i32> = topic_partitions.iter().map(|(_, partition)| *partition).chain([0]).collect();
         let checkpoints = self.read(|partition| numbers.contains(&partition))?.checkpoints();
-        let topics: Vec<&str> = places.iter().map(|(topic, _)| *topic).collect::<BTreeSet<_>>().into_iter().collect();
-        let (ids, starts) = (self.probe.ids(&topics)?, self.probe.offsets(&places, Offset::Beginning)?);
+        let topics: Vec<&str> =
+            topic_partitions.iter().map(|(topic, _)| *topic).collect::<BTreeSet<_>>().into_iter().collect();
+        let (ids, starts) = (self.probe.ids(&topics)?, self.probe.offsets(&topic_partitions, Offset::Beginning)?);
         let recovered = wanted.into_iter().zip(starts).filter_map(|((index, end), start)| {
-            let (topic, partition) = place(index);
+            let (topic, partition) = topic_partition(index);
             let id = topics.binary_search(&topic).ok().map(|position| ids[position]);
             let offset_in = |checkpoint: &OffsetCheckpoint| {
                 let input = checkpoint.inputs.iter().find(|input| input.topic == topic && input.partition == partition);
@@ -175,7 +177,7 @@ impl Recovery {
         partitions.retain(|(_, partition)| is_chosen(*partition));
         let ends = self.probe.offsets(&partitions, Offset::End)?;
         let mut scan = self.scan();
-        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.ending)?;
+        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
         Ok(scan)
     }
 
@@ -183,7 +185,7 @@ impl Recovery {
     pub(crate) fn placements(&self, topics: &StateTopics) -> KafkaResult<BTreeMap<i32, Placement>> {
         let partitions = self.probe.partitions(&topics.changelog_names())?;
         let (ends, mut scan) = (self.probe.offsets(&partitions, Offset::End)?, Scan::default());
-        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.ending)?;
+        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
         Ok(scan.placements())
     }
 

@@ -48,8 +48,11 @@ impl<'r> Rewrite<'r> {
             return Ok(true);
         }
         let scan = self.recovery.read(|_| true)?;
-        let summary = |place| scan.get(place, STORE_KEY).and_then(|checkpoint| checkpoint.store);
-        Ok(self.logs.iter().any(|(place, log)| loss(summary(*place), *log, place.1).is_some()))
+        let summary = |topic_partition| scan.get(topic_partition, STORE_KEY).and_then(|checkpoint| checkpoint.store);
+        Ok(self
+            .logs
+            .iter()
+            .any(|(topic_partition, log)| loss(summary(*topic_partition), *log, topic_partition.1).is_some()))
     }
 
     /// The records for state that reflects its inputs up to these offsets.
@@ -63,16 +66,17 @@ impl<'r> Rewrite<'r> {
             let input = InputOffset { topic: topic.to_owned(), id, partition, offset };
             self.flow.input_record(input, (first, partitions.unwrap_or_default()))
         });
-        let stores = self.logs.iter().map(|(place, log)| self.store_record(*place, *log, &Vec::new()));
+        let stores =
+            self.logs.iter().map(|(topic_partition, log)| self.store_record(*topic_partition, *log, &Vec::new()));
         Ok(stores.chain(inputs).filter_map(CheckpointRecord::of).collect())
     }
 
     /// The records for state that reflects its inputs up to the offsets in the last checkpoints, if there are any.
     pub(crate) fn in_place(&self) -> KafkaResult<Vec<CheckpointRecord>> {
         let scan = self.recovery.read(|_| true)?;
-        let stores = self.logs.iter().map(|(place, log)| {
-            let inputs = scan.get(*place, STORE_KEY).map(|checkpoint| checkpoint.inputs);
-            self.store_record(*place, *log, &inputs.unwrap_or_default())
+        let stores = self.logs.iter().map(|(topic_partition, log)| {
+            let inputs = scan.get(*topic_partition, STORE_KEY).map(|checkpoint| checkpoint.inputs);
+            self.store_record(*topic_partition, *log, &inputs.unwrap_or_default())
         });
         Ok(stores.filter_map(CheckpointRecord::of).collect())
     }
@@ -87,8 +91,17 @@ impl<'r> Rewrite<'r> {
         Ok(metadata.text())
     }
 
-    fn store_record(&self, place: (&'static str, i32), log: LogIdentity, inputs: &Vec<InputOffset>) -> Broadcast {
-        store_record(place.0, place.1, self.flow.checkpoint(Some(StoreSummary { log, keys: None }), inputs))
+    fn store_record(
+        &self,
+        topic_partition: (&'static str, i32),
+        log: LogIdentity,
+        inputs: &Vec<InputOffset>,
+    ) -> Broadcast {
+        store_record(
+            topic_partition.0,
+            topic_partition.1,
+            self.flow.checkpoint(Some(StoreSummary { log, keys: None }), inputs),
+        )
     }
 }
 

@@ -43,10 +43,10 @@ impl Scan {
         &mut self,
         mut ends: Vec<(ChangelogPartition, i64)>,
         config: &ClientConfig,
-        ending: &Shutdown,
+        shutdown: &Shutdown,
     ) -> KafkaResult<()> {
         ends.retain(|(partition, end)| self.next(*partition) < *end);
-        ends.chunks(MAX_CONCURRENT_PARTITIONS).try_for_each(|ends| self.read_together(ends, config, ending))
+        ends.chunks(MAX_CONCURRENT_PARTITIONS).try_for_each(|ends| self.read_together(ends, config, shutdown))
     }
 
     /// The checkpoints that this release can read.
@@ -86,32 +86,36 @@ impl Scan {
         &mut self,
         ends: &[(ChangelogPartition, i64)],
         config: &ClientConfig,
-        ending: &Shutdown,
+        shutdown: &Shutdown,
     ) -> KafkaResult<()> {
         let client = Arc::new(QuietContext::consumer(config)?);
         let (mut assigned, mut unread) = (TopicPartitionList::new(), Vec::new());
-        for &(place @ (topic, partition), end) in ends {
-            let from = self.next.get(&place).map_or(Offset::Beginning, |next| Offset::Offset(*next));
+        for &(topic_partition @ (topic, partition), end) in ends {
+            let from = self.next.get(&topic_partition).map_or(Offset::Beginning, |next| Offset::Offset(*next));
             assigned.add_partition_offset(topic, partition, from)?;
             let queue = PartitionQueue::open(&client, topic, partition);
-            unread.push((place, end, queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?));
+            unread.push((
+                topic_partition,
+                end,
+                queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?,
+            ));
         }
         client.assign(&assigned)?;
         while !unread.is_empty() {
-            if ending.is_set() {
+            if shutdown.is_set() {
                 return Err(KafkaError::Canceled);
             }
             client.poll(Duration::ZERO);
             let mut taken = 0;
-            for (place, _, queue) in &unread {
-                let (batch, mut next) = (queue.take(BATCH_SIZE), self.next(*place));
+            for (topic_partition, _, queue) in &unread {
+                let (batch, mut next) = (queue.take(BATCH_SIZE), self.next(*topic_partition));
                 for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
-                    next = next.max(self.add(*place, fetched)?);
+                    next = next.max(self.add(*topic_partition, fetched)?);
                 }
-                self.next.insert(*place, next);
+                self.next.insert(*topic_partition, next);
                 taken += batch.len();
             }
-            unread.retain(|(place, end, _)| self.next(*place) < *end);
+            unread.retain(|(topic_partition, end, _)| self.next(*topic_partition) < *end);
             if taken == 0 {
                 thread::sleep(POLL_INTERVAL);
             }
@@ -120,7 +124,7 @@ impl Scan {
     }
 
     /// Returns the offset that the scan of the partition has reached.
-    fn add(&mut self, place: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
+    fn add(&mut self, topic_partition: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
         match fetched.error() {
             Some(RDKafkaErrorCode::PartitionEOF) => return Ok(fetched.offset()),
             Some(code) => return Err(KafkaError::MessageConsumption(code)),
@@ -128,9 +132,9 @@ impl Scan {
         }
         let key = fetched.key().unwrap_or_default();
         if key == placement::KEY {
-            self.placements.extend(fetched.value().and_then(|value| Some((place, Placement::read(value)?))));
+            self.placements.extend(fetched.value().and_then(|value| Some((topic_partition, Placement::read(value)?))));
         } else if is_reserved(key) {
-            self.checkpoints.insert((place, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
+            self.checkpoints.insert((topic_partition, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
         } else {
             self.has_state |= key != watermark::checkpoint::KEY && !is_schema_key(key);
         }

@@ -210,12 +210,14 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         row: Option<&V>,
     ) -> Vec<(K::Value, SubscriptionResponse<V>)> {
         self.begin(key);
-        self.slots.fetch_prefix(&self.key, |whole| self.order.extend([whole.into()]));
+        self.slots.fetch_prefix(&self.key, |full_key| self.order.extend([full_key.into()]));
         let from = (Bound::Included(self.key.as_slice()), Bound::Unbounded);
-        let all =
-            self.order.range::<[u8], _>(from).map_while(|whole| Some((&**whole, whole.strip_prefix(&*self.key)?)));
-        let answer = |(whole, left_key): (&[u8], &[u8])| {
-            let (version, _) = self.slots.get(whole)?;
+        let all = self
+            .order
+            .range::<[u8], _>(from)
+            .map_while(|full_key| Some((&**full_key, full_key.strip_prefix(&*self.key)?)));
+        let answer = |(full_key, left_key): (&[u8], &[u8])| {
+            let (version, _) = self.slots.get(full_key)?;
             let addressee = Addressee { version: *version, right_key: Some(self.value.clone()) };
             Some((K::read(left_key)?, SubscriptionResponse { addressee, row: row.cloned() }))
         };
@@ -334,14 +336,15 @@ mod tests {
     }
 
     /// The subscription messages of a row whose first character is its foreign key.
-    fn asked(old: Option<&str>, new: Option<&str>) -> Vec<(char, Subscription)> {
+    fn subscriptions(old: Option<&str>, new: Option<&str>) -> Vec<(char, Subscription)> {
         ask::<Utf8, _, _>("a", &change(old, new), Join::Inner, |row| row.chars().next()).collect()
     }
 
     #[test]
     fn a_changed_foreign_key_unsubscribes_from_the_old_row() {
-        let asked = asked(Some("x1"), Some("y1"));
-        let versions: Vec<_> = asked.iter().map(|(key, subscription)| (*key, subscription.version.is_some())).collect();
+        let subscriptions = subscriptions(Some("x1"), Some("y1"));
+        let versions: Vec<_> =
+            subscriptions.iter().map(|(key, subscription)| (*key, subscription.version.is_some())).collect();
         assert_eq!(versions, [('x', false), ('y', true)]);
     }
 
@@ -349,7 +352,7 @@ mod tests {
     fn a_response_to_an_older_version_is_stale() {
         let mut references = ForeignKeyIndex::<Utf8, Utf8>::new(1);
         let mut answer = |old, new: &str| {
-            let (_, subscription) = asked(old, Some(new)).pop().expect("a subscription is sent");
+            let (_, subscription) = subscriptions(old, Some(new)).pop().expect("a subscription is sent");
             references.ask("x", &subscription, 0, Some((&"right".to_owned(), 0))).expect("there is a row").1
         };
         let (first, second) = (answer(None, "x1"), answer(Some("x1"), "x2"));

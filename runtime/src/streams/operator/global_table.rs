@@ -214,7 +214,7 @@ mod tests {
     use super::*;
     use crate::record::owned::OwnedRecord;
     use crate::schema::format::{Nullable, Utf8};
-    use crate::streams::state::disk::tests::{Folder, files};
+    use crate::streams::state::disk::tests::{TempDirectory, files};
 
     const NAMES: Topic<Utf8, Nullable<Utf8>> = Topic::new("names");
     const KEYS: usize = 3000;
@@ -225,7 +225,7 @@ mod tests {
     }
 
     /// A table that is many times its budget, in which every third row was deleted and the others were updated.
-    fn filled(folder: &Folder) -> Globals {
+    fn filled(folder: &TempDirectory) -> Globals {
         let mut table = GlobalTable::of(NAMES);
         table.attach(folder.directory()).expect("the folder is writable");
         let updates = (0..KEYS).map(|number| (number, (number % 3 > 0).then(|| format!("name {number}"))));
@@ -245,7 +245,7 @@ mod tests {
 
     #[test]
     fn a_table_on_disk_has_the_latest_rows_and_leaves_no_files() {
-        let folder = Folder::new("global", 256 << 10);
+        let folder = TempDirectory::new("global", 256 << 10);
         let globals = filled(&folder);
         (0..KEYS).try_for_each(|number| check_row(&globals, number)).expect("the files are intact");
         assert!(!files(folder.path()).is_empty());
@@ -254,7 +254,7 @@ mod tests {
     }
 
     /// A table in memory, and one on disk.
-    fn both(folder: &Folder) -> [Globals; 2] {
+    fn both(folder: &TempDirectory) -> [Globals; 2] {
         let mut on_disk = GlobalTable::of(NAMES);
         on_disk.attach(folder.directory()).expect("the folder is writable");
         [GlobalTable::of(NAMES), on_disk].map(|table| Globals(vec![table]))
@@ -283,7 +283,7 @@ mod tests {
             // Within a partition the offset decides.
             (&[(0, 9, Some("older")), (0, 1, Some("old"))], (2, 5, Some("new")), Some("new")),
         ];
-        let folder = Folder::new("global-grown", 256 << 10);
+        let folder = TempDirectory::new("global-grown", 256 << 10);
         for globals in both(&folder) {
             for (number, (old, new, expected)) in cases.into_iter().enumerate() {
                 for position in 0..=old.len() {
@@ -309,7 +309,7 @@ mod tests {
 
     #[test]
     fn a_tombstone_expires_unless_it_hides_a_row() {
-        let folder = Folder::new("global-deleted", 256 << 10);
+        let folder = TempDirectory::new("global-deleted", 256 << 10);
         for globals in both(&folder) {
             let table = &globals.0[0];
             table.writer().is_loaded = true;
@@ -333,7 +333,7 @@ mod tests {
             (&[old, (0, 5, None)], 0),
             (&[old, (2, 5, Some("new"))], 0),
         ];
-        let folder = Folder::new("global-undeleted", 256 << 10);
+        let folder = TempDirectory::new("global-undeleted", 256 << 10);
         for globals in both(&folder) {
             for (number, (records, expected)) in cases.into_iter().enumerate() {
                 let metrics = Metrics::new();
@@ -347,7 +347,7 @@ mod tests {
 
     #[test]
     fn a_damaged_table_fails_a_lookup_instead_of_missing_a_row() {
-        let folder = Folder::new("global-damaged", 64 << 10);
+        let folder = TempDirectory::new("global-damaged", 64 << 10);
         let globals = filled(&folder);
         for file in files(folder.path()) {
             let damaged: Vec<u8> = fs::read(&file).expect("it exists").iter().map(|byte| byte ^ 1).collect();

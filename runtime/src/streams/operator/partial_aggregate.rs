@@ -151,13 +151,13 @@ mod tests {
 
     fn count(
         word: &str,
-        come: &Subtotal<String, Words<1>>,
-        kept: &mut Kept,
+        partial: &Subtotal<String, Words<1>>,
+        state: &mut Kept,
         output: &mut Output,
     ) -> Result<(), HandlerError> {
-        let (words, time) = match come {
-            Subtotal::One(_) => kept.0.update(word, output.time(), |words| words.0.add()),
-            Subtotal::Of(other) => kept.0.update(word, output.time(), |words| Total::merge(words, other.clone())),
+        let (words, time) = match partial {
+            Subtotal::One(_) => state.0.update(word, output.time(), |words| words.0.add()),
+            Subtotal::Of(other) => state.0.update(word, output.time(), |words| Total::merge(words, other.clone())),
         };
         output.at(time, |output| output.update(&COUNTS, word, &words.0.value()))
     }

@@ -100,12 +100,12 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         }
         if near.len() > 1 || near.first().is_some_and(|(old, _)| *old != first) {
             let mut values = near.iter().rev().filter_map(|(first, _)| Some(self.store.get(key, *first)?.0.clone()));
-            let whole = values.next().map(|mut whole| {
-                values.for_each(|value| merge(&mut whole, value));
-                whole
+            let combined = values.next().map(|mut combined| {
+                values.for_each(|value| merge(&mut combined, value));
+                combined
             });
             near.iter().for_each(|(first, _)| self.store.replace(key, *first, self.store.now(), None));
-            self.store.replace(key, first, last, whole);
+            self.store.replace(key, first, last, combined);
         }
         Some(session(first, last)).into_iter()
     }
@@ -136,7 +136,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         let open = self.open();
         while let Some(due) = self.store.next_due(open) {
             if let Some(key) = K::read(due.key) {
-                let window = session(due.place, due.time);
+                let window = session(due.sort_key, due.time);
                 return Some(Final { key, window, value: due.value.clone(), time: due.time });
             }
         }

@@ -174,7 +174,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
         let (from, open) = (self.open(self.store.before()), self.open(self.store.now()));
         while let Some(found) = self.store.next_between(from, open) {
             if let Some(key) = K::read(found.key) {
-                let window = Window::new(found.place, self.reach.reach + 1);
+                let window = Window::new(found.sort_key, self.reach.reach + 1);
                 return Some(Final { key, window, value: found.value.clone(), time: found.time });
             }
         }

@@ -224,18 +224,18 @@ where
 /// The buffered records of a key in a time range. Marks them as matched.
 fn find_matches<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (from, to): (i64, i64)) -> Vec<(T, i64)> {
     let mut alone = Vec::new();
-    let met = side.range(key, (from, 0)..=(to, u32::MAX)).map(|(place, (is_matched, value), time)| {
+    let matches = side.range(key, (from, 0)..=(to, u32::MAX)).map(|(sort_key, (is_matched, value), time)| {
         if !is_matched {
-            alone.push(place);
+            alone.push(sort_key);
         }
         (value.clone(), time)
     });
-    let met = met.collect();
-    for place in alone {
-        let (_, value) = side.get(key, place).expect("the record was found above").0.clone();
-        side.replace(key, place, place.0, Some((true, value)));
+    let matches = matches.collect();
+    for sort_key in alone {
+        let (_, value) = side.get(key, sort_key).expect("the record was found above").0.clone();
+        side.replace(key, sort_key, sort_key.0, Some((true, value)));
     }
-    met
+    matches
 }
 
 /// Buffers a record after those with the same time.

@@ -92,7 +92,7 @@ pub struct Timers<K, V> {
     fingerprint: StateFingerprint,
     /// Reusable buffers for the current key, and for the key and value of a changelog record.
     key: Vec<u8>,
-    whole: Vec<u8>,
+    full_key: Vec<u8>,
     value: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -130,7 +130,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
             logged: i64::MIN,
             fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
-            whole: Vec::new(),
+            full_key: Vec::new(),
             value: Vec::new(),
             keys: PhantomData,
         }
@@ -261,8 +261,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     }
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
-        let (whole, now) = (&mut self.whole, self.clock.now());
-        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
+        let (full_key, now) = (&mut self.full_key, self.clock.now());
+        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(full_key, key), value, time);
         self.slots.changes(&mut emit_key);
         // A record can advance the clock without changing any value.
         if now > self.logged {
@@ -273,14 +273,14 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     }
 
     fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        let whole = &mut self.whole;
-        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
+        let full_key = &mut self.full_key;
+        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(full_key, key), value, time);
         self.slots.uncommitted(&mut emit_key);
     }
 
     fn all(&mut self, sink: ChangeSink<'_>) {
-        let whole = &mut self.whole;
-        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
+        let full_key = &mut self.full_key;
+        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(full_key, key), value, time);
         self.slots.all(&mut emit_key);
         self.fingerprint.write(&(), &mut self.value);
         sink(&[], Some(&self.value), self.clock.now());

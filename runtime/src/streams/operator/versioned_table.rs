@@ -132,7 +132,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         let before = self.store.last(key, i64::MIN..=time);
         let old = before.and_then(|(_, row, _)| row.clone()).filter(|_| is_latest && !was_deleted);
         if let Some(from) = before.map(|(from, ..)| from).filter(|from| *from < time) {
-            self.store.remind(key, from, time);
+            self.store.schedule_expiry(key, from, time);
         }
         self.store.replace(key, time, time, Some(row.clone()));
         is_latest.then_some(Change { old, new: row, time })
@@ -192,7 +192,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Operator for VersionedTab
         if let Some((key, from)) = value.and(i64::split(key))
             && let Some((previous, ..)) = self.store.last(key, i64::MIN..=from.saturating_sub(1))
         {
-            self.store.remind(key, previous, previous);
+            self.store.schedule_expiry(key, previous, previous);
         }
         Ok(())
     }

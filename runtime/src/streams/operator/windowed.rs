@@ -243,11 +243,11 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
         let expired = self.first_expired();
-        let (whole, mut logged, mut cached_bytes) = (&mut self.key, self.logged, 0);
+        let (full_key, mut logged, mut cached_bytes) = (&mut self.key, self.logged, 0);
         for (start, slots) in &mut self.open {
             cached_bytes += slots.write_changes(&mut |key, value, time| {
                 logged = logged.max(time);
-                sink(in_window(whole, key, *start), value, time);
+                sink(in_window(full_key, key, *start), value, time);
             });
         }
         if self.disk.as_ref().is_some_and(|disk| cached_bytes > disk.cache_limit()) {
@@ -256,12 +256,12 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         // Empty the cache of a window that is being removed, or each step would sort its cached keys.
         expired.and_then(|start| self.open.get_mut(&start)).into_iter().for_each(KeyedStore::empty_cache);
         for Closed { start, slots, time } in self.closed.drain(..) {
-            slots.delete(|key| sink(in_window(whole, key, start), None, time));
+            slots.delete(|key| sink(in_window(full_key, key, start), None, time));
         }
         (self.closed_before, self.next_window) = (0, 0);
         // A record between two windows advances the clock without changing any value.
         if self.clock.now() > logged {
-            sink(in_window(whole, &[], CLOCK_WINDOW), None, self.clock.now());
+            sink(in_window(full_key, &[], CLOCK_WINDOW), None, self.clock.now());
         }
         self.logged = self.clock.now();
     }

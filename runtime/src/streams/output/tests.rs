@@ -26,8 +26,8 @@ impl State for Minutes {
         Self(Windows::new(1, TimeWindows { size: 60, every: 60, grace: 0 }))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("minutes-changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("minutes-changelog", &mut self.0);
     }
 }
 

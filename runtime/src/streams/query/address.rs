@@ -82,12 +82,13 @@ mod tests {
 
     #[test]
     fn an_address_is_used_only_where_it_is_reachable() {
-        let asked = |note: &str| note.parse::<InstanceAddress>().map(|place| place.from("here").map(str::to_owned));
-        assert_eq!(asked("here 127.0.0.1:80"), Ok(Ok("127.0.0.1:80".to_owned())));
-        assert_eq!(asked("there 10.0.0.2:80"), Ok(Ok("10.0.0.2:80".to_owned())));
+        let address_of =
+            |note: &str| note.parse::<InstanceAddress>().map(|instance| instance.from("here").map(str::to_owned));
+        assert_eq!(address_of("here 127.0.0.1:80"), Ok(Ok("127.0.0.1:80".to_owned())));
+        assert_eq!(address_of("there 10.0.0.2:80"), Ok(Ok("10.0.0.2:80".to_owned())));
         // On this machine, that loopback address belongs to another process.
-        assert!(asked("there 127.0.0.1:80").unwrap().unwrap_err().contains("`there`"));
-        assert!(asked("here -").unwrap().unwrap_err().contains("TOPOLOGY_HTTP_STATE"));
-        assert_eq!(asked(""), Err(()));
+        assert!(address_of("there 127.0.0.1:80").unwrap().unwrap_err().contains("`there`"));
+        assert!(address_of("here -").unwrap().unwrap_err().contains("TOPOLOGY_HTTP_STATE"));
+        assert_eq!(address_of(""), Err(()));
     }
 }

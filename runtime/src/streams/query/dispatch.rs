@@ -39,14 +39,14 @@ impl StoreCatalog {
         let mut query = Query::default();
         state_type.create().show(&mut query);
         let described = query.described().to_vec();
-        Self { stages: query.into_answer().0, described, topics }
+        Self { stages: query.into_results().0, described, topics }
     }
 }
 
 /// The registry of the queryable tasks of this instance.
 #[derive(Default)]
 pub(crate) struct Queries {
-    begun: OnceLock<(Vec<StoreCatalog>, InstanceAddress)>,
+    started: OnceLock<(Vec<StoreCatalog>, InstanceAddress)>,
     /// Set just before the processor joins its group.
     pub(crate) group: Arc<OnceLock<GroupHandle>>,
     /// Cached partition counts, and when they were fetched.
@@ -59,13 +59,13 @@ pub(crate) struct Queries {
 #[derive(Debug)]
 pub(crate) struct PendingQuery {
     wanted: Option<QueryFilter>,
-    answers: Sender<PartitionAnswer>,
+    responder: Sender<PartitionResult>,
     partition: i32,
 }
 
 /// The answer of one partition.
 #[derive(Debug)]
-pub(crate) struct PartitionAnswer {
+pub(crate) struct PartitionResult {
     pub(crate) partition: i32,
     pub(crate) found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>,
 }
@@ -84,21 +84,21 @@ impl PendingQuery {
         self.wanted.clone()
     }
 
-    pub(crate) fn answer(self, found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>) {
+    pub(crate) fn respond(self, found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>) {
         // The requester may have timed out.
-        self.answers.send(PartitionAnswer { partition: self.partition, found }).ok();
+        self.responder.send(PartitionResult { partition: self.partition, found }).ok();
     }
 }
 
 impl Queries {
     /// Registers the stores of each sub-topology, and the address of this instance.
     pub(crate) fn begin(&self, parts: Vec<StoreCatalog>, address: InstanceAddress) {
-        self.begun.set((parts, address)).ok();
+        self.started.set((parts, address)).ok();
     }
 
     /// The stores of each sub-topology, and the address of this instance; `None` until the processor has started.
-    pub(crate) fn begun(&self) -> Option<(&[StoreCatalog], &InstanceAddress)> {
-        self.begun.get().map(|(parts, address)| (parts.as_slice(), address))
+    pub(crate) fn started(&self) -> Option<(&[StoreCatalog], &InstanceAddress)> {
+        self.started.get().map(|(parts, address)| (parts.as_slice(), address))
     }
 
     /// The partition count of a topic. Blocks unless it is cached.
@@ -114,9 +114,9 @@ impl Queries {
 
     /// Registers the task of a partition, and returns the channel of its queries.
     pub(crate) fn open(&self, part: usize, partition: i32) -> UnboundedReceiver<PendingQuery> {
-        let (sender, asked) = unbounded_channel();
+        let (sender, pending) = unbounded_channel();
         self.channels.lock().unwrap_or_else(PoisonError::into_inner).insert((part, partition), sender);
-        asked
+        pending
     }
 
     /// The local partitions whose tasks accept queries.
@@ -127,24 +127,30 @@ impl Queries {
     }
 
     /// Queries the tasks of local partitions. Blocks. The result omits tasks that have ended or that time out.
-    pub(crate) fn ask(&self, part: usize, partitions: &[i32], wanted: Option<&QueryFilter>) -> Vec<PartitionAnswer> {
-        let (answers, answered) = channel();
+    pub(crate) fn query_tasks(
+        &self,
+        part: usize,
+        partitions: &[i32],
+        wanted: Option<&QueryFilter>,
+    ) -> Vec<PartitionResult> {
+        let (responder, receiver) = channel();
         let channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
         for partition in partitions {
             if let Some(sender) = channels.get(&(part, *partition)) {
-                let asked = PendingQuery { wanted: wanted.cloned(), answers: answers.clone(), partition: *partition };
-                sender.send(asked).ok();
+                let pending =
+                    PendingQuery { wanted: wanted.cloned(), responder: responder.clone(), partition: *partition };
+                sender.send(pending).ok();
             }
         }
-        drop((answers, channels));
+        drop((responder, channels));
         let deadline = Instant::now() + QUERY_TIMEOUT;
-        let next = || answered.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
+        let next = || receiver.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
         std::iter::from_fn(next).collect()
     }
 }
 
 impl fmt::Debug for Queries {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Queries").field("begun", &self.begun).finish_non_exhaustive()
+        f.debug_struct("Queries").field("begun", &self.started).finish_non_exhaustive()
     }
 }

@@ -49,7 +49,7 @@ impl Shape {
 
     /// Whether the partition of a key can be computed from its stored bytes. A key with a schema is partitioned
     /// together with its writer's schema id, which is not stored.
-    pub(crate) fn has_place(self) -> bool {
+    pub(crate) fn is_partitionable(self) -> bool {
         self.kind != Kind::Event
     }
 
@@ -197,10 +197,10 @@ fn describe_mismatch(path: &serde_path_to_error::Path, written: &Value, error: &
         Segment::Seq { index } => value.get(index),
         _ => None,
     });
-    let place = if path.iter().next().is_some() { format!("`{path}`: ") } else { String::new() };
+    let location = if path.iter().next().is_some() { format!("`{path}`: ") } else { String::new() };
     match found {
-        Some(Value::Object(_) | Value::Array(_)) | None => format!("{place}{error}"),
-        Some(found) => format!("{place}`{found}` does not match the schema: {error}"),
+        Some(Value::Object(_) | Value::Array(_)) | None => format!("{location}{error}"),
+        Some(found) => format!("{location}`{found}` does not match the schema: {error}"),
     }
 }
 

@@ -22,14 +22,14 @@ use axum::routing::get;
 use serde_json::json;
 
 use super::address::InstanceAddress;
-use super::dispatch::{PartitionAnswer, Queries, QueryFailure, StoreCatalog};
+use super::dispatch::{PartitionResult, Queries, QueryFailure, StoreCatalog};
 use super::{Keys, QueryFilter, QueryableStage, Rows};
 use crate::librdkafka::partitions::partition_of;
 use crate::service::readiness::Readiness;
-use crate::service::settings::{StateAccess, near};
+use crate::service::settings::{StateAccess, suggest};
 use crate::service::token::HttpTokens;
 use parameters::Parameters;
-use results::{QueryResults, shown, size_line};
+use results::{QueryResults, size_line, to_lines};
 
 /// The parameter that restricts a request to the partitions of the receiving instance.
 pub(crate) const HERE: &str = "here";
@@ -105,12 +105,12 @@ async fn rows(
     respond(move || server.check(&headers).and_then(|()| server.rows(&stage, &uri))).await
 }
 
-/// Runs `answer` on a blocking thread, because it waits for tasks and other instances.
-async fn respond(answer: impl FnOnce() -> Result<String, HttpError> + Send + 'static) -> Response {
-    let answer = tokio::task::spawn_blocking(answer).await.unwrap_or_else(|error| {
+/// Runs `result` on a blocking thread, because it waits for tasks and other instances.
+async fn respond(result: impl FnOnce() -> Result<String, HttpError> + Send + 'static) -> Response {
+    let result = tokio::task::spawn_blocking(result).await.unwrap_or_else(|error| {
         Err(HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string(), "see the log of the service"))
     });
-    let (status, body) = match answer {
+    let (status, body) = match result {
         Ok(body) => (StatusCode::OK, body),
         Err(refusal) => (refusal.status, refusal.document()),
     };
@@ -126,7 +126,7 @@ impl QueryServer {
             return self.peer_response(&StateRequest { part, catalog, wanted: None, path: String::new() });
         }
         let mut items = Vec::new();
-        for (part, catalog) in self.begun()?.0.iter().enumerate() {
+        for (part, catalog) in self.started()?.0.iter().enumerate() {
             let Some(stage) = catalog.stages.first() else { continue };
             let request = StateRequest { part, catalog, wanted: None, path: format!("/state?{HERE}={}", stage.name) };
             let all: Vec<i32> = (0..self.partitions(catalog)?).collect();
@@ -200,8 +200,8 @@ impl QueryServer {
     }
 
     /// The stores of each sub-topology, and the address of this instance.
-    pub(crate) fn begun(&self) -> Result<(&[StoreCatalog], &InstanceAddress), HttpError> {
-        self.queries.begun().ok_or_else(|| {
+    pub(crate) fn started(&self) -> Result<(&[StoreCatalog], &InstanceAddress), HttpError> {
+        self.queries.started().ok_or_else(|| {
             HttpError::unavailable(format!(
                 "the service is still starting: {}",
                 self.readiness.report().reasons.join("; ")
@@ -211,13 +211,13 @@ impl QueryServer {
 
     /// Finds a stateful stage and its sub-topology.
     fn stage(&self, name: &str) -> Result<(usize, &StoreCatalog, &QueryableStage), HttpError> {
-        let parts = self.begun()?.0.iter().enumerate();
+        let parts = self.started()?.0.iter().enumerate();
         let mut stages =
             parts.flat_map(|(part, catalog)| catalog.stages.iter().map(move |stage| (part, catalog, stage)));
         let names: Vec<&str> = stages.clone().map(|(.., stage)| stage.name).collect();
         stages.find(|(.., stage)| stage.name == name).ok_or_else(|| {
-            let help = match near::nearest(name, &names) {
-                Some(near) => format!("did you mean `{near}`?"),
+            let help = match suggest::nearest(name, &names) {
+                Some(similar) => format!("did you mean `{similar}`?"),
                 None if names.is_empty() => "the service has no queryable state".to_owned(),
                 None => format!("its stateful stages are: {}", names.join(", ")),
             };
@@ -234,11 +234,11 @@ impl QueryServer {
 
     /// Queries the tasks of this instance.
     fn query_local(&self, request: &StateRequest<'_>, partitions: &[i32]) -> Result<QueryResults, HttpError> {
-        let (_, place) = self.begun()?;
+        let (_, instance) = self.started()?;
         let mut found = QueryResults::default();
         let wanted = request.wanted.as_ref().map(|(wanted, _)| wanted);
-        for PartitionAnswer { partition, found: answer } in self.queries.ask(request.part, partitions, wanted) {
-            let (stages, rows) = answer.map_err(|failure| match failure {
+        for PartitionResult { partition, found: result } in self.queries.query_tasks(request.part, partitions, wanted) {
+            let (stages, rows) = result.map_err(|failure| match failure {
                 QueryFailure::Panic(panic) => HttpError::new(
                     StatusCode::INTERNAL_SERVER_ERROR,
                     format!("the expression that computes the value of the stage {panic}"),
@@ -252,10 +252,10 @@ impl QueryServer {
             })?;
             found.partitions.insert(partition);
             match &request.wanted {
-                Some((_, shapes)) => found.lines.extend(shown(&rows, *shapes, request.catalog, partition)),
+                Some((_, shapes)) => found.lines.extend(to_lines(&rows, *shapes, request.catalog, partition)),
                 None => {
                     let stages = stages.iter().enumerate();
-                    found.lines.extend(stages.map(|(number, stage)| size_line(stage, number, partition, place)));
+                    found.lines.extend(stages.map(|(number, stage)| size_line(stage, number, partition, instance)));
                 }
             }
         }

@@ -47,8 +47,8 @@ impl MemoryChangelogs {
         partition: i32,
         mut visit: impl FnMut(&str, &[u8], Option<&[u8]>, i64) -> Result<(), E>,
     ) -> Result<(), E> {
-        let kept = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
-        let of_partition = kept.iter().filter(|((_, of, _), _)| *of == partition);
+        let changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let of_partition = changes.iter().filter(|((_, of, _), _)| *of == partition);
         of_partition
             .into_iter()
             .try_for_each(|((topic, _, key), (value, time))| visit(topic, key, value.as_deref(), *time))
@@ -56,12 +56,12 @@ impl MemoryChangelogs {
 
     /// All changes as changelog records.
     pub(crate) fn all(&self) -> Vec<(&'static str, OwnedRecord)> {
-        let kept = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
         let record = |((topic, partition, key), (value, time)): (&ChangelogKey, &ChangelogRecord)| {
             let (key, value, timestamp) = (Some(key.clone()), value.clone(), Some(*time));
             (*topic, OwnedRecord { partition: *partition, key, value, timestamp, ..OwnedRecord::default() })
         };
-        kept.iter().map(record).collect()
+        changes.iter().map(record).collect()
     }
 }
 

@@ -13,7 +13,7 @@ use tokio::task::spawn_blocking;
 use super::restore::{QuietContext, REQUEST_TIMEOUT, StandaloneConsumer, ids};
 use super::store::ChangeSink;
 use crate::librdkafka::{PartitionQueue, TopicId};
-use crate::streams::operator::global_table::follow::ended;
+use crate::streams::operator::global_table::follow::join_blocking;
 
 /// How many changes are read in one batch.
 const BATCH_SIZE: usize = 1000;
@@ -65,7 +65,7 @@ impl ChangelogSource for KafkaChangelogs {
         let (mut config, topics) = (self.config.clone(), topics.to_vec());
         // With `read_committed`, the end offset would exclude open transactions.
         config.set("isolation.level", "read_uncommitted");
-        Box::pin(ended(spawn_blocking(move || {
+        Box::pin(join_blocking(spawn_blocking(move || {
             let client = QuietContext::consumer(&config)?;
             let ids = ids(&client, &topics)?;
             let extent = |topic: &'static str| {
@@ -82,7 +82,7 @@ impl ChangelogSource for KafkaChangelogs {
         partition: i32,
     ) -> BoxFuture<'_, Result<Vec<Box<dyn ChangelogStream>>, KafkaError>> {
         let config = self.config.clone();
-        Box::pin(ended(spawn_blocking(move || {
+        Box::pin(join_blocking(spawn_blocking(move || {
             let client = Arc::new(QuietContext::consumer(&config)?);
             let (mut all, mut opened) = (TopicPartitionList::new(), Vec::<Box<dyn ChangelogStream>>::new());
             for (topic, next) in from {

@@ -45,7 +45,7 @@ pub(crate) fn length(bytes: &[u8]) -> usize {
 }
 
 /// Appends an extension to a path. Topic names contain dots, so `Path::with_extension` would cut them.
-pub(crate) fn beside(path: &Path, what: &str) -> PathBuf {
+pub(crate) fn with_suffix(path: &Path, what: &str) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(".");
     name.push(what);

@@ -73,14 +73,14 @@ impl<V: Clone> KeyValueStore<V> {
     }
 
     /// The key and value in a slot, unless it is empty.
-    pub(crate) fn at(&self, place: usize) -> Option<(&[u8], &V, i64)> {
-        let slot = self.slots.get(place)?;
+    pub(crate) fn at(&self, slot_id: usize) -> Option<(&[u8], &V, i64)> {
+        let slot = self.slots.get(slot_id)?;
         Some((&slot.key, slot.value.as_ref()?, slot.time))
     }
 
     /// Every key with its value.
     pub(crate) fn all(&self) -> impl Iterator<Item = (&[u8], &V, i64)> {
-        (0..self.slot_count()).filter_map(|place| self.at(place))
+        (0..self.slot_count()).filter_map(|slot_id| self.at(slot_id))
     }
 
     /// The keys that the changelog has a value for.
@@ -97,14 +97,14 @@ impl<V: Clone> KeyValueStore<V> {
         first: impl FnOnce() -> V,
         change: impl FnOnce(&mut V),
     ) -> (&V, i64) {
-        let place = self.place(key);
-        self.touch(place);
-        let slot = &mut self.slots[place as usize];
+        let slot_id = self.slot_id(key);
+        self.touch(slot_id);
+        let slot = &mut self.slots[slot_id as usize];
         let old = slot.value.clone();
         self.len += usize::from(old.is_none());
         // The time of a deletion does not carry over to a new value.
         let last = if old.is_some() { slot.time } else { i64::MIN };
-        self.undo_log.push((place, old, slot.time));
+        self.undo_log.push((slot_id, old, slot.time));
         slot.time = last.max(time);
         let value = slot.value.get_or_insert_with(first);
         change(value);
@@ -113,17 +113,17 @@ impl<V: Clone> KeyValueStore<V> {
 
     /// Replaces or removes a value. Returns the previous value.
     pub(crate) fn replace(&mut self, key: &[u8], time: i64, value: Option<V>) -> Option<&V> {
-        let place = match self.find(key) {
-            Some(place) => place,
+        let slot_id = match self.find(key) {
+            Some(slot_id) => slot_id,
             None if value.is_none() => return None,
-            None => self.place(key),
+            None => self.slot_id(key),
         };
-        self.touch(place);
-        let slot = &mut self.slots[place as usize];
+        self.touch(slot_id);
+        let slot = &mut self.slots[slot_id as usize];
         self.len += usize::from(value.is_some());
         let old = std::mem::replace(&mut slot.value, value);
         self.len -= usize::from(old.is_some());
-        let undo_log = (place, old, slot.time);
+        let undo_log = (slot_id, old, slot.time);
         slot.time = time;
         self.undo_log.push_mut(undo_log).1.as_ref()
     }
@@ -141,25 +141,25 @@ impl<V: Clone> KeyValueStore<V> {
 
     /// Rolls back the changes of the record in flight.
     pub(crate) fn undo(&mut self) {
-        while let Some((place, value, time)) = self.undo_log.pop() {
-            let slot = &mut self.slots[place as usize];
+        while let Some((slot_id, value, time)) = self.undo_log.pop() {
+            let slot = &mut self.slots[slot_id as usize];
             self.len += usize::from(value.is_some());
             self.len -= usize::from(slot.value.is_some());
             (slot.value, slot.time) = (value, time);
         }
         // The changelog already has the restored values, so they are not written again: it may no longer accept them.
         // An empty slot stays listed until it is freed.
-        for place in self.changed.split_off(self.changed_before) {
-            let slot = &mut self.slots[place as usize];
+        for slot_id in self.changed.split_off(self.changed_before) {
+            let slot = &mut self.slots[slot_id as usize];
             slot.is_changed = slot.value.is_none();
-            self.changed.extend(slot.is_changed.then_some(place));
+            self.changed.extend(slot.is_changed.then_some(slot_id));
         }
         self.changed_before = self.changed.len();
     }
 
     /// Emits the values that the record in flight has set.
     pub(crate) fn uncommitted(&self, mut sink: impl FnMut(&[u8], Option<&V>, i64)) {
-        let values = self.undo_log.iter().filter_map(|(place, ..)| self.at(*place as usize));
+        let values = self.undo_log.iter().filter_map(|(slot_id, ..)| self.at(*slot_id as usize));
         values.for_each(|(key, value, time)| sink(key, Some(value), time));
     }
 
@@ -167,15 +167,15 @@ impl<V: Clone> KeyValueStore<V> {
     pub(crate) fn changes(&mut self, mut sink: impl FnMut(&[u8], Option<&V>, i64)) {
         debug_assert!(self.undo_log.is_empty(), "a record is still in flight");
         self.changed_before = 0;
-        for place in std::mem::take(&mut self.changed) {
-            let slot = &mut self.slots[place as usize];
+        for slot_id in std::mem::take(&mut self.changed) {
+            let slot = &mut self.slots[slot_id as usize];
             slot.is_changed = false;
             if slot.value.is_some() || slot.is_logged {
                 sink(&slot.key, slot.value.as_ref(), slot.time);
             }
             slot.is_logged = slot.value.is_some();
             if slot.value.is_none() {
-                self.free_slot(place);
+                self.free_slot(slot_id);
             }
         }
     }
@@ -199,14 +199,14 @@ impl<V: Clone> KeyValueStore<V> {
     /// Applies a changelog record.
     pub(crate) fn restore(&mut self, key: &[u8], value: Option<V>, time: i64) {
         let Some(value) = value else {
-            if let Some(place) = self.find(key) {
-                self.len -= usize::from(self.slots[place as usize].value.take().is_some());
-                self.free_slot(place);
+            if let Some(slot_id) = self.find(key) {
+                self.len -= usize::from(self.slots[slot_id as usize].value.take().is_some());
+                self.free_slot(slot_id);
             }
             return;
         };
-        let place = self.place(key);
-        let slot = &mut self.slots[place as usize];
+        let slot_id = self.slot_id(key);
+        let slot = &mut self.slots[slot_id as usize];
         self.len += usize::from(slot.value.is_none());
         (slot.value, slot.time, slot.is_logged) = (Some(value), time, true);
     }
@@ -228,14 +228,14 @@ impl<V: Clone> KeyValueStore<V> {
         self.by_tag.reserve(count, |(tag, _)| hash(*tag));
         // The hash table starts probing at the bucket that the lowest bits select.
         let shift = self.by_tag.capacity().next_power_of_two().ilog2().saturating_sub(REGIONS.ilog2());
-        let room = count / REGIONS + count / REGIONS / 8;
-        let mut regions: Vec<_> = std::iter::repeat_with(|| Vec::with_capacity(room)).take(REGIONS).collect();
-        for (place, slot) in self.slots.iter().enumerate().skip(first) {
+        let capacity = count / REGIONS + count / REGIONS / 8;
+        let mut regions: Vec<_> = std::iter::repeat_with(|| Vec::with_capacity(capacity)).take(REGIONS).collect();
+        for (slot_id, slot) in self.slots.iter().enumerate().skip(first) {
             let tag = self.tags.of(&slot.key);
-            regions[(tag >> shift) as usize % REGIONS].push((tag, slot_index(place)));
+            regions[(tag >> shift) as usize % REGIONS].push((tag, slot_index(slot_id)));
         }
-        for (tag, place) in regions.into_iter().flatten() {
-            self.by_tag.insert_unique(hash(tag), (tag, place), |(tag, _)| hash(*tag));
+        for (tag, slot_id) in regions.into_iter().flatten() {
+            self.by_tag.insert_unique(hash(tag), (tag, slot_id), |(tag, _)| hash(*tag));
         }
     }
 
@@ -244,53 +244,53 @@ impl<V: Clone> KeyValueStore<V> {
     }
 
     fn find_tagged(&self, tag: u32, key: &[u8]) -> Option<SlotIndex> {
-        let is_it = |(other, place): &(u32, SlotIndex)| *other == tag && *self.slots[*place as usize].key == *key;
-        self.by_tag.find(hash(tag), is_it).map(|(_, place)| *place)
+        let is_it = |(other, slot_id): &(u32, SlotIndex)| *other == tag && *self.slots[*slot_id as usize].key == *key;
+        self.by_tag.find(hash(tag), is_it).map(|(_, slot_id)| *slot_id)
     }
 
     /// The slot of a key, which is allocated if necessary.
-    fn place(&mut self, key: &[u8]) -> SlotIndex {
+    fn slot_id(&mut self, key: &[u8]) -> SlotIndex {
         let tag = self.tags.of(key);
-        if let Some(place) = self.find_tagged(tag, key) {
-            return place;
+        if let Some(slot_id) = self.find_tagged(tag, key) {
+            return slot_id;
         }
         let slot = Slot { key: key.into(), value: None, time: i64::MIN, is_changed: false, is_logged: false };
-        let place = match self.free.pop() {
-            Some(place) => {
-                self.slots[place as usize] = slot;
-                place
+        let slot_id = match self.free.pop() {
+            Some(slot_id) => {
+                self.slots[slot_id as usize] = slot;
+                slot_id
             }
             None => {
                 self.slots.push(slot);
                 slot_index(self.slots.len() - 1)
             }
         };
-        self.by_tag.insert_unique(hash(tag), (tag, place), |(tag, _)| hash(*tag));
-        place
+        self.by_tag.insert_unique(hash(tag), (tag, slot_id), |(tag, _)| hash(*tag));
+        slot_id
     }
 
-    fn touch(&mut self, place: SlotIndex) {
-        let slot = &mut self.slots[place as usize];
+    fn touch(&mut self, slot_id: SlotIndex) {
+        let slot = &mut self.slots[slot_id as usize];
         if !slot.is_changed {
             slot.is_changed = true;
-            self.changed.push(place);
+            self.changed.push(slot_id);
         }
     }
 
-    fn free_slot(&mut self, place: SlotIndex) {
-        let slot = &mut self.slots[place as usize];
+    fn free_slot(&mut self, slot_id: SlotIndex) {
+        let slot = &mut self.slots[slot_id as usize];
         slot.is_logged = false;
         let key = std::mem::take(&mut slot.key);
         let tag = self.tags.of(&key);
-        if let Ok(entry) = self.by_tag.find_entry(hash(tag), |found| *found == (tag, place)) {
+        if let Ok(entry) = self.by_tag.find_entry(hash(tag), |found| *found == (tag, slot_id)) {
             entry.remove();
         }
-        self.free.push(place);
+        self.free.push(slot_id);
     }
 }
 
-fn slot_index(place: usize) -> SlotIndex {
-    SlotIndex::try_from(place).expect("a partition has fewer than 4 billion keys")
+fn slot_index(slot_id: usize) -> SlotIndex {
+    SlotIndex::try_from(slot_id).expect("a partition has fewer than 4 billion keys")
 }
 
 impl<V> fmt::Debug for KeyValueStore<V> {
@@ -305,12 +305,12 @@ mod tests {
 
     use super::*;
 
-    fn told(slots: &mut KeyValueStore<i64>) -> Vec<(String, Option<i64>, i64)> {
-        let mut told = Vec::new();
+    fn emitted(slots: &mut KeyValueStore<i64>) -> Vec<(String, Option<i64>, i64)> {
+        let mut emitted = Vec::new();
         slots.changes(|key, value, time| {
-            told.push((String::from_utf8_lossy(key).into_owned(), value.copied(), time));
+            emitted.push((String::from_utf8_lossy(key).into_owned(), value.copied(), time));
         });
-        told
+        emitted
     }
 
     fn add(slots: &mut KeyValueStore<i64>, key: &str, time: i64, amount: i64) -> i64 {
@@ -323,8 +323,8 @@ mod tests {
         assert_eq!([1, 2, 3].map(|amount| add(&mut slots, "a", 10 - amount, amount)), [1, 3, 6]);
         add(&mut slots, "b", 5, 1);
         slots.keep();
-        assert_eq!(told(&mut slots), [("a".to_owned(), Some(6), 9), ("b".to_owned(), Some(1), 5)]);
-        assert_eq!(told(&mut slots), []);
+        assert_eq!(emitted(&mut slots), [("a".to_owned(), Some(6), 9), ("b".to_owned(), Some(1), 5)]);
+        assert_eq!(emitted(&mut slots), []);
     }
 
     #[test]
@@ -338,10 +338,10 @@ mod tests {
         add(&mut slots, "b", 9, 1);
         slots.undo();
         assert_eq!((slots.len(), slots.get(b"a"), slots.get(b"b")), (1, Some((&1, 1)), None));
-        assert_eq!(told(&mut slots), [("a".to_owned(), Some(1), 1)]);
+        assert_eq!(emitted(&mut slots), [("a".to_owned(), Some(1), 1)]);
         add(&mut slots, "a", 9, 10);
         slots.undo();
-        assert_eq!(told(&mut slots), [], "the value that the changelog has is not written again");
+        assert_eq!(emitted(&mut slots), [], "the value that the changelog has is not written again");
     }
 
     #[test]
@@ -350,11 +350,11 @@ mod tests {
         add(&mut slots, "a", 1, 1);
         slots.replace(b"a", 2, None);
         slots.keep();
-        assert_eq!(told(&mut slots), []);
+        assert_eq!(emitted(&mut slots), []);
         slots.restore(b"a", Some(4), 3);
         assert_eq!(slots.replace(b"a", 5, None), Some(&4));
         slots.keep();
-        assert_eq!(told(&mut slots), [("a".to_owned(), None, 5)]);
+        assert_eq!(emitted(&mut slots), [("a".to_owned(), None, 5)]);
         assert_eq!(slots.len(), 0);
     }
 
@@ -364,16 +364,16 @@ mod tests {
         for round in 0..100 {
             add(&mut slots, &round.to_string(), round, 1);
             slots.keep();
-            told(&mut slots);
+            emitted(&mut slots);
             slots.replace(round.to_string().as_bytes(), round, None);
             slots.keep();
-            told(&mut slots);
+            emitted(&mut slots);
         }
         assert_eq!((slots.len(), slots.slots.len()), (0, 1));
     }
 
     /// A deterministic pseudo-random number generator.
-    fn dice(seed: u64) -> impl FnMut(u64) -> u64 {
+    fn rng(seed: u64) -> impl FnMut(u64) -> u64 {
         let mut state = seed;
         move |sides| {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -384,24 +384,24 @@ mod tests {
     #[test]
     fn keys_from_a_snapshot_behave_like_any_others() {
         for seed in 0..40 {
-            let (mut slots, mut map, mut dice) = (KeyValueStore::default(), BTreeMap::new(), dice(seed));
-            let count = [0, 1, 7, 300, 5000][usize::try_from(dice(5)).unwrap()];
+            let (mut slots, mut map, mut rng) = (KeyValueStore::default(), BTreeMap::new(), rng(seed));
+            let count = [0, 1, 7, 300, 5000][usize::try_from(rng(5)).unwrap()];
             // The key count in a snapshot can be wrong.
-            slots.expect(usize::try_from(dice(2 * count + 1)).unwrap());
+            slots.expect(usize::try_from(rng(2 * count + 1)).unwrap());
             // Some keys are too long to be stored inline.
             let key = |number: u64| format!("{number:0width$}", width = if number.is_multiple_of(3) { 30 } else { 1 });
             for number in 0..count {
-                let time = i64::try_from(dice(100)).unwrap();
+                let time = i64::try_from(rng(100)).unwrap();
                 slots.append(key(number).as_bytes(), number, time);
                 map.insert(key(number).into_bytes(), (number, time));
             }
             slots.index();
             for step in 0..2000 {
-                let (key, time) = (key(dice(count + 20)).into_bytes(), i64::try_from(dice(100)).unwrap());
+                let (key, time) = (key(rng(count + 20)).into_bytes(), i64::try_from(rng(100)).unwrap());
                 let found = slots.get(&key).map(|(value, time)| (*value, time));
                 assert_eq!((found, slots.len()), (map.get(&key).copied(), map.len()), "seed {seed}, step {step}");
                 // First the changelog records that follow the snapshot, then new records.
-                match dice(3) + if step < 500 { 0 } else { 2 } {
+                match rng(3) + if step < 500 { 0 } else { 2 } {
                     0 => {
                         slots.restore(&key, None, time);
                         map.remove(&key);
@@ -425,7 +425,7 @@ mod tests {
                     }
                 }
                 slots.keep();
-                if dice(9) == 0 {
+                if rng(9) == 0 {
                     slots.changes(|key, value, time| {
                         assert_eq!(map.get(key), value.map(|value| (*value, time)).as_ref(), "seed {seed}");
                     });

@@ -19,51 +19,51 @@ impl<P, T> Default for OrderedEntries<P, T> {
 }
 
 impl<P: Copy + Ord, T> OrderedEntries<P, T> {
-    pub(crate) fn get(&self, (key, place): (KeyId, P)) -> Option<&T> {
+    pub(crate) fn get(&self, (key, sort_key): (KeyId, P)) -> Option<&T> {
         let entries = self.keys.get(key as usize)?;
-        entries.get(entries.binary_search_by_key(&place, |(place, _)| *place).ok()?).map(|(_, value)| value)
+        entries.get(entries.binary_search_by_key(&sort_key, |(sort_key, _)| *sort_key).ok()?).map(|(_, value)| value)
     }
 
-    pub(crate) fn get_mut(&mut self, (key, place): (KeyId, P)) -> Option<&mut T> {
+    pub(crate) fn get_mut(&mut self, (key, sort_key): (KeyId, P)) -> Option<&mut T> {
         let entries = self.keys.get_mut(key as usize)?;
-        let at = entries.binary_search_by_key(&place, |(place, _)| *place).ok()?;
+        let at = entries.binary_search_by_key(&sort_key, |(sort_key, _)| *sort_key).ok()?;
         entries.get_mut(at).map(|(_, value)| value)
     }
 
     /// Every entry with its key id and sort key.
     pub(crate) fn all(&self) -> impl Iterator<Item = (KeyId, P, &T)> {
         let keys = (0..).zip(&self.keys);
-        keys.flat_map(|(key, entries)| entries.iter().map(move |(place, value)| (key, *place, value)))
+        keys.flat_map(|(key, entries)| entries.iter().map(move |(sort_key, value)| (key, *sort_key, value)))
     }
 
     /// The entries of a key in a range of sort keys, in order.
-    pub(crate) fn range(&self, key: KeyId, places: RangeInclusive<P>) -> impl DoubleEndedIterator<Item = (P, &T)> {
-        let (first, last) = places.into_inner();
+    pub(crate) fn range(&self, key: KeyId, sort_keys: RangeInclusive<P>) -> impl DoubleEndedIterator<Item = (P, &T)> {
+        let (first, last) = sort_keys.into_inner();
         self.keys.get(key as usize).into_iter().flat_map(move |entries| {
-            let from = entries.partition_point(|(place, _)| *place < first);
-            let to = entries.partition_point(|(place, _)| *place <= last);
-            entries.range(from..to.max(from)).map(|(place, value)| (*place, value))
+            let from = entries.partition_point(|(sort_key, _)| *sort_key < first);
+            let to = entries.partition_point(|(sort_key, _)| *sort_key <= last);
+            entries.range(from..to.max(from)).map(|(sort_key, value)| (*sort_key, value))
         })
     }
 
     /// The entry at a sort key, and whether `make` has just created it.
-    pub(crate) fn entry(&mut self, (key, place): (KeyId, P), make: impl FnOnce() -> T) -> (&mut T, bool) {
+    pub(crate) fn entry(&mut self, (key, sort_key): (KeyId, P), make: impl FnOnce() -> T) -> (&mut T, bool) {
         let key = key as usize;
         if self.keys.len() <= key {
             self.keys.resize_with(key + 1, VecDeque::new);
         }
         let entries = &mut self.keys[key];
-        let found = entries.binary_search_by_key(&place, |(place, _)| *place);
+        let found = entries.binary_search_by_key(&sort_key, |(sort_key, _)| *sort_key);
         let (Ok(at) | Err(at)) = found;
         if found.is_err() {
-            entries.insert(at, (place, make()));
+            entries.insert(at, (sort_key, make()));
         }
         (&mut entries[at].1, found.is_err())
     }
 
-    pub(crate) fn remove(&mut self, (key, place): (KeyId, P)) {
+    pub(crate) fn remove(&mut self, (key, sort_key): (KeyId, P)) {
         let Some(entries) = self.keys.get_mut(key as usize) else { return };
-        if let Ok(at) = entries.binary_search_by_key(&place, |(place, _)| *place) {
+        if let Ok(at) = entries.binary_search_by_key(&sort_key, |(sort_key, _)| *sort_key) {
             entries.remove(at);
         }
         if entries.is_empty() {
@@ -79,14 +79,14 @@ mod tests {
 
     #[test]
     fn entries_are_sorted_whatever_their_arrival_order() {
-        let mut places = OrderedEntries::default();
-        for place in [5, 1, 9, 3] {
-            assert_eq!(places.entry((7, place), || place * 10), (&mut (place * 10), true));
+        let mut sort_keys = OrderedEntries::default();
+        for sort_key in [5, 1, 9, 3] {
+            assert_eq!(sort_keys.entry((7, sort_key), || sort_key * 10), (&mut (sort_key * 10), true));
         }
-        places.remove((7, 9));
-        assert_eq!(places.entry((7, 3), || 0), (&mut 30, false));
-        assert_eq!(places.range(7, 2..=9).collect::<Vec<_>>(), [(3, &30), (5, &50)]);
-        assert_eq!((places.range(7, 6..=9).count(), places.range(8, 0..=9).count()), (0, 0));
-        assert_eq!((places.get((7, 1)), places.get((7, 9)), places.get((0, 1))), (Some(&10), None, None));
+        sort_keys.remove((7, 9));
+        assert_eq!(sort_keys.entry((7, 3), || 0), (&mut 30, false));
+        assert_eq!(sort_keys.range(7, 2..=9).collect::<Vec<_>>(), [(3, &30), (5, &50)]);
+        assert_eq!((sort_keys.range(7, 6..=9).count(), sort_keys.range(8, 0..=9).count()), (0, 0));
+        assert_eq!((sort_keys.get((7, 1)), sort_keys.get((7, 9)), sort_keys.get((0, 1))), (Some(&10), None, None));
     }
 }

@@ -54,7 +54,7 @@ pub(crate) type RestorePositions = Vec<(&'static str, ChangelogPosition)>;
 /// The result of a restore. It is empty if the partition was halted, or if the changelogs are in memory.
 #[derive(Debug, Default)]
 pub(crate) struct Restored {
-    pub(crate) marks: RestorePositions,
+    pub(crate) positions: RestorePositions,
     /// One for each store.
     pub(crate) logs: Vec<LogIdentity>,
 }
@@ -93,8 +93,8 @@ impl ClusterChangelogs {
     }
 
     /// Maintains standby replicas until the service shuts down.
-    pub(crate) fn standing_by(self, ending: Shutdown) -> Self {
-        Self { has_standby: Some(ending), ..self }
+    pub(crate) fn with_standby(self, shutdown: Shutdown) -> Self {
+        Self { has_standby: Some(shutdown), ..self }
     }
 
     /// Lets its tasks write and verify checkpoints with `guard`.
@@ -106,13 +106,13 @@ impl ClusterChangelogs {
         self.config.as_ref()
     }
 
-    fn is_waited_for(&self) {
+    fn report_waiting(&self) {
         self.readiness.waits(Need::State, "restoring state from the changelogs");
     }
 }
 
 /// Configures a consumer to read existing records as fast as possible.
-pub(crate) fn reading_whole(mut config: ClientConfig) -> ClientConfig {
+pub(crate) fn for_bulk_reads(mut config: ClientConfig) -> ClientConfig {
     config
         .set("enable.auto.commit", "false")
         .set("enable.partition.eof", "true")
@@ -134,7 +134,7 @@ impl RestoreInProgress {
     pub(crate) fn begin(changelogs: &Changelogs) -> Option<Self> {
         let Changelogs::Cluster(cluster) = changelogs else { return None };
         cluster.waiting.fetch_add(1, Ordering::AcqRel);
-        cluster.is_waited_for();
+        cluster.report_waiting();
         Some(Self(Arc::clone(cluster)))
     }
 }
@@ -142,10 +142,10 @@ impl RestoreInProgress {
 impl Drop for RestoreInProgress {
     fn drop(&mut self) {
         if self.0.waiting.fetch_sub(1, Ordering::AcqRel) == 1 {
-            self.0.readiness.met(Need::State);
+            self.0.readiness.mark_met(Need::State);
             // Another restore may have started in between.
             if self.0.waiting.load(Ordering::Acquire) > 0 {
-                self.0.is_waited_for();
+                self.0.report_waiting();
             }
         }
     }
@@ -181,8 +181,8 @@ pub(crate) async fn restore(
     }
     let (mut backoff, mut origin) = (Backoff::startup(), Origin::default());
     if let Some(replica) = replica {
-        origin.has_replica = !replica.marks.is_empty();
-        (*state, origin.positions) = (replica.state, replica.marks);
+        origin.has_replica = !replica.positions.is_empty();
+        (*state, origin.positions) = (replica.state, replica.positions);
     }
     while !partition_state.is_halted() {
         let outcome = match Reading::begin(cluster, (&topics, partition_state.partition()), state, &mut origin).await {
@@ -314,7 +314,7 @@ impl Reading {
         let (mut logs, mut restored) = (Vec::new(), Restored::default());
         for (LogExtent { topic, id, first, end }, disk) in extents.into_iter().zip(&state.disks) {
             restored.logs.push(LogIdentity { topic: id, start: first });
-            restored.marks.extend(id.map(|id| (topic, ChangelogPosition { topic: id, next: end })));
+            restored.positions.extend(id.map(|id| (topic, ChangelogPosition { topic: id, next: end })));
             let copied = position_of(&origin.positions, topic);
             if copied
                 .is_some_and(|copied| copied.topic != id.unwrap_or_default() || !(first..=end).contains(&copied.next))
@@ -360,7 +360,7 @@ impl Reading {
         state: &mut Checkpointed,
         (partition_state, task_context): (&PartitionState, &TaskContext),
     ) -> Result<io::Result<Restored>, ServiceError> {
-        let (began, mut found, mut read) = (Instant::now(), 0, 0);
+        let (started_at, mut found, mut read) = (Instant::now(), 0, 0);
         for log in &mut self.logs {
             if let Some(snapshot) = log.snapshot.take() {
                 match load(snapshot, log.topic, state, partition_state).await? {
@@ -389,7 +389,7 @@ impl Reading {
             return Ok(Err(unusable("changelog records were deleted after it was saved")));
         }
         if found + read > 0 || self.origin.is_some() {
-            let (partition, took) = (partition_state.partition(), began.elapsed());
+            let (partition, took) = (partition_state.partition(), started_at.elapsed());
             let mut before = self.origin.map(|origin| format!("{origin} and ")).unwrap_or_default();
             before.extend((found > 0).then(|| format!("snapshots ({found} keys) and ")));
             tracing::info!(partition, "restored state from {before}{read} changelog records in {took:?}");

@@ -22,8 +22,8 @@ impl From<&[u8]> for SmallKey {
     fn from(key: &[u8]) -> Self {
         let mut bytes = [0; MAX_INLINE];
         match (bytes.get_mut(..key.len()), u8::try_from(key.len())) {
-            (Some(place), Ok(length)) => {
-                place.copy_from_slice(key);
+            (Some(inline), Ok(length)) => {
+                inline.copy_from_slice(key);
                 Self::Short { length, bytes }
             }
             _ => Self::Long(key.into()),

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::timeout;
 
-use super::entry::{self, HEAD, StateEntry, beside};
+use super::entry::{self, HEAD, StateEntry, with_suffix};
 use super::store::Store;
 use crate::librdkafka::TopicId;
 use crate::streams::watermark::checkpoint::Checkpointed;
@@ -67,27 +67,27 @@ impl Snapshots {
         snapshot.ok()
     }
 
-    /// Starts to write snapshots of a partition's stores in the background. `marks` has the position of each changelog.
+    /// Starts to write snapshots of a partition's stores in the background. `positions` has the position of each changelog.
     pub(crate) fn write(
         self: &Arc<Self>,
         mut state: Checkpointed,
         partition: i32,
-        marks: Vec<(&'static str, ChangelogPosition)>,
+        positions: Vec<(&'static str, ChangelogPosition)>,
     ) {
         let snapshots = Arc::clone(self);
         let written = spawn_blocking(move || {
-            let began = Instant::now();
+            let started_at = Instant::now();
             state.each(&mut |changelog, store| {
-                let Some((_, mark)) = marks.iter().find(|(topic, _)| *topic == changelog) else { return };
+                let Some((_, position)) = positions.iter().find(|(topic, _)| *topic == changelog) else { return };
                 let path = snapshots.path(changelog, partition);
-                if let Err(error) = write(&path, *mark, store) {
+                if let Err(error) = write(&path, *position, store) {
                     tracing::warn!(
                         "cannot write snapshot `{}`, so state will be restored from Kafka: {error}",
                         path.display()
                     );
                 }
             });
-            tracing::debug!(partition, "wrote state snapshots in {:?}", began.elapsed());
+            tracing::debug!(partition, "wrote state snapshots in {:?}", started_at.elapsed());
         });
         let mut writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         writing.retain(|written| !written.is_finished());
@@ -111,31 +111,31 @@ impl Snapshots {
 
 /// Writes a temporary file, and renames it over the old snapshot. Does nothing if another instance is writing the same
 /// one.
-fn write(path: &Path, mark: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
+fn write(path: &Path, position: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder)?;
     }
-    let new = beside(path, "new");
+    let new = with_suffix(path, "new");
     let file = File::options().write(true).create(true).truncate(false).open(&new)?;
     match file.try_lock() {
         Ok(()) => {}
         Err(TryLockError::WouldBlock) => return Ok(()),
         Err(TryLockError::Error(error)) => return Err(error),
     }
-    let written = fill(file, mark, store).and_then(|()| fs::rename(&new, path));
+    let written = fill(file, position, store).and_then(|()| fs::rename(&new, path));
     if written.is_err() {
         fs::remove_file(&new).ok();
     }
     written
 }
 
-fn fill(file: File, mark: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
+fn fill(file: File, position: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
     // A process that was killed while writing has left data here.
     file.set_len(0)?;
     let mut out = BufWriter::with_capacity(BLOCK_SIZE, Checksummed::new(file));
     out.write_all(&MAGIC)?;
     let keys = i64::try_from(store.len()).unwrap_or(i64::MAX);
-    for number in [mark.topic.0, mark.topic.1, mark.next, millis(SystemTime::now()), keys] {
+    for number in [position.topic.0, position.topic.1, position.next, millis(SystemTime::now()), keys] {
         out.write_all(&number.to_le_bytes())?;
     }
     let mut outcome = Ok(());
@@ -185,9 +185,9 @@ impl Snapshot {
             return Err(io::Error::other(format!("it is older than {} hours", MAX_SNAPSHOT_AGE.as_secs() / 3600)));
         }
         // A corrupt count must not allocate more than the file could hold.
-        let most = usize::try_from(body).unwrap_or(usize::MAX) / HEAD;
+        let max_keys = usize::try_from(body).unwrap_or(usize::MAX) / HEAD;
         snapshot.next = next;
-        snapshot.keys = usize::try_from(keys).unwrap_or_default().min(most);
+        snapshot.keys = usize::try_from(keys).unwrap_or_default().min(max_keys);
         Ok(snapshot)
     }
 

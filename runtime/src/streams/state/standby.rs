@@ -42,7 +42,7 @@ const METADATA_INTERVAL: Duration = Duration::from_secs(30);
 pub(crate) struct StandbyReplicas {
     state_type: StateType,
     cluster: Arc<ClusterChangelogs>,
-    ending: Shutdown,
+    shutdown: Shutdown,
     slots: Mutex<ReplicaSlots>,
 }
 
@@ -66,7 +66,7 @@ enum ReplicaSlot {
 /// The state of a partition, and the changelog positions that it contains.
 pub(crate) struct Replica {
     pub(crate) state: Checkpointed,
-    pub(crate) marks: RestorePositions,
+    pub(crate) positions: RestorePositions,
     /// The changelogs that it has searched for schemas, as a restore does at the first value that it cannot read.
     pub(crate) searched: Vec<&'static str>,
 }
@@ -100,12 +100,12 @@ impl ActivePartition {
     /// Turns the state of a revoked partition into a standby replica. Returns it instead if the service is shutting
     /// down.
     pub(crate) fn leave(self, replica: Replica) -> Option<Replica> {
-        if self.replicas.ending.is_set() {
+        if self.replicas.shutdown.is_set() {
             return Some(replica);
         }
         // After an interrupted restore the positions are unknown. The state would look empty, and a snapshot would be
         // loaded on top of it.
-        if !replica.marks.is_empty() {
+        if !replica.positions.is_empty() {
             self.replicas.slots().of.insert(self.partition, ReplicaSlot::Standby(replica));
         }
         None
@@ -125,9 +125,9 @@ impl Drop for ActivePartition {
 
 impl StandbyReplicas {
     /// Starts the thread that maintains the replicas until the service shuts down.
-    pub(crate) fn begin(state_type: StateType, cluster: &Arc<ClusterChangelogs>, ending: &Shutdown) -> Arc<Self> {
+    pub(crate) fn begin(state_type: StateType, cluster: &Arc<ClusterChangelogs>, shutdown: &Shutdown) -> Arc<Self> {
         let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });
-        let replicas = Arc::new(Self { state_type, cluster: Arc::clone(cluster), ending: ending.clone(), slots });
+        let replicas = Arc::new(Self { state_type, cluster: Arc::clone(cluster), shutdown: shutdown.clone(), slots });
         let Some(config) = cluster.config().cloned() else { return replicas };
         let follower = Arc::clone(&replicas);
         // The client sometimes blocks, which must not delay active partitions.
@@ -159,7 +159,7 @@ impl StandbyReplicas {
     fn follow(&self, config: &ClientConfig) {
         let topics = self.state_type.changelogs();
         let mut backoff = Backoff::startup();
-        while !topics.is_empty() && !self.ending.is_set() {
+        while !topics.is_empty() && !self.shutdown.is_set() {
             match StandbyFollower::begin(self, config, &topics) {
                 Ok(follower) => match follower.and_then(|follower| follower.run(self)) {
                     Ok(()) => backoff = Backoff::startup(),
@@ -195,7 +195,7 @@ impl ReplicaSlots {
 
     /// Drops all replicas.
     fn drop_replicas(&mut self) {
-        self.of.retain(|_, place| matches!(place, ReplicaSlot::Active(_)));
+        self.of.retain(|_, slot| matches!(slot, ReplicaSlot::Active(_)));
         self.generation += 1;
     }
 }
@@ -244,7 +244,7 @@ impl StandbyFollower {
             };
             let ReplicaSlot::Standby(replica) = slot else { continue };
             for topic in topics {
-                let mark = replica.marks.iter().find(|(of, _)| of == topic);
+                let mark = replica.positions.iter().find(|(of, _)| of == topic);
                 let next = mark.map_or(Offset::Beginning, |(_, mark)| Offset::Offset(mark.next));
                 all.add_partition_offset(topic, partition, next)?;
                 let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
@@ -259,16 +259,16 @@ impl StandbyFollower {
 
     /// Returns when the set of standby partitions changes, or when a search for schemas has ended.
     fn run(mut self, replicas: &StandbyReplicas) -> Result<(), ServiceError> {
-        let mut asked = Instant::now();
-        while !replicas.ending.is_set() && replicas.slots().generation == self.generation {
+        let mut refreshed_at = Instant::now();
+        while !replicas.shutdown.is_set() && replicas.slots().generation == self.generation {
             self.client.poll(Duration::ZERO);
-            let mut has_come = false;
+            let mut has_received = false;
             for log in &mut self.logs {
                 let batch = log.queue.take(BATCH_SIZE);
                 if batch.len() == 0 {
                     continue;
                 }
-                has_come = true;
+                has_received = true;
                 let mut slots = replicas.slots();
                 if slots.generation != self.generation {
                     return Ok(());
@@ -287,12 +287,12 @@ impl StandbyFollower {
                     }
                 }
             }
-            if has_come {
+            if has_received {
                 continue;
             }
             thread::sleep(POLL_INTERVAL);
-            if asked.elapsed() > METADATA_INTERVAL && !self.logs.is_empty() {
-                asked = Instant::now();
+            if refreshed_at.elapsed() > METADATA_INTERVAL && !self.logs.is_empty() {
+                refreshed_at = Instant::now();
                 if let Ok(count) = count(&self.client, self.logs[0].topic) {
                     replicas.slots().record_response();
                     if count != self.count {
@@ -310,12 +310,12 @@ impl Replica {
     fn open(replicas: &StandbyReplicas, partition: i32, changelogs: &[LogExtent]) -> Result<Self, ServiceError> {
         let open = |changelogs| {
             let mut state = Checkpointed::new(replicas.state_type);
-            let marks = match &replicas.cluster.directory {
+            let positions = match &replicas.cluster.directory {
                 Some(directory) => state.open_disks(directory, partition, changelogs).map_err(ServiceError::Disk)?,
                 None if state.needs_disk() => return Err(ServiceError::NoStateFolder),
                 None => RestorePositions::new(),
             };
-            Ok(Self { state, marks, searched: Vec::new() })
+            Ok(Self { state, positions, searched: Vec::new() })
         };
         open(changelogs).or_else(|_| open(&[]))
     }
@@ -323,7 +323,8 @@ impl Replica {
     /// Empties the replica, which then reads its changelogs again with the schemas and identities found so far.
     fn restart(&mut self, replicas: &StandbyReplicas, log: &FollowedLog) -> Result<(), ServiceError> {
         self.state.discard_disks();
-        *self = Self { state: self.state.restarted(log.topic), marks: RestorePositions::new(), searched: Vec::new() };
+        *self =
+            Self { state: self.state.restarted(log.topic), positions: RestorePositions::new(), searched: Vec::new() };
         let Some(directory) = &replicas.cluster.directory else { return Ok(()) };
         self.state.open_disks(directory, log.partition, &[]).map(drop).map_err(ServiceError::Disk)
     }
@@ -331,11 +332,11 @@ impl Replica {
     /// Applies a batch. Returns whether the end of the changelog, or of a search for schemas, has been reached.
     fn put(&mut self, log: &mut FollowedLog, batch: &Batch) -> Result<bool, ServiceError> {
         let FollowedLog { topic, id, .. } = *log;
-        let place = self.marks.iter().position(|(of, _)| *of == topic).unwrap_or_else(|| {
-            self.marks.push((topic, ChangelogPosition { topic: id, next: 0 }));
-            self.marks.len() - 1
+        let index = self.positions.iter().position(|(of, _)| *of == topic).unwrap_or_else(|| {
+            self.positions.push((topic, ChangelogPosition { topic: id, next: 0 }));
+            self.positions.len() - 1
         });
-        let (next, mut is_at_end) = (&mut self.marks[place].1.next, false);
+        let (next, mut is_at_end) = (&mut self.positions[index].1.next, false);
         of_store(&mut self.state, topic, |store| {
             for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
                 match record.error() {
@@ -365,7 +366,7 @@ impl Replica {
         if is_at_end {
             self.state.mark_complete(topic);
         }
-        let position = position_of(&self.marks, topic);
+        let position = position_of(&self.positions, topic);
         self.state.seal_due(|changelog| (changelog == topic).then_some(position)).into_iter().for_each(Sealed::flush);
         self.state.check_disks().map(|()| is_at_end || has_searched).map_err(service_error)
     }
@@ -378,12 +379,12 @@ mod tests {
     use crate::streams::erased::Stateless;
 
     /// Whether a partition has a replica when it is assigned again, after it was revoked with these positions.
-    fn has_replica(marks: RestorePositions) -> bool {
+    fn has_replica(positions: RestorePositions) -> bool {
         let cluster = Arc::new(ClusterChangelogs::new(ClientConfig::new(), None, Arc::new(Readiness::new())));
         let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });
         let state_type = StateType::of::<Stateless>();
-        let replicas = Arc::new(StandbyReplicas { state_type, cluster, ending: Shutdown::new(), slots });
-        let replica = Replica { state: Checkpointed::new(state_type), marks, searched: Vec::new() };
+        let replicas = Arc::new(StandbyReplicas { state_type, cluster, shutdown: Shutdown::new(), slots });
+        let replica = Replica { state: Checkpointed::new(state_type), positions, searched: Vec::new() };
         assert!(replicas.take(0).0.leave(replica).is_none());
         replicas.take(0).1.is_some()
     }

@@ -28,7 +28,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     /// Emits the values that the record in flight has set, as [`changes`](Self::changes) would, without changing the
     /// store.
     #[doc(hidden)]
-    fn uncommitted(&mut self, _tell: ChangeSink<'_>) {}
+    fn uncommitted(&mut self, _sink: ChangeSink<'_>) {}
 
     /// Emits every key that has a value, as [`changes`](Self::changes) does, and a tombstone if one is needed to carry
     /// the stream time. A store on disk omits what is on disk. No record may be in flight.

@@ -50,7 +50,7 @@ pub(crate) struct TimeIndexedStore<P, V> {
     /// How many of them had changed before the record in flight.
     changed_before: usize,
     /// The undo log of the record in flight, oldest change first.
-    before: Vec<Before<P, V>>,
+    before: Vec<UndoEntry<P, V>>,
     /// How many values there are.
     len: usize,
     clock: Clock,
@@ -70,17 +70,17 @@ struct Entry<V> {
     is_logged: bool,
 }
 
-struct Before<P, V> {
-    place: (KeyId, P),
+struct UndoEntry<P, V> {
+    id: (KeyId, P),
     value: Option<V>,
     time: i64,
 }
 
 impl<V> Entry<V> {
     /// Marks the entry for the next write to the changelog.
-    fn mark_changed<P>(&mut self, place: (KeyId, P), changed: &mut Vec<(KeyId, P)>) {
+    fn mark_changed<P>(&mut self, id: (KeyId, P), changed: &mut Vec<(KeyId, P)>) {
         if !std::mem::replace(&mut self.is_changed, true) {
-            changed.push(place);
+            changed.push(id);
         }
     }
 }
@@ -90,15 +90,15 @@ fn entry<'e, P: SortKey, V>(
     entries: &'e mut OrderedEntries<P, Entry<V>>,
     interner: &mut KeyInterner,
     key: &[u8],
-    place: P,
+    sort_key: P,
 ) -> ((KeyId, P), &'e mut Entry<V>) {
-    let place = (interner.take(key), place);
+    let id = (interner.take(key), sort_key);
     let new = || Entry { value: None, time: i64::MIN, is_changed: false, is_logged: false };
-    let (entry, is_new) = entries.entry(place, new);
+    let (entry, is_new) = entries.entry(id, new);
     if !is_new {
-        interner.release(place.0);
+        interner.release(id.0);
     }
-    (place, entry)
+    (id, entry)
 }
 
 impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
@@ -156,22 +156,22 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     pub(crate) fn update(
         &mut self,
         key: &[u8],
-        place: P,
+        sort_key: P,
         time: i64,
         first: impl FnOnce() -> V,
         change: impl FnOnce(&mut V),
     ) -> (&V, i64) {
-        self.fetch_one(key, place);
-        let (place, entry) = entry(&mut self.entries, &mut self.interner, key, place);
-        entry.mark_changed(place, &mut self.changed);
-        self.before.push(Before { place, value: entry.value.clone(), time: entry.time });
+        self.fetch_one(key, sort_key);
+        let (id, entry) = entry(&mut self.entries, &mut self.interner, key, sort_key);
+        entry.mark_changed(id, &mut self.changed);
+        self.before.push(UndoEntry { id, value: entry.value.clone(), time: entry.time });
         if entry.value.is_none() {
             entry.time = time;
             self.len += 1;
-            let due = (self.due)(place.1, time);
+            let due = (self.due)(id.1, time);
             match &mut self.backing {
-                None => drop(self.order.insert((due, place.0, place.1))),
-                Some(backing) => backing.schedule(due, key, place.1),
+                None => drop(self.order.insert((due, id.0, id.1))),
+                Some(backing) => backing.schedule(due, key, id.1),
             }
         }
         entry.time = entry.time.max(time);
@@ -181,20 +181,20 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     }
 
     /// Replaces or removes a value.
-    pub(crate) fn replace(&mut self, key: &[u8], place: P, time: i64, value: Option<V>) {
-        self.fetch_one(key, place);
-        if value.is_none() && self.get(key, place).is_none() {
+    pub(crate) fn replace(&mut self, key: &[u8], sort_key: P, time: i64, value: Option<V>) {
+        self.fetch_one(key, sort_key);
+        if value.is_none() && self.get(key, sort_key).is_none() {
             return;
         }
         let has_value = value.is_some();
-        let (place, entry) = entry(&mut self.entries, &mut self.interner, key, place);
-        entry.mark_changed(place, &mut self.changed);
+        let (id, entry) = entry(&mut self.entries, &mut self.interner, key, sort_key);
+        entry.mark_changed(id, &mut self.changed);
         self.len += usize::from(has_value);
         self.len -= usize::from(entry.value.is_some());
-        self.before.push(Before { place, value: std::mem::replace(&mut entry.value, value), time: entry.time });
+        self.before.push(UndoEntry { id, value: std::mem::replace(&mut entry.value, value), time: entry.time });
         entry.time = time;
         if has_value {
-            self.schedule((self.due)(place.1, time), place);
+            self.schedule((self.due)(id.1, time), id);
         }
     }
 

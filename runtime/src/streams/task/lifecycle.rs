@@ -53,7 +53,7 @@ impl Lifecycle for StreamTask {
             task_context,
         )
         .await?;
-        task_state.marks = restored.marks;
+        task_state.positions = restored.positions;
         if let Some(transactions) = task_context.transactions.as_ref().filter(|_| task_state.stores.has_disks()) {
             transactions.memory.restrict();
         }
@@ -85,7 +85,7 @@ impl Lifecycle for StreamTask {
         }
         task_state.latest = self.latest(&mut task_state.stores.state, partition);
         task_state.waiting = None;
-        for (topic, _) in &task_state.marks {
+        for (topic, _) in &task_state.positions {
             self.written(topic, partition);
         }
         task_state.stores.state.each(&mut |topic, store| sizes.report(topic, partition, store.len()));
@@ -201,7 +201,7 @@ impl Lifecycle for StreamTask {
                 value: change.value,
                 timestamp: Some(change.time),
                 headers: &[],
-                earlier: Compaction::Stays,
+                earlier: Compaction::Keep,
             };
             producer.write_for(&record, acks).await.map_err(ServiceError::Lost)?;
         }
@@ -212,32 +212,32 @@ impl Lifecycle for StreamTask {
         task_state.checkpoint.write(&mut task_state.stores, ends, acks);
         let Some(end) = ends.first().filter(|_| task_state.stores.has_disks()) else { return };
         // The positions are those of earlier batches, so a restore reads this one again.
-        self.advance_marks(&mut task_state.marks, end.partition_state.partition());
-        task_state.marks.iter().for_each(|(changelog, _)| task_state.stores.mark_complete(changelog));
-        for sealed in task_state.stores.seal_due(|changelog| Some(position_of(&task_state.marks, changelog))) {
+        self.advance_positions(&mut task_state.positions, end.partition_state.partition());
+        task_state.positions.iter().for_each(|(changelog, _)| task_state.stores.mark_complete(changelog));
+        for sealed in task_state.stores.seal_due(|changelog| Some(position_of(&task_state.positions, changelog))) {
             acks.on_commit(Box::new(move || sealed.flush()));
         }
     }
 
     fn close(&self, mut task_state: StreamTaskState, partition: i32) {
         let Changelogs::Cluster(cluster) = &self.resources.changelogs else { return };
-        let mut marks = task_state.marks;
-        self.advance_marks(&mut marks, partition);
-        task_state.stores.write_checkpoints(&marks);
+        let mut positions = task_state.positions;
+        self.advance_positions(&mut positions, partition);
+        task_state.stores.write_checkpoints(&positions);
         if task_state.stores.check_disks().is_err() {
             return;
         }
-        let replica = Replica { state: task_state.stores, marks, searched: Vec::new() };
+        let replica = Replica { state: task_state.stores, positions, searched: Vec::new() };
         let replica = match task_state.active {
             Some(active) => active.leave(replica),
             None => Some(replica),
         };
-        if let (Some(Replica { mut state, mut marks, .. }), Some(snapshots)) = (replica, &cluster.snapshots) {
+        if let (Some(Replica { mut state, mut positions, .. }), Some(snapshots)) = (replica, &cluster.snapshots) {
             let in_memory = state.in_memory();
-            marks.retain(|(changelog, _)| in_memory.contains(changelog));
+            positions.retain(|(changelog, _)| in_memory.contains(changelog));
             // Otherwise the state is dropped now, so that the next owner of the partition finds its files unlocked.
-            if !marks.is_empty() {
-                snapshots.write(state, partition, marks);
+            if !positions.is_empty() {
+                snapshots.write(state, partition, positions);
             }
         }
     }

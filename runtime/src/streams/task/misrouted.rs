@@ -63,7 +63,7 @@ impl CommandRouter {
             headers: &raw.headers(),
             ..Outgoing::default()
         };
-        if self.producer.doubts(&record) {
+        if self.producer.needs_probe(&record) {
             self.producer.admit(&record).await?;
         }
         self.producer.write_for(&record, acks).await

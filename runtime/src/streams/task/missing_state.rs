@@ -17,7 +17,7 @@ use crate::librdkafka::PartitionQueue;
 use crate::record::headers::VERSION;
 use crate::service::ServiceError;
 use crate::streams::erased::AnyState;
-use crate::streams::operator::global_table::follow::ended;
+use crate::streams::operator::global_table::follow::join_blocking;
 use crate::streams::state::restore::{ClusterChangelogs, QuietContext, REQUEST_TIMEOUT};
 
 /// How many events are read in one batch.
@@ -37,7 +37,7 @@ pub(super) async fn check(
         return Ok(());
     }
     let (Some(config), partition) = (cluster.config().cloned(), partition_state.partition()) else { return Ok(()) };
-    match ended(spawn_blocking(move || has_history(&config, events, partition))).await {
+    match join_blocking(spawn_blocking(move || has_history(&config, events, partition))).await {
         Ok(true) if !partition_state.is_halted() => return Err(ServiceError::Forgotten { events, partition }),
         Ok(_) => {}
         Err(error) => {
@@ -57,8 +57,8 @@ fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResu
     let mut read = TopicPartitionList::new();
     read.add_partition_offset(events, partition, Offset::Offset(first))?;
     client.assign(&read)?;
-    let began = Instant::now();
-    while began.elapsed() < REQUEST_TIMEOUT {
+    let started_at = Instant::now();
+    while started_at.elapsed() < REQUEST_TIMEOUT {
         let batch = queue.take(BATCH_SIZE);
         for event in (0..batch.len()).filter_map(|index| batch.get(index)) {
             // The end of the partition, or a missing ACL.

@@ -16,7 +16,7 @@ impl Punctuation for StreamTask {
 
     async fn punctuate(
         &self,
-        quiet: Duration,
+        idle_time: Duration,
         task_state: &mut StreamTaskState,
         acks: &mut AckTracker,
     ) -> Result<bool, Failure> {
@@ -24,7 +24,7 @@ impl Punctuation for StreamTask {
         if task_state.tracker.expire(&mut task_state.stores.state) {
             return Ok(true);
         }
-        let elapsed = time::milliseconds(quiet).saturating_sub(time::milliseconds(*idle));
+        let elapsed = time::milliseconds(idle_time).saturating_sub(time::milliseconds(*idle));
         let Some(tick) = tick else {
             task_state.tracker.aim_idle(elapsed);
             return self.emit_due(task_state, acks, |task_state| self.advance(task_state)).await;

@@ -31,16 +31,16 @@ impl Requests for StreamTask {
             let mut query = Query::new(next_query.wanted());
             // The results of a stage are computed by expressions of the flow, which can panic.
             let show = || self.resources.engine.settings().scope(|| task_state.stores.state.show(&mut query));
-            let shown = catch_unwind(AssertUnwindSafe(show));
-            let shown = shown.map_err(|payload| QueryFailure::Panic(panics::message(&*payload)));
+            let visited = catch_unwind(AssertUnwindSafe(show));
+            let visited = visited.map_err(|payload| QueryFailure::Panic(panics::message(&*payload)));
             let read = task_state.stores.check_disks().map_err(QueryFailure::Disk);
-            next_query.answer(read.and(shown).map(|()| query.into_answer()));
+            next_query.respond(read.and(visited).map(|()| query.into_results()));
         }
     }
 
     fn reply_failure(&self, raw: &RawRecord<'_>, failure: &Failure, acks: &mut AckTracker) {
         let Some(calls) = &self.resources.calls else { return };
-        let promise = calls.promise(CommandHeaders::of(raw), CommandReply::failed(failure.to_string()));
-        promise.into_iter().for_each(|promise| acks.on_commit(promise));
+        let on_commit_reply = calls.on_commit_reply(CommandHeaders::of(raw), CommandReply::failed(failure.to_string()));
+        on_commit_reply.into_iter().for_each(|on_commit_reply| acks.on_commit(on_commit_reply));
     }
 }

@@ -18,8 +18,8 @@ impl State for Prices {
         Self(VersionedTable::new(1, HISTORY))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("prices-changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("prices-changelog", &mut self.0);
     }
 }
 
@@ -87,10 +87,10 @@ impl State for Stores {
         }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         let Self { windows, sessions, sliding, seen, pairs, held, timers } = self;
         let stores: [&mut dyn Store; 7] = [windows, sessions, sliding, seen, pairs, held, timers];
-        CHANGELOGS.into_iter().zip(stores).for_each(|(changelog, store)| see(changelog, store));
+        CHANGELOGS.into_iter().zip(stores).for_each(|(changelog, store)| visit(changelog, store));
     }
 }
 

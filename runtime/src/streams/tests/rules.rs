@@ -170,11 +170,11 @@ fn stream_time_is_restored_even_if_no_value_carries_it() {
     let (mut held, mut back) = (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
     held.put("a", 0, Some(1));
     held.put("a", 100, Some(2));
-    assert_eq!(held.next_due().map(|told| told.time), Some(100));
+    assert_eq!(held.next_due().map(|due| due.time), Some(100));
     held.keep();
     restart(&mut held, &mut back);
     back.put("b", 50, Some(1));
-    assert_eq!(back.next_due().map(|told| told.time), Some(50));
+    assert_eq!(back.next_due().map(|due| due.time), Some(50));
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn a_hundred_thousand_open_windows_are_restored() {
     // A third of them have closed by then.
     assert_eq!(taken(&mut back, 233_333).len(), 100_000);
     let mut counts: Vec<i64> = Vec::new();
-    back.values(b"a", &mut |_, kept, _| counts.extend(kept.map(Count::value::<i64>)));
+    back.values(b"a", &mut |_, count, _| counts.extend(count.map(Count::value::<i64>)));
     let have = |count: i64| counts.iter().filter(|found| **found == count).count();
     assert_eq!((have(2), have(1)), (66_667, 33_333));
 }
@@ -217,7 +217,7 @@ fn closed_windows_are_deleted_from_the_changelog() {
 
 #[test]
 fn the_last_window_closes_without_a_record_only_with_idle() {
-    let tick = |time: i64, kept: &mut Kept, output: &mut Output| {
+    let tick = |time: i64, kept: &mut SalesState, output: &mut Output| {
         kept.minutes.pass(time);
         let Some(closed) = kept.minutes.next_final() else { return Ok(false) };
         output.at(closed.time, |output| output.send(&MINUTES, &closed.key, &closed.value.total.value())).map(|()| true)

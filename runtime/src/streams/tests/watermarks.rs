@@ -4,16 +4,16 @@ use super::*;
 use crate::engine::policy::{OnError, Then};
 
 /// Counts a sale in its minute, unless it is a refund.
-fn add(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
-    for window in kept.minutes.of(output.time()).filter(|_| *value > 0) {
-        kept.minutes.update(key, window, output.time(), |revenue| revenue.total.add(*value));
+fn add(key: &str, value: &i64, state: &mut SalesState, output: &mut Output) -> Result<(), HandlerError> {
+    for window in state.minutes.of(output.time()).filter(|_| *value > 0) {
+        state.minutes.update(key, window, output.time(), |revenue| revenue.total.add(*value));
     }
     Ok(())
 }
 
 /// Emits final minutes, and fails for a total of 13.
-fn close(_: i64, kept: &mut Kept, output: &mut Output) -> Result<bool, HandlerError> {
-    while let Some(closed) = kept.minutes.next_final() {
+fn close(_: i64, state: &mut SalesState, output: &mut Output) -> Result<bool, HandlerError> {
+    while let Some(closed) = state.minutes.next_final() {
         let total = Some(closed.value.total.value()).filter(|total| *total != 13);
         output.send(&MINUTES, &closed.key, &total.ok_or_else(|| HandlerError::reject("unlucky"))?)?;
     }
@@ -22,7 +22,7 @@ fn close(_: i64, kept: &mut Kept, output: &mut Output) -> Result<bool, HandlerEr
 
 /// Minutes whose watermark trails the input by `delay`.
 fn minutes(delay: i64) -> Harness {
-    let (changelog, fire) = (Some("minutes-changelog"), Some(close as Tick<Kept>));
+    let (changelog, fire) = (Some("minutes-changelog"), Some(close as Tick<SalesState>));
     let watermark =
         Watermark { stage: "minutes", changelog, inputs: &["sales"], delay, after: &[], drops_late: true, fire };
     let processor = Processor::new(INFO, "revenue").part(SubTopology::new().input(SALES, add).watermark(watermark));

@@ -183,12 +183,12 @@ impl Checkpointed {
     }
 
     /// Visits every store together with the reserved keys of its changelog.
-    pub(crate) fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    pub(crate) fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         let progress = self.checkpoints.iter_mut().zip(&mut self.offsets);
         let mut reserved = progress.zip(self.catalogs.iter_mut().zip(&mut self.placements)).zip(&mut self.identities);
         self.state.each(&mut |changelog, store| {
             if let Some((((checkpoint, offsets), (catalog, placement)), identity)) = reserved.next() {
-                see(changelog, &mut WithCheckpoint { store, checkpoint, offsets, catalog, placement, identity });
+                visit(changelog, &mut WithCheckpoint { store, checkpoint, offsets, catalog, placement, identity });
             }
         });
     }

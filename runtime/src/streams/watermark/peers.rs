@@ -48,7 +48,7 @@ pub(super) struct PeerReader {
     /// counts once the wall clock has passed it, as it does for the task that processes the record.
     ahead: HashMap<&'static str, i64>,
     round: Option<Round>,
-    began: Option<Instant>,
+    started_at: Option<Instant>,
     fetch_schema: FetchSchema,
     /// The schemas that were requested, each with its topic.
     requested: HashSet<(&'static str, u32)>,
@@ -65,7 +65,7 @@ struct Round {
 impl PeerReader {
     pub(super) fn new(fetch_schema: FetchSchema) -> Self {
         let (times, read, tails, ahead, requested) = Default::default();
-        Self { times, read, tails, ahead, round: None, began: None, fetch_schema, requested }
+        Self { times, read, tails, ahead, round: None, started_at: None, fetch_schema, requested }
     }
 
     pub(super) fn is_reading(&self) -> bool {
@@ -76,7 +76,7 @@ impl PeerReader {
     pub(super) fn begin(&mut self, client: &StandaloneConsumer, ends: &Ends, snapshot: &Snapshot) -> KafkaResult<()> {
         let limits = ends.declared.limits;
         let interval = ROUND.max(Duration::from_millis(limits.producer_delay.unsigned_abs()));
-        let is_due = self.round.is_none() && self.began.is_none_or(|began| began.elapsed() >= interval);
+        let is_due = self.round.is_none() && self.started_at.is_none_or(|started_at| started_at.elapsed() >= interval);
         let Some(written_by) = snapshot.written_by.filter(|_| is_due) else { return Ok(()) };
         for (topic, time) in self.ahead.extract_if(|_, time| *time <= written_by) {
             advance(&mut self.times, topic, time);
@@ -95,7 +95,7 @@ impl PeerReader {
         if !moved.is_empty() {
             client.assign(&assignment)?;
             let round = Round { sources, ends: moved, limit: written_by.saturating_add(limits.clock_skew) };
-            (self.round, self.began) = (Some(round), Some(Instant::now()));
+            (self.round, self.started_at) = (Some(round), Some(Instant::now()));
         }
         Ok(())
     }
@@ -116,8 +116,10 @@ impl PeerReader {
         }
         let is_over = self.is_over();
         let Some(round) = self.round.take_if(|_| is_over) else { return Ok(()) };
-        for (place, end) in round.ends.into_iter().filter(|(place, end)| self.read.get(place) != Some(end)) {
-            let tail = self.tails.entry(place).or_insert(TAIL);
+        for (topic_partition, end) in
+            round.ends.into_iter().filter(|(topic_partition, end)| self.read.get(topic_partition) != Some(end))
+        {
+            let tail = self.tails.entry(topic_partition).or_insert(TAIL);
             *tail = tail.saturating_mul(TAIL_GROWTH).min(end.max(TAIL));
         }
         client.unassign()
@@ -125,27 +127,27 @@ impl PeerReader {
 
     fn is_over(&self) -> bool {
         self.round.as_ref().is_none_or(|round| round.ends.is_empty())
-            || self.began.is_some_and(|began| began.elapsed() >= ROUND)
+            || self.started_at.is_some_and(|started_at| started_at.elapsed() >= ROUND)
     }
 
     /// Returns whether the record is the last one to read in its partition.
     fn receive(&mut self, message: &BorrowedMessage<'_>) -> bool {
         let Some(round) = &mut self.round else { return false };
         let Some((topic, (plan, input))) = round.sources.get_key_value(message.topic()) else { return false };
-        let place = (*topic, message.partition());
-        let Some(end) = round.ends.get(&place).copied() else { return false };
+        let topic_partition = (*topic, message.partition());
+        let Some(end) = round.ends.get(&topic_partition).copied() else { return false };
         let time = match plan.inputs[*input].event_time(&RawRecord::given(&owned(message))) {
             // The partition is read again in the next round.
             Err(Failure::UnknownSchema { schemas, id }) => {
                 if self.requested.insert((topic, id)) {
                     (self.fetch_schema)(schemas, id);
                 }
-                self.read.remove(&place);
-                return round.ends.remove(&place).is_some();
+                self.read.remove(&topic_partition);
+                return round.ends.remove(&topic_partition).is_some();
             }
             time => time.ok().flatten().filter(|_| message.offset() < end),
         };
-        self.read.insert(place, end);
+        self.read.insert(topic_partition, end);
         if let Some(time) = time.filter(|time| *time > round.limit) {
             self.ahead.entry(topic).or_insert(time);
         } else if let Some(time) = time {
@@ -153,9 +155,9 @@ impl PeerReader {
             advance(&mut self.times, topic, time);
         }
         if message.offset() + 1 == end {
-            self.tails.remove(&place);
+            self.tails.remove(&topic_partition);
         }
-        message.offset() + 1 >= end && round.ends.remove(&place).is_some()
+        message.offset() + 1 >= end && round.ends.remove(&topic_partition).is_some()
     }
 }
 

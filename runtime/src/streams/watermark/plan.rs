@@ -211,7 +211,7 @@ impl InputPlan {
     pub(super) fn event_time(&self, raw: &RawRecord<'_>) -> Result<Option<i64>, Failure> {
         let timestamp = raw.timestamp.unwrap_or_else(time::now);
         let Some(extractor) = &self.extractor else { return Ok(Some(timestamp)) };
-        header::show(raw);
+        header::set_current(raw);
         extractor(raw, &self.schemas, timestamp)
     }
 }

@@ -42,16 +42,16 @@ pub(crate) fn spawn(
     let client = QuietContext::consumer(&config).map_err(ServiceError::client)?;
     let (poller, peers) =
         (Poller { client, reader, topics, counts: HashMap::new() }, PeerReader::new(schema_fetcher(service)));
-    let (ends, ending) = (Arc::clone(ends), service.ending().clone());
+    let (ends, shutdown) = (Arc::clone(ends), service.shutdown().clone());
     let thread = thread::Builder::new().name("end-offsets".to_owned());
-    thread.spawn(move || poller.run(peers, &ends, &ending)).map(drop).map_err(ServiceError::Threads)
+    thread.spawn(move || poller.run(peers, &ends, &shutdown)).map(drop).map_err(ServiceError::Threads)
 }
 
 fn schema_fetcher(service: &Service) -> FetchSchema {
-    let (runtime, registry, ending) = (Handle::current(), service.registry().clone(), service.ending().clone());
+    let (runtime, registry, shutdown) = (Handle::current(), service.registry().clone(), service.shutdown().clone());
     Box::new(move |schemas, id| {
-        let (registry, ending) = (registry.clone(), ending.clone());
-        runtime.spawn(async move { learn(&registry, &ending, &schemas, id).await });
+        let (registry, shutdown) = (registry.clone(), shutdown.clone());
+        runtime.spawn(async move { learn(&registry, &shutdown, &schemas, id).await });
     })
 }
 
@@ -64,29 +64,29 @@ struct Poller {
 }
 
 impl Poller {
-    fn run(mut self, mut peers: PeerReader, ends: &Ends, ending: &Shutdown) {
-        let (began, mut history, mut counted) = (Instant::now(), History::new(ends), None::<Instant>);
+    fn run(mut self, mut peers: PeerReader, ends: &Ends, shutdown: &Shutdown) {
+        let (started_at, mut history, mut counted) = (Instant::now(), History::new(ends), None::<Instant>);
         let pause = Duration::from_millis((ends.declared.limits.producer_delay / History::RESOLUTION).unsigned_abs());
         let pause = pause.clamp(POLL_INTERVAL, METADATA_INTERVAL);
         let report = |error: KafkaError| tracing::debug!("cannot read the last records of a source now: {error}");
         ends.poller.get_or_init(thread::current);
-        while !ending.is_set() {
+        while !shutdown.is_set() {
             while self.client.poll(Duration::ZERO).is_some() {}
             peers.poll(&self.reader).unwrap_or_else(report);
-            let requested = milliseconds(began.elapsed());
+            let requested = milliseconds(started_at.elapsed());
             let is_due = counted.is_none_or(|counted| counted.elapsed() >= METADATA_INTERVAL);
             if is_due {
                 match self.count() {
                     Ok(()) => counted = Some(Instant::now()),
                     Err(error) => {
                         tracing::debug!("cannot fetch partition counts now: {error}");
-                        history.fail([requested, milliseconds(began.elapsed())]);
+                        history.fail([requested, milliseconds(started_at.elapsed())]);
                     }
                 }
             }
             if counted.is_some() && (ends.take_wanted() || is_due) {
                 let offsets = self.offsets();
-                let snapshot = history.push(offsets, [requested, milliseconds(began.elapsed())]);
+                let snapshot = history.push(offsets, [requested, milliseconds(started_at.elapsed())]);
                 peers.begin(&self.reader, ends, &snapshot).unwrap_or_else(report);
                 ends.publish(Snapshot { peers: peers.times.clone(), ..snapshot });
             }

@@ -260,7 +260,7 @@ impl Sequencer {
             yield_now().await;
             return Ok(());
         }
-        let (needs_snapshots, has_begun) = (self.plan.needs_snapshots(), self.snapshot.is_some());
+        let (needs_snapshots, has_snapshot) = (self.plan.needs_snapshots(), self.snapshot.is_some());
         let mut waiting: Vec<Pin<Box<dyn Future<Output = ()> + Send + '_>>> = Vec::new();
         for Input { reader, is_closed, .. } in self.inputs.iter_mut().filter(|input| !input.is_closed) {
             let record_queue = match reader {
@@ -268,7 +268,7 @@ impl Sequencer {
                 Reader::Shuffled(shuffled) if shuffled.is_starved => &mut shuffled.record_queue,
                 _ => continue,
             };
-            if has_begun || !needs_snapshots {
+            if has_snapshot || !needs_snapshots {
                 waiting.push(Box::pin(async move { *is_closed = record_queue.filled().await.is_err() }));
             }
         }
@@ -336,7 +336,7 @@ impl MergedInputs for Sequencer {
                 (Reader::Direct(direct), None) => direct.pop(plan),
                 (Reader::Shuffled(shuffled), _) => shuffled.pop(),
             };
-            batch.has_news |= plan.advances_time && item.as_ref().is_some_and(Item::is_news);
+            batch.has_source_progress |= plan.advances_time && item.as_ref().is_some_and(Item::is_source_progress);
             batch.items.extend(item);
             if batch.items.last().is_some_and(|item| item.kind == Kind::Probe) {
                 break;

@@ -59,7 +59,7 @@ pub(crate) struct Tracker {
     /// A recent reading of the wall clock, plus `max_clock_skew`.
     skew_limit: i64,
     /// For each input, whether it has delivered a new source record since the last markers.
-    has_news: Vec<bool>,
+    has_source_progress: Vec<bool>,
     /// The stage that fired last.
     fired: &'static str,
     pacer: Pacer,
@@ -111,7 +111,7 @@ impl Tracker {
             metrics: Arc::clone(&engine.metrics),
             skew: None,
             skew_limit: UNKNOWN,
-            has_news: vec![false; plan.inputs.len()],
+            has_source_progress: vec![false; plan.inputs.len()],
             fired: "",
             pacer: Pacer::UNLIMITED,
         }
@@ -376,7 +376,7 @@ impl Tracker {
     #[inline]
     pub(crate) fn consume(&mut self, raw: &RawRecord<'_>) {
         let Some(item) = raw.sequence.map(|sequence| sequence.item()) else { return };
-        self.has_news[raw.input] |= item.is_news();
+        self.has_source_progress[raw.input] |= item.is_source_progress();
         let input = &mut self.inputs[raw.input];
         if item.resume < input.position {
             input.channels.iter_mut().for_each(|channel| channel.next = 0);

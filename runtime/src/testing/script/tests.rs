@@ -24,36 +24,36 @@ const FAILURE_TOPICS: FailureTopics =
     FailureTopics { retry: &[("count-retry-1m", Duration::from_mins(1))], dead_letters: Some("count-dead-letters") };
 
 #[derive(Clone, Debug, Default)]
-struct Kept(Count);
+struct WordCount(Count);
 
-impl Encode for Kept {
+impl Encode for WordCount {
     fn encode(&self, out: &mut Vec<u8>) {
         self.0.encode(out);
     }
 }
 
-impl Decode for Kept {
+impl Decode for WordCount {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         Count::decode(cursor).map(Self)
     }
 }
 
-struct Counts(Table<Utf8, Kept>);
+struct Counts(Table<Utf8, WordCount>);
 
 impl State for Counts {
     fn new() -> Self {
         Self(Table::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("count-changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("count-changelog", &mut self.0);
     }
 }
 
 /// Counts words.
 fn count(key: &str, _: &str, counts: &mut Counts, output: &mut Output) -> Result<(), HandlerError> {
-    let (kept, _) = counts.0.update(key, output.time(), |kept| kept.0.add());
-    let count: i64 = kept.0.value();
+    let (durable_state, _) = counts.0.update(key, output.time(), |durable_state| durable_state.0.add());
+    let count: i64 = durable_state.0.value();
     output.send(&COUNTS, key, &count.to_string())
 }
 
@@ -69,41 +69,45 @@ fn busy() -> Processor {
 }
 
 /// The responses of a new process to these lines.
-fn answers(processor: Processor, lines: &[Value]) -> Vec<Value> {
+fn responses(processor: Processor, lines: &[Value]) -> Vec<Value> {
     let lines: String = [json!({ "ids": {} })].iter().chain(lines).map(|line| format!("{line}\n")).collect();
     let mut output = Vec::new();
-    play(processor, lines.as_bytes(), &mut output).expect("the lines are valid");
-    let answers = String::from_utf8(output).expect("JSON is text");
-    answers.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
+    serve(processor, lines.as_bytes(), &mut output).expect("the lines are valid");
+    let responses = String::from_utf8(output).expect("JSON is text");
+    responses.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
 }
 
-fn said(text: &str) -> Value {
+fn word_record(text: &str) -> Value {
     json!({ "topic": "words", "partition": 0, "timestamp": 5, "key": BASE64.encode("k"), "value": BASE64.encode(text) })
 }
 
 /// The texts that were written to a topic.
-fn texts(answers: &[Value], topic: &str) -> Vec<String> {
-    let here = answers.iter().filter(|answer| answer["topic"] == topic);
-    let text =
-        |answer: &Value| BASE64.decode(answer["value"].as_str()?).ok().and_then(|text| String::from_utf8(text).ok());
+fn texts(responses: &[Value], topic: &str) -> Vec<String> {
+    let here = responses.iter().filter(|response| response["topic"] == topic);
+    let text = |response: &Value| {
+        BASE64.decode(response["value"].as_str()?).ok().and_then(|text| String::from_utf8(text).ok())
+    };
     here.filter_map(text).collect()
 }
 
 #[test]
 fn a_process_resumes_only_from_exported_state() {
-    let crashed = answers(counter(), &[said("a"), said("b"), json!({ "crash": true }), said("never read")]);
+    let crashed = responses(
+        counter(),
+        &[word_record("a"), word_record("b"), json!({ "crash": true }), word_record("never read")],
+    );
     assert_eq!(texts(&crashed, "counts"), ["1", "2"]);
-    let kept = crashed.last().expect("the process exports its state");
-    assert_eq!(texts(&answers(counter(), &[kept.clone(), said("c")]), "counts"), ["3"]);
-    assert_eq!(texts(&answers(counter(), &[said("c")]), "counts"), ["1"]);
+    let durable_state = crashed.last().expect("the process exports its state");
+    assert_eq!(texts(&responses(counter(), &[durable_state.clone(), word_record("c")]), "counts"), ["3"]);
+    assert_eq!(texts(&responses(counter(), &[word_record("c")]), "counts"), ["1"]);
 }
 
 #[test]
 fn a_record_is_retried_after_a_crash_and_then_dead_lettered() {
-    let crashed = answers(busy(), &[said("a"), json!({ "wait": 30_000 }), json!({ "crash": true })]);
+    let crashed = responses(busy(), &[word_record("a"), json!({ "wait": 30_000 }), json!({ "crash": true })]);
     assert_eq!(crashed[0], json!({ "outcomes": [{ "outcome": "later" }] }));
     assert_eq!(crashed[1], json!({ "outcomes": [] }));
-    let next = answers(busy(), &[crashed[2].clone(), json!({ "wait": 29_999 }), json!({ "wait": 1 })]);
+    let next = responses(busy(), &[crashed[2].clone(), json!({ "wait": 29_999 }), json!({ "wait": 1 })]);
     assert_eq!(next[0], json!({ "outcomes": [] }));
     assert_eq!(texts(&next, "count-dead-letters"), ["a"]);
     assert_eq!(next.last(), Some(&json!({ "outcomes": [{ "outcome": "given_up", "reason": "busy" }] })));
@@ -111,16 +115,19 @@ fn a_record_is_retried_after_a_crash_and_then_dead_lettered() {
 
 #[test]
 fn every_skipped_record_has_its_reason() {
-    let picky = || {
+    let failing = || {
         let processor = Processor::new(INFO, "count").on_error(OnError { then: Then::Skip, ..OnError::default() });
         processor.global(COUNTS).flow(WORDS, |_, word, _| Err(HandlerError::reject(format!("no {word}"))))
     };
     let skipped = |reason: &str| json!({ "outcome": "skipped", "reason": reason });
-    assert_eq!(answers(picky(), &[said("a")]), [json!({ "outcomes": [skipped("no a")] })]);
-    let backlog = answers(picky(), &[json!({ "backlog": true }), said("a"), said("b"), json!({ "backlog": false })]);
+    assert_eq!(responses(failing(), &[word_record("a")]), [json!({ "outcomes": [skipped("no a")] })]);
+    let backlog = responses(
+        failing(),
+        &[json!({ "backlog": true }), word_record("a"), word_record("b"), json!({ "backlog": false })],
+    );
     assert_eq!(backlog.last(), Some(&json!({ "outcomes": [skipped("no a"), skipped("no b")] })));
     let row = json!({ "topic": "counts", "partition": 0, "key": BASE64.encode("k"), "value": BASE64.encode([0xff]) });
-    let outcome = &answers(picky(), &[row])[0]["outcomes"][0];
+    let outcome = &responses(failing(), &[row])[0]["outcomes"][0];
     assert!(outcome["outcome"] == "skipped" && outcome["reason"].to_string().contains("UTF-8"), "{outcome}");
 }
 
@@ -128,7 +135,7 @@ fn every_skipped_record_has_its_reason() {
 fn lines_of_another_version_are_refused() {
     let reader = || Processor::new(INFO, "count").flow(WORDS, |_, _, _| Ok(()));
     for lines in ["", "{}\n", "{\"ids\": {}}\n{\"sleep\": 5}\n", "{\"ids\": {}}\n{\"topic\": \"others\"}\n"] {
-        let refused = play(reader(), lines.as_bytes(), Vec::new()).expect_err(lines);
+        let refused = serve(reader(), lines.as_bytes(), Vec::new()).expect_err(lines);
         assert!(refused.to_string().contains("invalid test protocol line"), "{refused}");
     }
 }

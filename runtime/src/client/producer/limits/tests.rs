@@ -14,7 +14,7 @@ fn aged(age: i64) -> Measures {
     Measures([10, age, -age])
 }
 
-fn expire(rules: &mut Rules) {
+fn expire(rules: &mut LearnedLimits) {
     for refused in rules.bounds.iter_mut().filter_map(|bound| bound.refused.as_mut()) {
         refused.at -= REFUSAL_TTL;
     }
@@ -22,7 +22,7 @@ fn expire(rules: &mut Rules) {
 
 #[test]
 fn only_a_record_above_the_declared_size_is_probed_at_first() {
-    let mut rules = Rules::default();
+    let mut rules = LearnedLimits::default();
     assert_eq!(rules.predict(aged(i64::MAX), DECLARED), Prediction::Accepted);
     assert_eq!(rules.predict(sized(1001), DECLARED), Prediction::Unknown);
     rules.accepted(sized(2000));
@@ -31,7 +31,7 @@ fn only_a_record_above_the_declared_size_is_probed_at_first() {
 
 #[test]
 fn a_refused_size_is_never_predicted_to_pass_because_a_larger_record_compressed_well() {
-    let mut rules = Rules::default();
+    let mut rules = LearnedLimits::default();
     rules.accepted(sized(900));
     rules.mispredicted(sized(600), MessageSizeTooLarge, 1);
     assert_eq!(rules.predict(sized(600), DECLARED), Prediction::Refused(MessageSizeTooLarge));
@@ -43,7 +43,7 @@ fn a_refused_size_is_never_predicted_to_pass_because_a_larger_record_compressed_
 
 #[test]
 fn a_timestamp_limit_applies_in_one_direction_until_it_is_raised() {
-    let mut rules = Rules::default();
+    let mut rules = LearnedLimits::default();
     rules.mispredicted(aged(-7200), InvalidTimestamp, 1);
     expire(&mut rules);
     assert_eq!(rules.predict(aged(7200), DECLARED), Prediction::Accepted);
@@ -54,7 +54,7 @@ fn a_timestamp_limit_applies_in_one_direction_until_it_is_raised() {
 
 #[test]
 fn after_an_unexplained_refusal_all_records_of_the_transaction_are_probed() {
-    let mut rules = Rules::default();
+    let mut rules = LearnedLimits::default();
     rules.mispredicted(sized(10), InvalidRecord, 2);
     for _ in 0..2 {
         assert_eq!(rules.predict(sized(5), DECLARED), Prediction::Unknown);

@@ -7,7 +7,7 @@ use rdkafka::error::KafkaResult;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::{Client, Member, REQUEST_TIMEOUT};
-use crate::engine::group::assignment::{self, Owned};
+use crate::engine::group::assignment::{self, AssignedPartition};
 use crate::engine::transactions::ProcessedOffset;
 use crate::librdkafka::TopicIds;
 
@@ -17,7 +17,7 @@ impl Member {
     pub(super) fn last_offsets(
         &self,
         client: &Client,
-        partitions: &[(&'static str, i32, Owned)],
+        partitions: &[(&'static str, i32, AssignedPartition)],
     ) -> TopicPartitionList {
         let mut offsets = TopicPartitionList::new();
         if partitions.is_empty() || client.assignment_lost() {

@@ -50,7 +50,7 @@ pub(crate) async fn run(
     let mut config = config::consumer_config(service, group);
     let co_partitioning = CoPartitioning::of(&routes);
     if !co_partitioning.is_empty() {
-        config = config::reading_together(config, service);
+        config = config::for_group_member(config, service);
     }
     if !co_partitioning.is_empty() || routes.iter().any(|route| route.needs_ends()) {
         // Merging partitions, watermarks and the idle timeout all need to know when a partition is at its end.
@@ -69,13 +69,13 @@ pub(crate) async fn run(
         transactions.of(GroupHandle(Arc::downgrade(&client)));
     }
     handle.set(GroupHandle(Arc::downgrade(&client))).ok();
-    let asked = Arc::clone(&client);
+    let probing = Arc::clone(&client);
     let state = move |topic: &str| {
-        let state = config::topic_state(asked.client(), topic);
+        let state = config::topic_state(probing.client(), topic);
         // Nothing else polls the client yet, and the reason for a failed login is among its events.
         let deadline = Instant::now() + POLL_TIMEOUT;
         while state != config::TopicState::Exists && Instant::now() < deadline {
-            asked.poll(POLL_TIMEOUT);
+            probing.poll(POLL_TIMEOUT);
         }
         state
     };
@@ -83,10 +83,10 @@ pub(crate) async fn run(
     start::position(service, &client, start, &sources).await?;
     service.waits_quietly(Need::Group, &format!("joining group `{group}`"));
     service.readiness().started();
-    let (ending, is_static) = (service.ending().clone(), config.get("group.instance.id").is_some());
+    let (shutdown, is_static) = (service.shutdown().clone(), config.get("group.instance.id").is_some());
     let (ended, end) = oneshot::channel();
     let polling = move || {
-        let outcome = poll_until_shutdown(&client, &leading_topics, &topics, &ending);
+        let outcome = poll_until_shutdown(&client, &leading_topics, &topics, &shutdown);
         // This thread leaves the group before it reports to the service.
         if is_static {
             close(client)
@@ -129,9 +129,9 @@ fn poll_until_shutdown(
     client: &Client,
     leading_topics: &[&str],
     topics: &[&str],
-    ending: &Shutdown,
+    shutdown: &Shutdown,
 ) -> Result<(), ServiceError> {
-    if ending.is_set() {
+    if shutdown.is_set() {
         return Ok(());
     }
     client.subscribe(leading_topics).map_err(ServiceError::client)?;
@@ -139,13 +139,13 @@ fn poll_until_shutdown(
     let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
     let mut purge = Purge::new(client.client());
     let (mut recreation_watch, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
-    while !ending.is_set() {
+    while !shutdown.is_set() {
         // Polling returns no records, because each partition has its own queue.
         if let Some(Err(error)) = client.poll(POLL_TIMEOUT) {
             member.handle_poll_error(client, &error).inspect_err(|_| member.abandon_all())?;
         }
         // A rebalance may have refused the committed offsets, and their metadata must not be overwritten then.
-        if ending.is_set() {
+        if shutdown.is_set() {
             break;
         }
         if stored.elapsed() >= STORE_INTERVAL {
@@ -157,7 +157,7 @@ fn poll_until_shutdown(
             recreation_watch
                 .take(&member.readiness)
                 .into_iter()
-                .for_each(|(topic, id, asked)| member.observe(&topic, id, asked));
+                .for_each(|(topic, id, probing)| member.observe(&topic, id, probing));
         }
         if counted.elapsed() >= END_OFFSETS_INTERVAL {
             counted = Instant::now();

@@ -16,7 +16,7 @@ impl Member {
             return;
         }
         if GroupMetadata::of(client).is_some_and(|metadata| metadata.has_joined()) {
-            self.readiness.met(Need::Group);
+            self.readiness.mark_met(Need::Group);
         } else {
             self.readiness.waits(Need::Group, format!("joining group `{}`", self.group));
         }

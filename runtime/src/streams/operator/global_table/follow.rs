@@ -42,7 +42,7 @@ struct GlobalTableFollower {
     number: usize,
     config: ClientConfig,
     registry: Registry,
-    ending: Shutdown,
+    shutdown: Shutdown,
     readiness: Arc<Readiness>,
     metrics: Arc<Metrics>,
     /// Dropped by each partition once it is read to its end.
@@ -59,16 +59,16 @@ impl Globals {
                 number,
                 config: config.clone(),
                 registry: service.registry().clone(),
-                ending: service.ending().clone(),
+                shutdown: service.shutdown().clone(),
                 readiness: Arc::clone(service.readiness()),
                 metrics: Arc::clone(service.metrics()),
                 reading: Some(reading.clone()),
             };
             let (topic, mut backoff) = (table.schemas.topic, Backoff::startup());
-            let begun = loop {
+            let started = loop {
                 match follower.begin(0).await {
-                    Ok(begun) => break begun,
-                    Err(_) if service.ending().is_set() => return,
+                    Ok(started) => break started,
+                    Err(_) if service.shutdown().is_set() => return,
                     Err(error) => {
                         service.waits(Need::State, &format!("waiting for the global table `{topic}`: {error}"))
                     }
@@ -77,18 +77,18 @@ impl Globals {
             };
             service.waits_quietly(Need::State, &format!("reading the global table `{topic}`"));
             follower.reading = None;
-            tokio::spawn(follower.watch_partitions(begun));
+            tokio::spawn(follower.watch_partitions(started));
         }
         drop(reading);
         tokio::select! {
             _ = read.recv() => {}
-            () = service.ending().wait() => {}
+            () = service.shutdown().wait() => {}
         }
-        for table in self.0.iter().filter(|_| !service.ending().is_set()) {
+        for table in self.0.iter().filter(|_| !service.shutdown().is_set()) {
             table.writer().is_loaded = true;
             table.report_undeleted(service.metrics());
         }
-        service.readiness().met(Need::State);
+        service.readiness().mark_met(Need::State);
     }
 }
 
@@ -100,7 +100,7 @@ impl GlobalTableFollower {
     /// Follows the partitions from `first` on with a new client. Returns it with the partition count.
     async fn begin(&self, first: i32) -> Result<(Arc<StandaloneConsumer>, i32), KafkaError> {
         let (config, topic) = (self.config.clone(), self.table().schemas.topic);
-        let begun = tokio::task::spawn_blocking(move || {
+        let started = tokio::task::spawn_blocking(move || {
             let client = Arc::new(QuietContext::consumer(&config)?);
             let count = count(&client, topic)?;
             let mut all = TopicPartitionList::new();
@@ -112,7 +112,7 @@ impl GlobalTableFollower {
             client.assign(&all)?;
             Ok((client, queues, count))
         });
-        let (client, queues, count) = ended(begun).await?;
+        let (client, queues, count) = join_blocking(started).await?;
         self.table().writer().partitions = Some(count);
         for queue in queues {
             tokio::spawn(self.clone().partition(Arc::clone(&client), queue));
@@ -123,13 +123,13 @@ impl GlobalTableFollower {
     /// Watches for new partitions and for undeleted rows until the service shuts down.
     async fn watch_partitions(self, (client, mut partitions): (Arc<StandaloneConsumer>, i32)) {
         let topic = self.table().schemas.topic;
-        while timeout(METADATA_INTERVAL, self.ending.wait()).await.is_err() {
+        while timeout(METADATA_INTERVAL, self.shutdown.wait()).await.is_err() {
             // Until the table is loaded, the partition of such a row may still have an unread tombstone.
             if self.table().writer().is_loaded {
                 self.table().report_undeleted(&self.metrics);
             }
-            let asked = Arc::clone(&client);
-            let now = ended(tokio::task::spawn_blocking(move || count(&asked, topic))).await;
+            let request = Arc::clone(&client);
+            let now = join_blocking(tokio::task::spawn_blocking(move || count(&request, topic))).await;
             if now.is_ok_and(|now| now > partitions)
                 && let Ok((_, now)) = self.begin(partitions).await
             {
@@ -139,7 +139,7 @@ impl GlobalTableFollower {
     }
 
     async fn partition(mut self, client: Arc<StandaloneConsumer>, queue: PartitionQueue) {
-        while !self.ending.is_set() {
+        while !self.shutdown.is_set() {
             client.poll(Duration::ZERO);
             let batch = queue.take(BATCH_SIZE);
             for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
@@ -162,7 +162,7 @@ impl GlobalTableFollower {
                 Ok(false) if self.table().writer().is_loaded => return self.dropped(raw, DropReason::OutdatedRow),
                 Ok(_) => return,
                 Err(Failure::UnknownSchema { schemas, id }) => {
-                    let mut learning = std::pin::pin!(learn(&self.registry, &self.ending, &schemas, id));
+                    let mut learning = std::pin::pin!(learn(&self.registry, &self.shutdown, &schemas, id));
                     if timeout(POLL_INTERVAL, &mut learning).await.is_err() {
                         let _stall = self.readiness.stall(format!("waiting for the registry to return schema id {id}"));
                         learning.await;
@@ -174,7 +174,7 @@ impl GlobalTableFollower {
                     return self.dropped(raw, DropReason::UnreadableRow);
                 }
             }
-            if self.ending.is_set() {
+            if self.shutdown.is_set() {
                 return;
             }
         }
@@ -186,17 +186,17 @@ impl GlobalTableFollower {
 }
 
 /// Fetches the schema `id` from the registry, retrying until it responds or the service shuts down.
-pub(crate) async fn learn(registry: &Registry, ending: &Shutdown, schemas: &SideSchemas, id: u32) {
-    let (began, mut backoff) = (Instant::now(), Backoff::startup());
-    while !ending.is_set() {
+pub(crate) async fn learn(registry: &Registry, shutdown: &Shutdown, schemas: &SideSchemas, id: u32) {
+    let (started_at, mut backoff) = (Instant::now(), Backoff::startup());
+    while !shutdown.is_set() {
         match registry.schema(id).await {
             Ok(writer) => return schemas.learn(id, Reading::of(schemas, &writer)),
-            Err(RegistryError::NotFound { .. }) if began.elapsed() > UNKNOWN_SCHEMA_TIMEOUT => {
+            Err(RegistryError::NotFound { .. }) if started_at.elapsed() > UNKNOWN_SCHEMA_TIMEOUT => {
                 return schemas.learn(id, Reading::unregistered());
             }
             Err(error) => tracing::warn!(id, "waiting for the registry to return a schema: {error}"),
         }
-        timeout(backoff.pause(), ending.wait()).await.ok();
+        timeout(backoff.pause(), shutdown.wait()).await.ok();
     }
 }
 
@@ -215,6 +215,6 @@ pub(crate) fn count_within(client: &StandaloneConsumer, topic: &str, timeout: Du
 }
 
 /// Awaits the result of a blocking Kafka call.
-pub(crate) async fn ended<T>(asked: JoinHandle<Result<T, KafkaError>>) -> Result<T, KafkaError> {
-    asked.await.unwrap_or_else(|error| Err(KafkaError::ClientCreation(error.to_string())))
+pub(crate) async fn join_blocking<T>(request: JoinHandle<Result<T, KafkaError>>) -> Result<T, KafkaError> {
+    request.await.unwrap_or_else(|error| Err(KafkaError::ClientCreation(error.to_string())))
 }

@@ -10,7 +10,7 @@ use crate::schema::format::Utf8;
 use crate::stream::aggregate::{Collect, Collection, CountDistinct, DistinctRows, MaxOfRows, MinOfRows, Top};
 use crate::stream::{SessionWindows, SlidingWindows, TimeWindows};
 use crate::streams::state::disk::checkpoint::LocalStore;
-use crate::streams::state::disk::tests::{Folder, Record, at, commit, compacted, dice, restore};
+use crate::streams::state::disk::tests::{Record, TempDirectory, at, commit, compacted, restore, rng};
 
 macro_rules! accumulator {
     ($name:ident { $($field:ident: $type:ty),* }) => {
@@ -103,12 +103,12 @@ struct Subject<S> {
     new: fn() -> S,
     store: S,
     log: Vec<Record>,
-    disk: Option<(Option<LocalStore>, Folder)>,
+    disk: Option<(Option<LocalStore>, TempDirectory)>,
 }
 
 impl<S: Store> Subject<S> {
     fn both(name: &str, new: fn() -> S) -> [Self; 2] {
-        [None, Some((None, Folder::new(name, 100_000)))].map(|disk| {
+        [None, Some((None, TempDirectory::new(name, 100_000)))].map(|disk| {
             let mut subject = Self { new, store: new(), log: Vec::new(), disk };
             subject.restart();
             subject
@@ -116,15 +116,15 @@ impl<S: Store> Subject<S> {
     }
 
     /// Ends a record, and sometimes commits, writes a checkpoint or restarts. Returns whether the record counts.
-    fn settle(&mut self, dice: &mut impl FnMut(i64) -> i64) -> bool {
-        if dice(10) == 0 {
+    fn settle(&mut self, rng: &mut impl FnMut(i64) -> i64) -> bool {
+        if rng(10) == 0 {
             self.store.undo();
             return false;
         }
         self.store.keep();
-        if dice(20) == 0 {
+        if rng(20) == 0 {
             commit(&mut self.store, &mut self.log);
-            match (dice(12), &mut self.disk) {
+            match (rng(12), &mut self.disk) {
                 (0, _) => self.restart(),
                 (1, Some((Some(local), _))) => {
                     local.write(&mut self.store, at(self.log.len())).expect("it is writable")
@@ -159,19 +159,19 @@ impl<S: Store> Subject<S> {
 #[test]
 fn retractions_match_the_remaining_rows() {
     for mut subject in Subject::both("multisets", || Incremental::new(Table::<Utf8, OfRows>::new(1))) {
-        let (mut dice, mut rows) = (dice(1), [Vec::new(), Vec::new()]);
+        let (mut rng, mut rows) = (rng(1), [Vec::new(), Vec::new()]);
         // The groups grow beyond the limit and shrink to nothing, twice.
         for step in 0..3000 {
-            let (group, is_growing) = (dice(2) as usize, step % 1500 < 500);
+            let (group, is_growing) = (rng(2) as usize, step % 1500 < 500);
             let (key, mut after) = (["a", "ab"][group], rows[group].clone());
-            let old = (!after.is_empty() && (!is_growing || dice(3) == 0))
-                .then(|| after.remove(dice(after.len() as i64) as usize));
-            let change = Change { old, new: (is_growing || (step < 2500 && dice(3) == 0)).then(|| dice(300)), time: 1 };
+            let old = (!after.is_empty() && (!is_growing || rng(3) == 0))
+                .then(|| after.remove(rng(after.len() as i64) as usize));
+            let change = Change { old, new: (is_growing || (step < 2500 && rng(3) == 0)).then(|| rng(300)), time: 1 };
             after.extend(change.new);
             let updated = subject.store.update_by(key, 1, &change, |kept| kept.apply(&change));
             updated.expect("the group exists").0.assert_is_of(&after);
             subject.store.previous().into_iter().for_each(|previous| previous.assert_is_of(&rows[group]));
-            if subject.settle(&mut dice) {
+            if subject.settle(&mut rng) {
                 rows[group] = after;
             }
         }
@@ -182,9 +182,9 @@ fn retractions_match_the_remaining_rows() {
 #[test]
 fn a_retraction_removes_the_first_equal_value_of_a_list() {
     for mut subject in Subject::both("lists", || Incremental::new(Table::<Utf8, List>::new(1))) {
-        let (mut dice, mut list) = (dice(2), Vec::new());
+        let (mut rng, mut list) = (rng(2), Vec::new());
         for _ in 0..600 {
-            let (old, new, mut after) = ((dice(3) == 0).then(|| dice(40)), 40 + dice(2) - dice(40), list.clone());
+            let (old, new, mut after) = ((rng(3) == 0).then(|| rng(40)), 40 + rng(2) - rng(40), list.clone());
             let old = old.and_then(|old| Some(after.remove(after.iter().position(|value| *value == old)?)));
             after.push(new);
             let (kept, _) = subject.store.update("a", 1, |kept| {
@@ -193,7 +193,7 @@ fn a_retraction_removes_the_first_equal_value_of_a_list() {
             });
             assert_eq!(kept.all.value(), after);
             assert_eq!(subject.store.previous().map(|kept| kept.all.value()).unwrap_or_default(), list);
-            if subject.settle(&mut dice) {
+            if subject.settle(&mut rng) {
                 list = after;
             }
             assert_eq!(subject.store.get("a").map(|kept| kept.all.value()).unwrap_or_default(), list);
@@ -208,20 +208,20 @@ fn hopping_windows_have_their_own_values_and_delete_them() {
         Incremental::new(Windows::<Utf8, OfStream>::new(1, windows)).emitting_final()
     };
     for mut subject in Subject::both("hops", new) {
-        let (mut dice, mut expected, mut results) = (dice(3), BTreeMap::<_, Vec<i64>>::new(), BTreeMap::new());
+        let (mut rng, mut expected, mut results) = (rng(3), BTreeMap::<_, Vec<i64>>::new(), BTreeMap::new());
         let mut finals = |store: &mut Incremental<Windows<Utf8, OfStream>>| {
             while let Some(closed) = store.next_final() {
                 results.insert((closed.key, closed.window.start.0), closed.value.result());
             }
         };
         for time in 1000..3000 {
-            let (key, value) = (["a", "ab"][dice(2) as usize], dice(600));
+            let (key, value) = (["a", "ab"][rng(2) as usize], rng(600));
             let windows: Vec<Window> = subject.store.of(time).collect();
             for window in &windows {
                 subject.store.update(key, *window, time, |kept| kept.add(value));
             }
             finals(&mut subject.store);
-            if subject.settle(&mut dice) {
+            if subject.settle(&mut rng) {
                 windows
                     .iter()
                     .for_each(|window| expected.entry((key.to_owned(), window.start.0)).or_default().push(value));
@@ -241,12 +241,12 @@ fn hopping_windows_have_their_own_values_and_delete_them() {
 fn merged_sessions_match_those_of_a_store_that_does_not_spill() {
     const GAP: SessionWindows = SessionWindows { gap: 10, grace: 200 };
     for mut subject in Subject::both("merges", || Incremental::new(Sessions::<Utf8, OfStream>::new(1, GAP))) {
-        let (mut dice, mut plain) = (dice(4), Sessions::<Utf8, OfStream>::new(1, GAP));
+        let (mut rng, mut plain) = (rng(4), Sessions::<Utf8, OfStream>::new(1, GAP));
         // Four bursts of any size, then the records that bridge them, and one that moves the start.
         for round in 1..=4 {
-            let bursts = [0, 40, 20, 60].into_iter().flat_map(|time| vec![time; [5, 200, 300][dice(3) as usize]]);
+            let bursts = [0, 40, 20, 60].into_iter().flat_map(|time| vec![time; [5, 200, 300][rng(3) as usize]]);
             for time in bursts.collect::<Vec<_>>().into_iter().chain([50, 10, -5, 30, -8]) {
-                let (time, value) = (round * 1000 + time, dice(2000));
+                let (time, value) = (round * 1000 + time, rng(2000));
                 let window = subject.store.of("a", time, OfStream::merge).next().expect("it is not late");
                 let result = subject.store.update("a", window, time, |kept| kept.add(value)).0.result();
                 assert_eq!(plain.of("a", time, OfStream::merge).next(), Some(window));
@@ -255,7 +255,7 @@ fn merged_sessions_match_those_of_a_store_that_does_not_spill() {
                 while let Some(closed) = (round % 2 == 0).then(|| subject.store.next_final()).flatten() {
                     assert_eq!(Some(closed.value.result()), plain.next_final().map(|closed| closed.value.result()));
                 }
-                if subject.settle(&mut dice) { plain.keep() } else { plain.undo() }
+                if subject.settle(&mut rng) { plain.keep() } else { plain.undo() }
             }
         }
         subject.store.pass(9000);
@@ -267,10 +267,10 @@ fn merged_sessions_match_those_of_a_store_that_does_not_spill() {
 fn sliding_windows_match_those_of_a_store_that_does_not_spill() {
     const REACH: SlidingWindows = SlidingWindows { reach: 300, grace: 60 };
     for mut subject in Subject::both("slides", || Incremental::new(Sliding::<Utf8, OfStream>::new(1, REACH))) {
-        let (mut dice, mut plain, mut largest) = (dice(5), Sliding::<Utf8, OfStream>::new(1, REACH), 0);
+        let (mut rng, mut plain, mut largest) = (rng(5), Sliding::<Utf8, OfStream>::new(1, REACH), 0);
         for step in 0..900 {
             // Records are out of order, and share few times, which limits the number of windows.
-            let (time, value) = (1000 + (step - dice(100)) / 25 * 25, dice(2000));
+            let (time, value) = (1000 + (step - rng(100)) / 25 * 25, rng(2000));
             let windows: Vec<Window> = subject.store.of("a", time).collect();
             assert_eq!(Vec::from_iter(plain.of("a", time)), windows);
             for window in windows {
@@ -281,7 +281,7 @@ fn sliding_windows_match_those_of_a_store_that_does_not_spill() {
                 assert_eq!(subject.store.next_final().map(|own| own.value.result()), Some(closed.value.result()));
             }
             subject.store.uncommitted(&mut |_, value, _| largest = largest.max(value.map_or(0, <[u8]>::len)));
-            if subject.settle(&mut dice) { plain.keep() } else { plain.undo() }
+            if subject.settle(&mut rng) { plain.keep() } else { plain.undo() }
         }
         assert!(largest < 1200, "a changelog value has {largest} bytes");
         subject.store.pass(9000);

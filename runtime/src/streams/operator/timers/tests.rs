@@ -20,23 +20,23 @@ fn handle(
     (key, time, timer): (&str, i64, Option<i64>),
     again: fn(i64) -> Option<i64>,
 ) -> Vec<(String, i64)> {
-    let mut rung = Vec::new();
+    let mut firings = Vec::new();
     timers.pass_record(key, time);
     while let Some(due) = timers.next_due().expect("no timer repeats endlessly") {
         call(timers, &due.key, due.time, || again(due.time));
-        rung.push((due.key, due.time));
+        firings.push((due.key, due.time));
     }
     call(timers, key, time, || timer);
-    rung
+    firings
 }
 
 fn record(timers: &mut Counts, key: &str, time: i64, timer: Option<i64>) -> Vec<(String, i64)> {
-    let rung = handle(timers, (key, time, timer), |_| None);
+    let firings = handle(timers, (key, time, timer), |_| None);
     timers.keep();
-    rung
+    firings
 }
 
-fn rung(expected: &[(&str, i64)]) -> Vec<(String, i64)> {
+fn firings(expected: &[(&str, i64)]) -> Vec<(String, i64)> {
     expected.iter().map(|(key, time)| ((*key).to_owned(), *time)).collect()
 }
 
@@ -53,7 +53,7 @@ fn timers_fire_once_in_order_before_the_record_that_reaches_them() {
     assert_eq!(record(&mut timers, "a", 0, Some(20)), []);
     assert_eq!(record(&mut timers, "b", 1, Some(10)), []);
     assert_eq!(record(&mut timers, "c", 9, None), []);
-    assert_eq!(record(&mut timers, "c", 20, None), rung(&[("b", 10), ("a", 20)]));
+    assert_eq!(record(&mut timers, "c", 20, None), firings(&[("b", 10), ("a", 20)]));
     assert_eq!(record(&mut timers, "c", 30, None), []);
 }
 
@@ -63,7 +63,7 @@ fn a_record_ahead_of_the_watermark_fires_only_its_own_timer() {
     timers.advance(0);
     record(&mut timers, "a", 0, Some(10));
     record(&mut timers, "b", 0, Some(5));
-    assert_eq!(record(&mut timers, "a", 20, Some(30)), rung(&[("a", 10)]));
+    assert_eq!(record(&mut timers, "a", 20, Some(30)), firings(&[("a", 10)]));
     assert_eq!(record(&mut timers, "a", 29, Some(39)), []);
 }
 
@@ -75,7 +75,7 @@ fn setting_a_timer_again_replaces_its_time() {
     record(&mut timers, "b", 2, Some(10));
     record(&mut timers, "b", 3, None);
     assert_eq!(record(&mut timers, "c", 12, None), []);
-    assert_eq!(record(&mut timers, "c", 20, None), rung(&[("a", 15)]));
+    assert_eq!(record(&mut timers, "c", 20, None), firings(&[("a", 15)]));
     assert_eq!(timers.queue.order.first(), None);
 }
 
@@ -86,7 +86,7 @@ fn a_timer_that_is_set_again_catches_up_among_the_others() {
     record(&mut timers, "b", 0, Some(15));
     let each_ten = |time| Some(time + 10);
     let all = handle(&mut timers, ("c", 30, None), each_ten);
-    assert_eq!(all, rung(&[("a", 10), ("b", 15), ("a", 20), ("b", 25), ("a", 30)]));
+    assert_eq!(all, firings(&[("a", 10), ("b", 15), ("a", 20), ("b", 25), ("a", 30)]));
 }
 
 #[test]
@@ -94,9 +94,9 @@ fn a_timer_in_the_past_fires_with_the_next_record() {
     let mut timers = Counts::new(1);
     assert_eq!(record(&mut timers, "a", 50, Some(5)), []);
     // The record is late, and the firing timer is set to the same time again.
-    assert_eq!(handle(&mut timers, ("b", 20, None), Some), rung(&[("a", 5)]));
+    assert_eq!(handle(&mut timers, ("b", 20, None), Some), firings(&[("a", 5)]));
     timers.keep();
-    assert_eq!(record(&mut timers, "b", 20, None), rung(&[("a", 5)]));
+    assert_eq!(record(&mut timers, "b", 20, None), firings(&[("a", 5)]));
     assert_eq!(record(&mut timers, "b", 20, None), []);
 }
 
@@ -104,10 +104,10 @@ fn a_timer_in_the_past_fires_with_the_next_record() {
 fn a_failed_record_neither_fires_nor_sets_a_timer() {
     let mut timers = Counts::new(1);
     record(&mut timers, "a", 0, Some(10));
-    assert_eq!(handle(&mut timers, ("b", 99, Some(100)), |time| Some(time + 50)), rung(&[("a", 10), ("a", 60)]));
+    assert_eq!(handle(&mut timers, ("b", 99, Some(100)), |time| Some(time + 50)), firings(&[("a", 10), ("a", 60)]));
     timers.undo();
     assert_eq!((timers.len(), timers.clock.now()), (1, 0));
-    assert_eq!(record(&mut timers, "c", 200, None), rung(&[("a", 10)]));
+    assert_eq!(record(&mut timers, "c", 200, None), firings(&[("a", 10)]));
     assert_eq!(timers.turn::<()>("a", 200).value, Some(2));
 }
 
@@ -124,7 +124,7 @@ fn values_timers_and_the_clock_are_restored() {
     timers.keep();
     let later = restarted(&mut timers);
     assert_eq!((later.len(), later.clock.now()), (0, 50));
-    assert_eq!(record(&mut timers, "b", 60, None), rung(&[("", 60)]));
+    assert_eq!(record(&mut timers, "b", 60, None), firings(&[("", 60)]));
 }
 
 #[test]
@@ -141,7 +141,7 @@ fn an_endlessly_repeating_timer_fails_the_record() {
     };
     assert!(!error.is_retryable() && error.to_string().contains("1970-01-01T00:00:00.003Z"), "{error}");
     timers.undo();
-    assert_eq!(record(&mut timers, "b", 1, None), rung(&[("a", 1)]));
+    assert_eq!(record(&mut timers, "b", 1, None), firings(&[("a", 1)]));
 }
 
 /// Fires the timers that are due at `time`. Each call can change the timers.
@@ -171,7 +171,7 @@ fn with_named(named: &[(&str, i64)]) -> Counts {
 #[test]
 fn named_timers_fire_by_time_and_name_after_a_restart_and_a_rollback() {
     let mut timers = restarted(&mut with_named(&[("ship", 10), ("pay", 10), ("", 10), ("remind", 5), ("close", 30)]));
-    let expected = rung(&[("remind", 5), ("", 10), ("pay", 10), ("ship", 10)]);
+    let expected = firings(&[("remind", 5), ("", 10), ("pay", 10), ("ship", 10)]);
     assert_eq!(fire(&mut timers, 20, |_| {}), expected);
     timers.undo();
     assert_eq!(fire(&mut timers, 20, |_| {}), expected);
@@ -183,21 +183,21 @@ fn named_timers_fire_by_time_and_name_after_a_restart_and_a_rollback() {
 #[test]
 fn a_timer_can_cancel_another_of_the_same_time() {
     let mut timers = with_named(&[("pay", 10), ("ship", 10), ("track", 10)]);
-    assert_eq!(fire(&mut timers, 10, |stage| stage.cancel_named_timer("ship")), rung(&[("pay", 10), ("track", 10)]));
+    assert_eq!(fire(&mut timers, 10, |stage| stage.cancel_named_timer("ship")), firings(&[("pay", 10), ("track", 10)]));
 }
 
 #[test]
 fn a_timer_that_is_set_in_the_past_does_not_delay_the_others() {
     let mut timers = with_named(&[("again", 10), ("pay", 10), ("ship", 15)]);
     let fired = fire(&mut timers, 20, |stage| stage.set_named_timer("again", 10));
-    assert_eq!(fired, rung(&[("again", 10), ("pay", 10), ("ship", 15)]));
+    assert_eq!(fired, firings(&[("again", 10), ("pay", 10), ("ship", 15)]));
 }
 
 #[test]
 fn a_record_ahead_of_the_watermark_fires_all_earlier_timers_of_its_key() {
     let mut timers = with_named(&[("pay", 10), ("ship", 10), ("remind", 5), ("close", 30)]);
     timers.advance(1);
-    assert_eq!(fire(&mut timers, 20, |_| {}), rung(&[("remind", 5), ("pay", 10), ("ship", 10)]));
+    assert_eq!(fire(&mut timers, 20, |_| {}), firings(&[("remind", 5), ("pay", 10), ("ship", 10)]));
 }
 
 #[test]
@@ -207,5 +207,5 @@ fn a_key_without_named_timers_is_stored_in_format_1() {
     let mut values = Vec::new();
     timers.all(&mut |_, value, _| values.extend(value.map(<[u8]>::to_vec)));
     assert_eq!(values[0], b"\0\0\0\x01\x02\x14\x02\x06");
-    assert_eq!(fire(&mut timers, 10, |_| {}), rung(&[("", 10)]));
+    assert_eq!(fire(&mut timers, 10, |_| {}), firings(&[("", 10)]));
 }

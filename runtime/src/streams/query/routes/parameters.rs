@@ -79,7 +79,7 @@ impl Parameters {
                     let error = format!("cannot parse `{key}` as a key of stage `{stage}`");
                     HttpError::bad_request(error, format!("the key must be {expected}"))
                 };
-                if rows.key.has_place() {
+                if rows.key.is_partitionable() {
                     Keys::One(rows.key.parse(key).map_err(bad_request)?)
                 } else {
                     let like = "JSON, because it has a schema; query without `key` to see examples";

@@ -61,14 +61,14 @@ impl QueryServer {
         if wanted.is_empty() {
             return Ok(found);
         }
-        let (_, own) = self.begun()?;
+        let (_, own) = self.started()?;
         let mut reasons: BTreeMap<i32, (String, &str)> = BTreeMap::new();
         for (note, owned) in self.owners(request.catalog, &wanted)? {
             let owned = missing(&found, &mut owned.iter());
             if owned.is_empty() {
                 continue;
             }
-            let why = match self.ask(own, &note, &request.path) {
+            let why = match self.query_owner(own, &note, &request.path) {
                 Ok((peer_response, waiting)) => {
                     found.take(peer_response, &owned);
                     (if waiting.is_empty() { NO_OWNER.to_owned() } else { waiting.join("; ") }, RETRY_HELP)
@@ -97,13 +97,14 @@ impl QueryServer {
         partitions: &BTreeSet<i32>,
     ) -> Result<BTreeMap<String, BTreeSet<i32>>, HttpError> {
         let topics = catalog.topics.iter();
-        let asked: Vec<_> = topics.flat_map(|topic| partitions.iter().map(|partition| (*topic, *partition))).collect();
+        let requested: Vec<_> =
+            topics.flat_map(|topic| partitions.iter().map(|partition| (*topic, *partition))).collect();
         let owners = self
             .members()?
-            .offset_metadata(&asked)
+            .offset_metadata(&requested)
             .map_err(|error| HttpError::unavailable(format!("cannot look up the owners of the partitions: {error}")))?;
         let mut by_owner: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
-        for ((_, partition), note) in asked.iter().zip(owners) {
+        for ((_, partition), note) in requested.iter().zip(owners) {
             if let Some(note) = note {
                 by_owner.entry(ChangelogIds::split(&note).0.to_owned()).or_default().insert(*partition);
             }
@@ -113,7 +114,7 @@ impl QueryServer {
 
     /// Queries the instance named in offset metadata. Returns its results and the reasons why it is not ready. The
     /// error is a reason and a help text.
-    fn ask(
+    fn query_owner(
         &self,
         own: &InstanceAddress,
         note: &str,
@@ -134,14 +135,14 @@ impl QueryServer {
             Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).proxy(None);
         let sender = sender_prefix().map_or_else(String::new, |(name, value)| format!("&{name}={value}"));
         let request = Agent::from(config.build()).get(format!("http://{address}{path}{sender}"));
-        let mut answer = self.tokens.authorize(request).call().map_err(unreachable)?;
-        let text = answer.body_mut().with_config().limit(u64::MAX).read_to_string().map_err(unreachable)?;
-        if answer.status().as_u16() == StatusCode::OK.as_u16() {
+        let mut response = self.tokens.authorize(request).call().map_err(unreachable)?;
+        let text = response.body_mut().with_config().limit(u64::MAX).read_to_string().map_err(unreachable)?;
+        if response.status().as_u16() == StatusCode::OK.as_u16() {
             return QueryResults::read(&text, self.service)
                 .ok_or_else(|| format!("another program is listening at {address}"));
         }
         let peer_response: Value = serde_json::from_str(&text).unwrap_or_default();
         let why = peer_response["error"].as_str().map(str::to_owned);
-        Err(why.unwrap_or_else(|| format!("{address} responded with status {}", answer.status())))
+        Err(why.unwrap_or_else(|| format!("{address} responded with status {}", response.status())))
     }
 }

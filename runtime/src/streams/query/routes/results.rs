@@ -70,16 +70,16 @@ impl QueryResults {
         let mut keys: Vec<&str> = self.lines.iter().map(|line| line.order.as_str()).collect();
         keys.dedup();
         let end = keys.get(limit).copied();
-        let shown = self.lines.iter().take_while(|line| Some(line.order.as_str()) != end);
-        let shown: Vec<&str> = shown.map(|line| line.json.as_str()).collect();
-        (shown.join(","), end.is_some())
+        let to_lines = self.lines.iter().take_while(|line| Some(line.order.as_str()) != end);
+        let to_lines: Vec<&str> = to_lines.map(|line| line.json.as_str()).collect();
+        (to_lines.join(","), end.is_some())
     }
 }
 
-/// The size of a stage in a partition. `place` is the index of the stage in the flow.
+/// The size of a stage in a partition. `stage_index` is the index of the stage in the flow.
 pub(super) fn size_line(
     stage: &QueryableStage,
-    place: usize,
+    stage_index: usize,
     partition: i32,
     instance: &InstanceAddress,
 ) -> ResultLine {
@@ -88,11 +88,11 @@ pub(super) fn size_line(
     let json = format!(
         r#"{{"stage":{name},"partition":{partition},"keys":{keys},"instance":{instance},"readable":{readable},"windows":{windows}}}"#
     );
-    ResultLine { order: format!("{place:05}-{partition:010}"), partition, json }
+    ResultLine { order: format!("{stage_index:05}-{partition:010}"), partition, json }
 }
 
 /// Converts the rows of a partition to JSON.
-pub(super) fn shown(
+pub(super) fn to_lines(
     rows: &[Row],
     shapes: Rows,
     catalog: &StoreCatalog,

@@ -19,9 +19,9 @@ const TOPIC: (i64, i64) = (1, 2);
 pub(crate) type Record = (Vec<u8>, Option<Vec<u8>>, i64);
 
 /// A state directory that is deleted on drop.
-pub(crate) struct Folder(PathBuf, StateDirectory);
+pub(crate) struct TempDirectory(PathBuf, StateDirectory);
 
-impl Folder {
+impl TempDirectory {
     pub(crate) fn new(test: &str, budget: usize) -> Self {
         let parent =
             Some(PathBuf::from("/dev/shm")).filter(|memory| memory.is_dir()).unwrap_or_else(std::env::temp_dir);
@@ -46,7 +46,7 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for TempDirectory {
     fn drop(&mut self) {
         fs::remove_dir_all(&self.0).ok();
     }
@@ -82,7 +82,7 @@ pub(crate) fn compacted(log: &[Record]) -> BTreeMap<&[u8], &[u8]> {
     last.into_iter().filter_map(|(key, value)| Some((key, value?))).collect()
 }
 
-pub(crate) fn dice(seed: u64) -> impl FnMut(i64) -> i64 {
+pub(crate) fn rng(seed: u64) -> impl FnMut(i64) -> i64 {
     let mut state = seed;
     move |sides| {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

@@ -218,7 +218,7 @@ impl Tree {
         let strategy = Arc::new(self.strategy());
         let is_wanted = || !self.is_closing.load(Ordering::Relaxed);
         while is_wanted() {
-            let _turn = self.budget.compaction.lock().unwrap_or_else(PoisonError::into_inner);
+            let _compaction = self.budget.compaction.lock().unwrap_or_else(PoisonError::into_inner);
             let has_compacted = self.attempt(|| {
                 let before = self.lsm.current_version().id();
                 if is_wanted() {

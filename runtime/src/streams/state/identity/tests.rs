@@ -45,8 +45,8 @@ impl<const IS_REVERSED: bool> State for Sums<IS_REVERSED> {
         Self(Incremental::new(Table::new(1)))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see(CHANGELOG, &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(CHANGELOG, &mut self.0);
     }
 
     fn schemas() -> Vec<StoreSchema> {

@@ -25,7 +25,7 @@ fn path(test: &str) -> PathBuf {
     path
 }
 
-fn mark(next: i64) -> ChangelogPosition {
+fn position(next: i64) -> ChangelogPosition {
     ChangelogPosition { topic: TOPIC, next }
 }
 
@@ -49,13 +49,13 @@ fn read(path: &Path, store: &mut dyn Store) -> io::Result<i64> {
 }
 
 /// Asserts that a store that has seen all `TIMES` is restored unchanged.
-fn comes_back<S: Store>(name: &str, new: impl Fn() -> S, visit: impl Fn(&mut S, i64, &'static str)) {
+fn assert_round_trip<S: Store>(name: &str, new: impl Fn() -> S, visit: impl Fn(&mut S, i64, &'static str)) {
     let (path, mut store, mut again) = (path(name), new(), new());
     for (time, key) in TIMES {
         visit(&mut store, time, key);
         store.keep();
     }
-    write(&path, mark(7), &mut store).expect("the file can be written");
+    write(&path, position(7), &mut store).expect("the file can be written");
     assert_eq!(read(&path, &mut again).expect("the snapshot is intact"), 7, "{name}");
     assert!(!store.is_empty(), "{name}");
     assert_eq!((again.len(), all(&mut again)), (store.len(), all(&mut store)), "{name}");
@@ -64,7 +64,7 @@ fn comes_back<S: Store>(name: &str, new: impl Fn() -> S, visit: impl Fn(&mut S, 
 
 #[test]
 fn every_kind_of_store_is_restored() {
-    comes_back(
+    assert_round_trip(
         "table",
         || Table::<Utf8, i64>::new(1),
         |table, time, key| {
@@ -72,7 +72,7 @@ fn every_kind_of_store_is_restored() {
         },
     );
     let pace = TimeWindows { size: 10, every: 5, grace: 5 };
-    comes_back(
+    assert_round_trip(
         "windows",
         || Windows::<Utf8, i64>::new(1, pace),
         |windows, time, key| {
@@ -81,7 +81,7 @@ fn every_kind_of_store_is_restored() {
             }
         },
     );
-    comes_back(
+    assert_round_trip(
         "sessions",
         || Sessions::<Utf8, i64>::new(1, SessionWindows { gap: 9, grace: 5 }),
         |sessions, time, key| {
@@ -90,7 +90,7 @@ fn every_kind_of_store_is_restored() {
             }
         },
     );
-    comes_back(
+    assert_round_trip(
         "sliding",
         || Sliding::<Utf8, i64>::new(1, SlidingWindows { reach: 9, grace: 5 }),
         |sliding, time, key| {
@@ -99,14 +99,14 @@ fn every_kind_of_store_is_restored() {
             }
         },
     );
-    comes_back(
+    assert_round_trip(
         "once",
         || Deduplicate::<Utf8>::new(1, 20),
         |once, time, key| {
             once.is_first(key, time);
         },
     );
-    comes_back(
+    assert_round_trip(
         "timers",
         || Timers::<Utf8, i64>::new(1),
         |timers, time, key| {
@@ -117,7 +117,7 @@ fn every_kind_of_store_is_restored() {
             timers.put(key, turn).for_each(drop);
         },
     );
-    comes_back(
+    assert_round_trip(
         "versions",
         || VersionedTable::<Utf8, i64>::new(1, 100),
         |rows, time, key| {
@@ -125,7 +125,7 @@ fn every_kind_of_store_is_restored() {
         },
     );
     let within = JoinWindow { before: 5, after: 5, grace: 5 };
-    comes_back(
+    assert_round_trip(
         "pairs",
         || StreamJoin::<Utf8, i64, i64>::new(1, within, Join::Left),
         |pairs, time, key| {
@@ -142,16 +142,16 @@ fn an_empty_snapshot_carries_the_stream_time() {
     held.put("a", 100, Some(2));
     assert!(held.next_due().is_some());
     held.keep();
-    write(&path, mark(7), &mut held).expect("the file can be written");
+    write(&path, position(7), &mut held).expect("the file can be written");
     read(&path, &mut again).expect("the snapshot is intact");
     again.put("b", 50, Some(1));
-    assert_eq!(again.next_due().map(|told| told.time), Some(50));
+    assert_eq!(again.next_due().map(|due| due.time), Some(50));
     fs::remove_file(path).expect("it exists");
 }
 
 #[test]
 fn names_with_dots_do_not_collide() {
-    let names = ["shop.v1-counts-0", "shop.v1-counts-1"].map(|name| beside(Path::new(name), "new"));
+    let names = ["shop.v1-counts-0", "shop.v1-counts-1"].map(|name| with_suffix(Path::new(name), "new"));
     assert_eq!(
         names.each_ref().map(|name| name.to_str()),
         [Some("shop.v1-counts-0.new"), Some("shop.v1-counts-1.new")]
@@ -165,19 +165,19 @@ fn a_damaged_snapshot_is_detected() {
         table.replace(key, time, Some(time));
     }
     table.keep();
-    write(&path, mark(7), &mut table).expect("the file can be written");
-    let whole = fs::read(&path).expect("it exists");
+    write(&path, position(7), &mut table).expect("the file can be written");
+    let intact = fs::read(&path).expect("it exists");
     // After the header, so that only the checksum can detect it.
-    for place in 52..whole.len() {
-        let mut bytes = whole.clone();
-        bytes[place] ^= 1;
+    for index in 52..intact.len() {
+        let mut bytes = intact.clone();
+        bytes[index] ^= 1;
         fs::write(&path, &bytes).expect("it can be written");
         let mut snapshot = Snapshot::open(&path, TOPIC).expect("the header is intact");
         let read = std::iter::from_fn(|| snapshot.next().map(|entry| entry.map(drop)).transpose());
-        assert!(read.take(100).any(|entry| entry.is_err()), "byte {place}");
+        assert!(read.take(100).any(|entry| entry.is_err()), "byte {index}");
     }
-    for length in 0..whole.len() {
-        fs::write(&path, &whole[..length]).expect("it can be written");
+    for length in 0..intact.len() {
+        fs::write(&path, &intact[..length]).expect("it can be written");
         assert!(read(&path, &mut Table::<Utf8, i64>::new(1)).is_err(), "{length} bytes");
     }
     fs::remove_file(path).expect("it exists");
@@ -186,7 +186,7 @@ fn a_damaged_snapshot_is_detected() {
 #[test]
 fn a_snapshot_of_another_topic_or_version_is_rejected() {
     let (path, mut table) = (path("foreign"), Table::<Utf8, i64>::new(1));
-    write(&path, mark(7), &mut table).expect("the file can be written");
+    write(&path, position(7), &mut table).expect("the file can be written");
     let refusal = |topic| Snapshot::open(&path, topic).err().map(|error| error.to_string());
     assert_eq!(refusal(TOPIC), None);
     assert_eq!(refusal((3, 5)).as_deref(), Some("its changelog topic was recreated, or is on another cluster"));

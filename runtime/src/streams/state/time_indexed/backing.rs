@@ -58,58 +58,58 @@ impl<P: SortKey> Backing<P> {
         (self.headers, self.cached_bytes) = (HashMap::new(), 0);
     }
 
-    pub(super) fn get(&self, key: &[u8], place: P) -> Option<Slice> {
-        self.entries.get(&self.entry_key(key, place))
+    pub(super) fn get(&self, key: &[u8], sort_key: P) -> Option<Slice> {
+        self.entries.get(&self.entry_key(key, sort_key))
     }
 
     /// Adds an entry to the time index.
-    pub(super) fn schedule(&mut self, due: i64, key: &[u8], place: P) {
-        self.index.insert(due, &with_place(key.to_vec(), place));
+    pub(super) fn schedule(&mut self, due: i64, key: &[u8], sort_key: P) {
+        self.index.insert(due, &with_sort_key(key.to_vec(), sort_key));
     }
 
-    pub(super) fn unschedule(&mut self, due: i64, key: &[u8], place: P) {
-        self.index.remove(due, &with_place(key.to_vec(), place));
+    pub(super) fn unschedule(&mut self, due: i64, key: &[u8], sort_key: P) {
+        self.index.remove(due, &with_sort_key(key.to_vec(), sort_key));
     }
 
     /// The entries of a key in a range.
-    pub(super) fn candidates(&mut self, key: &[u8], places: RangeInclusive<P>) -> Candidates<P> {
+    pub(super) fn candidates(&mut self, key: &[u8], sort_keys: RangeInclusive<P>) -> Candidates<P> {
         let listed: Vec<P> = match self.header(key) {
-            Header::Listed(all) => all.iter().copied().filter(|place| places.contains(place)).collect(),
-            Header::Counted(_) if places.is_empty() => Vec::new(),
-            Header::Counted(_) if places.start() == places.end() => {
-                let record = self.get(key, *places.start());
-                return Box::new(record.map(|record| (*places.start(), Some(record))).into_iter());
+            Header::Listed(all) => all.iter().copied().filter(|sort_key| sort_keys.contains(sort_key)).collect(),
+            Header::Counted(_) if sort_keys.is_empty() => Vec::new(),
+            Header::Counted(_) if sort_keys.start() == sort_keys.end() => {
+                let record = self.get(key, *sort_keys.start());
+                return Box::new(record.map(|record| (*sort_keys.start(), Some(record))).into_iter());
             }
             Header::Counted(_) => {
-                return Box::new(self.range(key, places).map(|(place, record)| (place, Some(record))));
+                return Box::new(self.range(key, sort_keys).map(|(sort_key, record)| (sort_key, Some(record))));
             }
         };
-        Box::new(listed.into_iter().map(|place| (place, None)))
+        Box::new(listed.into_iter().map(|sort_key| (sort_key, None)))
     }
 
     /// Scans the entries of a key in a range that is not empty.
     pub(super) fn range(
         &self,
         key: &[u8],
-        places: RangeInclusive<P>,
+        sort_keys: RangeInclusive<P>,
     ) -> impl DoubleEndedIterator<Item = (P, Slice)> + use<P> {
-        let [first, last] = [places.start(), places.end()].map(|place| self.entry_key(key, *place));
-        self.entries.range(&first, &last).filter_map(|(whole, record)| Some((split::<P>(&whole)?.1, record)))
+        let [first, last] = [sort_keys.start(), sort_keys.end()].map(|sort_key| self.entry_key(key, *sort_key));
+        self.entries.range(&first, &last).filter_map(|(full_key, record)| Some((split::<P>(&full_key)?.1, record)))
     }
 
     /// Scans all entries, each with its key.
     pub(super) fn all(&self) -> impl Iterator<Item = (Vec<u8>, P, Slice)> {
-        self.entries.scan(&[]).filter_map(|(whole, record)| {
-            let (length, rest) = whole.split_first_chunk()?;
+        self.entries.scan(&[]).filter_map(|(full_key, record)| {
+            let (length, rest) = full_key.split_first_chunk()?;
             let (name, rest) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
-            let (_, place) = split(rest.strip_prefix(&[ENTRY])?)?;
-            Some((self.entries.key_of(name).into_owned(), place, record))
+            let (_, sort_key) = split(rest.strip_prefix(&[ENTRY])?)?;
+            Some((self.entries.key_of(name).into_owned(), sort_key, record))
         })
     }
 
     /// Writes or removes an entry. `existed` is whether the disk has it.
-    pub(super) fn write(&mut self, (key, place): (&[u8], P), record: Option<&[u8]>, existed: bool) {
-        let entry = self.entry_key(key, place);
+    pub(super) fn write(&mut self, (key, sort_key): (&[u8], P), record: Option<&[u8]>, existed: bool) {
+        let entry = self.entry_key(key, sort_key);
         match record {
             Some(record) => self.entries.put(&entry, record),
             None if existed => self.entries.remove(&entry),
@@ -120,9 +120,9 @@ impl<P: SortKey> Backing<P> {
         }
         let header = self.header(key);
         if existed {
-            header.remove(place)
+            header.remove(sort_key)
         } else {
-            header.insert(place)
+            header.insert(sort_key)
         }
         match (header.to_bytes(), self.prefix(key, HEADER)) {
             (Some(bytes), header) => self.entries.put(&header, &bytes),
@@ -150,25 +150,25 @@ impl<P: SortKey> Backing<P> {
         prefix
     }
 
-    fn entry_key(&self, key: &[u8], place: P) -> Vec<u8> {
-        with_place(self.prefix(key, ENTRY), place)
+    fn entry_key(&self, key: &[u8], sort_key: P) -> Vec<u8> {
+        with_sort_key(self.prefix(key, ENTRY), sort_key)
     }
 }
 
 impl<P: SortKey> Header<P> {
-    fn insert(&mut self, place: P) {
+    fn insert(&mut self, sort_key: P) {
         match self {
             Self::Listed(all) if all.len() < MAX_LISTED => {
-                all.insert(all.partition_point(|other| *other < place), place)
+                all.insert(all.partition_point(|other| *other < sort_key), sort_key)
             }
             Self::Listed(all) => *self = Self::Counted(i64::try_from(all.len() + 1).unwrap_or(i64::MAX)),
             Self::Counted(count) => *count += 1,
         }
     }
 
-    fn remove(&mut self, place: P) {
+    fn remove(&mut self, sort_key: P) {
         match self {
-            Self::Listed(all) => all.retain(|other| *other != place),
+            Self::Listed(all) => all.retain(|other| *other != sort_key),
             Self::Counted(..=1) => *self = Self::Listed(Vec::new()),
             Self::Counted(count) => *count -= 1,
         }
@@ -181,7 +181,7 @@ impl<P: SortKey> Header<P> {
         match self {
             Self::Listed(all) => {
                 i64::try_from(all.len()).ok().filter(|count| *count > 0)?.encode(&mut out);
-                all.iter().rev().for_each(|place| place.write(&mut out));
+                all.iter().rev().for_each(|sort_key| sort_key.write(&mut out));
             }
             Self::Counted(count) => (-count).encode(&mut out),
         }
@@ -192,9 +192,9 @@ impl<P: SortKey> Header<P> {
         let mut cursor = Cursor::new(bytes);
         let (count, mut rest) = (i64::decode(&mut cursor).ok()?, cursor.rest());
         let next = |_| {
-            let place;
-            (rest, place) = P::split(rest)?;
-            Some(place)
+            let sort_key;
+            (rest, sort_key) = P::split(rest)?;
+            Some(sort_key)
         };
         if count < 0 {
             Some(Self::Counted(-count))
@@ -205,17 +205,17 @@ impl<P: SortKey> Header<P> {
 }
 
 /// Appends a sort key so that the bytes sort as the keys do: its leading time has the sign bit inverted.
-fn with_place<P: SortKey>(mut key: Vec<u8>, place: P) -> Vec<u8> {
+fn with_sort_key<P: SortKey>(mut key: Vec<u8>, sort_key: P) -> Vec<u8> {
     let start = key.len();
-    place.write(&mut key);
+    sort_key.write(&mut key);
     key.get_mut(start).into_iter().for_each(|sign| *sign ^= 0x80);
     key
 }
 
-/// Splits what [`with_place`] has joined.
-pub(super) fn split<P: SortKey>(whole: &[u8]) -> Option<(&[u8], P)> {
-    let (key, _) = P::split(whole)?;
-    let mut place = whole[key.len()..].to_vec();
-    place.first_mut().into_iter().for_each(|sign| *sign ^= 0x80);
-    Some((key, P::split(&place)?.1))
+/// Splits what [`with_sort_key`] has joined.
+pub(super) fn split<P: SortKey>(full_key: &[u8]) -> Option<(&[u8], P)> {
+    let (key, _) = P::split(full_key)?;
+    let mut sort_key = full_key[key.len()..].to_vec();
+    sort_key.first_mut().into_iter().for_each(|sign| *sign ^= 0x80);
+    Some((key, P::split(&sort_key)?.1))
 }

@@ -18,9 +18,9 @@ pub(super) enum Needed {
 
 impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     /// A value and its timestamp.
-    pub(crate) fn get(&mut self, key: &[u8], place: P) -> Option<(&V, i64)> {
-        self.fetch_one(key, place);
-        let entry = self.cached(key, place)?;
+    pub(crate) fn get(&mut self, key: &[u8], sort_key: P) -> Option<(&V, i64)> {
+        self.fetch_one(key, sort_key);
+        let entry = self.cached(key, sort_key)?;
         entry.value.as_ref().map(|value| (value, entry.time))
     }
 
@@ -28,92 +28,93 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     pub(crate) fn range(
         &mut self,
         key: &[u8],
-        places: RangeInclusive<P>,
+        sort_keys: RangeInclusive<P>,
     ) -> impl DoubleEndedIterator<Item = (P, &V, i64)> + use<'_, P, V> {
-        self.fetch(key, places.clone(), Needed::All);
-        self.cached_range(key, places)
+        self.fetch(key, sort_keys.clone(), Needed::All);
+        self.cached_range(key, sort_keys)
     }
 
     /// The first value of a [`range`](Self::range).
-    pub(crate) fn first(&mut self, key: &[u8], places: RangeInclusive<P>) -> Option<(P, &V, i64)> {
-        self.fetch(key, places.clone(), Needed::First);
-        self.cached_range(key, places).next()
+    pub(crate) fn first(&mut self, key: &[u8], sort_keys: RangeInclusive<P>) -> Option<(P, &V, i64)> {
+        self.fetch(key, sort_keys.clone(), Needed::First);
+        self.cached_range(key, sort_keys).next()
     }
 
     /// The last value of a [`range`](Self::range).
-    pub(crate) fn last(&mut self, key: &[u8], places: RangeInclusive<P>) -> Option<(P, &V, i64)> {
-        self.fetch(key, places.clone(), Needed::Last);
-        self.cached_range(key, places).next_back()
+    pub(crate) fn last(&mut self, key: &[u8], sort_keys: RangeInclusive<P>) -> Option<(P, &V, i64)> {
+        self.fetch(key, sort_keys.clone(), Needed::Last);
+        self.cached_range(key, sort_keys).next_back()
     }
 
     /// Visits the values of a [`range`](Self::range) that is not empty, without caching them.
-    pub(crate) fn peek(&self, key: &[u8], places: RangeInclusive<P>, mut visit: impl FnMut(P, &V, i64)) {
-        let on_disk = self.backing.iter().flat_map(|backing| backing.range(key, places.clone()));
-        let uncached = on_disk.filter(|(place, _)| self.cached(key, *place).is_none());
-        let uncached: Vec<_> = uncached.filter_map(|(place, record)| Some((place, self.decode(&record)?))).collect();
-        let uncached = uncached.iter().map(|(place, (value, time))| (*place, (value, *time)));
-        let cached = self.cached_range(key, places.clone()).map(|(place, value, time)| (place, (value, time)));
+    pub(crate) fn peek(&self, key: &[u8], sort_keys: RangeInclusive<P>, mut visit: impl FnMut(P, &V, i64)) {
+        let on_disk = self.backing.iter().flat_map(|backing| backing.range(key, sort_keys.clone()));
+        let uncached = on_disk.filter(|(sort_key, _)| self.cached(key, *sort_key).is_none());
+        let uncached: Vec<_> =
+            uncached.filter_map(|(sort_key, record)| Some((sort_key, self.decode(&record)?))).collect();
+        let uncached = uncached.iter().map(|(sort_key, (value, time))| (*sort_key, (value, *time)));
+        let cached = self.cached_range(key, sort_keys.clone()).map(|(sort_key, value, time)| (sort_key, (value, time)));
         let all: BTreeMap<P, (&V, i64)> = uncached.chain(cached).collect();
-        all.into_iter().for_each(|(place, (value, time))| visit(place, value, time));
+        all.into_iter().for_each(|(sort_key, (value, time))| visit(sort_key, value, time));
     }
 
     /// Whether there is a value that matches, without caching it.
-    pub(super) fn has_matching(&self, key: &[u8], place: P, is_wanted: fn(&V) -> bool) -> bool {
-        if let Some(entry) = self.cached(key, place) {
+    pub(super) fn has_matching(&self, key: &[u8], sort_key: P, is_wanted: fn(&V) -> bool) -> bool {
+        if let Some(entry) = self.cached(key, sort_key) {
             return entry.value.as_ref().is_some_and(is_wanted);
         }
-        let record = self.backing.as_ref().and_then(|backing| backing.get(key, place));
+        let record = self.backing.as_ref().and_then(|backing| backing.get(key, sort_key));
         record.and_then(|record| self.decode(&record)).is_some_and(|(value, _)| is_wanted(&value))
     }
 
     /// Visits the key, the sort key and the timestamp of every value.
     pub(crate) fn each(&self, mut visit: impl FnMut(&[u8], P, i64)) {
-        for (number, place, entry) in self.entries.all().filter(|(.., entry)| entry.value.is_some()) {
-            visit(self.interner.key(number), place, entry.time);
+        for (number, sort_key, entry) in self.entries.all().filter(|(.., entry)| entry.value.is_some()) {
+            visit(self.interner.key(number), sort_key, entry.time);
         }
-        for (key, place, record) in self.backing.iter().flat_map(|backing| backing.all()) {
-            if self.cached(&key, place).is_none()
+        for (key, sort_key, record) in self.backing.iter().flat_map(|backing| backing.all()) {
+            if self.cached(&key, sort_key).is_none()
                 && let Some((_, time)) = self.decode(&record)
             {
-                visit(&key, place, time);
+                visit(&key, sort_key, time);
             }
         }
     }
 
-    fn cached(&self, key: &[u8], place: P) -> Option<&Entry<V>> {
-        self.entries.get((self.interner.find(key)?, place))
+    fn cached(&self, key: &[u8], sort_key: P) -> Option<&Entry<V>> {
+        self.entries.get((self.interner.find(key)?, sort_key))
     }
 
     fn cached_range(
         &self,
         key: &[u8],
-        places: RangeInclusive<P>,
+        sort_keys: RangeInclusive<P>,
     ) -> impl DoubleEndedIterator<Item = (P, &V, i64)> + use<'_, P, V> {
         let range = self.interner.find(key).map(|number| {
-            let entries = self.entries.range(number, places);
-            entries.filter_map(|(place, entry)| Some((place, entry.value.as_ref()?, entry.time)))
+            let entries = self.entries.range(number, sort_keys);
+            entries.filter_map(|(sort_key, entry)| Some((sort_key, entry.value.as_ref()?, entry.time)))
         });
         range.into_iter().flatten()
     }
 
     #[inline]
-    pub(super) fn fetch_one(&mut self, key: &[u8], place: P) {
-        if self.backing.is_some() && self.cached(key, place).is_none() {
-            self.fetch(key, place..=place, Needed::All);
+    pub(super) fn fetch_one(&mut self, key: &[u8], sort_key: P) {
+        if self.backing.is_some() && self.cached(key, sort_key).is_none() {
+            self.fetch(key, sort_key..=sort_key, Needed::All);
         }
     }
 
     /// Loads entries from the disk. Those in the cache are newer, and can be deletions.
     #[inline]
-    pub(super) fn fetch(&mut self, key: &[u8], places: RangeInclusive<P>, needed: Needed) {
+    pub(super) fn fetch(&mut self, key: &[u8], sort_keys: RangeInclusive<P>, needed: Needed) {
         let Some(backing) = &mut self.backing else { return };
-        let mut candidates = backing.candidates(key, places);
-        while let Some((place, record)) =
+        let mut candidates = backing.candidates(key, sort_keys);
+        while let Some((sort_key, record)) =
             if needed == Needed::Last { candidates.next_back() } else { candidates.next() }
         {
-            let has_value = match self.cached(key, place) {
+            let has_value = match self.cached(key, sort_key) {
                 Some(entry) => entry.value.is_some(),
-                None => self.load(key, place, record).is_some(),
+                None => self.load(key, sort_key, record).is_some(),
             };
             if has_value && needed != Needed::All {
                 break;
@@ -121,12 +122,12 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         }
     }
 
-    fn load(&mut self, key: &[u8], place: P, record: Option<disk::Slice>) -> Option<()> {
+    fn load(&mut self, key: &[u8], sort_key: P, record: Option<disk::Slice>) -> Option<()> {
         let backing = self.backing.as_mut()?;
-        let record = record.or_else(|| backing.store.check(backing.get(key, place)))?;
+        let record = record.or_else(|| backing.store.check(backing.get(key, sort_key)))?;
         backing.cached_bytes += disk::cached_size::<(P, Entry<V>)>(record.len());
         let (value, time) = self.decode(&record)?;
-        let (_, entry) = entry(&mut self.entries, &mut self.interner, key, place);
+        let (_, entry) = entry(&mut self.entries, &mut self.interner, key, sort_key);
         *entry = Entry { value: Some(value), time, is_changed: false, is_logged: true };
         Some(())
     }

@@ -2,7 +2,7 @@
 
 use topology_codec::{Cursor, Decode, Encode};
 
-use super::{Before, Entry, KeyId, SortKey, TimeIndexedStore, entry};
+use super::{Entry, KeyId, SortKey, TimeIndexedStore, UndoEntry, entry};
 use crate::streams::state::disk::{self, Disk};
 use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
 
@@ -34,16 +34,15 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
     }
 
     fn undo(&mut self) {
-        while let Some(Before { place, value, time }) = self.before.pop() {
-            self.put(place, time, value);
+        while let Some(UndoEntry { id, value, time }) = self.before.pop() {
+            self.put(id, time, value);
         }
         // The changelog already has the restored values, so they are not written again: it may no longer accept them.
         // An empty entry stays listed until it is freed.
-        for place in self.changed.split_off(self.changed_before) {
-            let entry =
-                self.entries.get_mut(place).expect("a changed entry stays until it is written to the changelog");
+        for id in self.changed.split_off(self.changed_before) {
+            let entry = self.entries.get_mut(id).expect("a changed entry stays until it is written to the changelog");
             entry.is_changed = entry.value.is_none();
-            self.changed.extend(entry.is_changed.then_some(place));
+            self.changed.extend(entry.is_changed.then_some(id));
         }
         self.changed_before = self.changed.len();
         self.clock.undo();
@@ -53,16 +52,15 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
     fn changes(&mut self, sink: ChangeSink<'_>) {
         debug_assert!(self.before.is_empty(), "a record is still in flight");
         self.changed_before = 0;
-        for place in std::mem::take(&mut self.changed) {
-            let entry =
-                self.entries.get_mut(place).expect("a changed entry stays until it is written to the changelog");
+        for id in std::mem::take(&mut self.changed) {
+            let entry = self.entries.get_mut(id).expect("a changed entry stays until it is written to the changelog");
             entry.is_changed = false;
             // An entry that was added and removed since then gets a tombstone only if no other record carries the
             // stream time.
             if entry.value.is_some() || entry.is_logged || self.clock.now() > self.logged {
                 self.key.clear();
-                self.key.extend_from_slice(self.interner.key(place.0));
-                place.1.write(&mut self.key);
+                self.key.extend_from_slice(self.interner.key(id.0));
+                id.1.write(&mut self.key);
                 let now = self.clock.timestamp(entry.time);
                 let value = entry.value.as_ref().map(|value| {
                     self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);
@@ -72,26 +70,26 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
                 self.logged = self.logged.max(now);
                 if let Some(backing) = &mut self.backing {
                     let record = value.map(|value| disk::timestamped(now, value));
-                    backing.write((self.interner.key(place.0), place.1), record.as_deref(), entry.is_logged);
+                    backing.write((self.interner.key(id.0), id.1), record.as_deref(), entry.is_logged);
                     backing.cached_bytes += disk::cached_size::<(P, Entry<V>)>(value.map_or(0, <[u8]>::len));
                 }
             }
             entry.is_logged = entry.value.is_some();
             if entry.value.is_none() {
-                self.entries.remove(place);
-                self.interner.release(place.0);
+                self.entries.remove(id);
+                self.interner.release(id.0);
             }
         }
         self.limit_cache();
     }
 
     fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        for (number, place) in self.before.iter().map(|before| before.place) {
-            let Some(entry) = self.entries.get((number, place)) else { continue };
+        for (number, sort_key) in self.before.iter().map(|before| before.id) {
+            let Some(entry) = self.entries.get((number, sort_key)) else { continue };
             let Some(value) = &entry.value else { continue };
             self.key.clear();
             self.key.extend_from_slice(self.interner.key(number));
-            place.write(&mut self.key);
+            sort_key.write(&mut self.key);
             let now = self.clock.timestamp(entry.time);
             self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);
             sink(&self.key, Some(&self.value), now);
@@ -107,11 +105,11 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
             P::NOWHERE.write(&mut self.key);
             return sink(&self.key, None, self.clock.now());
         }
-        for (number, place, entry) in self.entries.all() {
+        for (number, sort_key, entry) in self.entries.all() {
             let Some(value) = &entry.value else { continue };
             self.key.clear();
             self.key.extend_from_slice(self.interner.key(number));
-            place.write(&mut self.key);
+            sort_key.write(&mut self.key);
             let now = self.clock.timestamp(entry.time);
             self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);
             sink(&self.key, Some(&self.value), now);
@@ -119,28 +117,28 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
     }
 
     fn restore(&mut self, key: &[u8], bytes: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        let (key, place) = P::split(key).ok_or(IncompatibleState)?;
+        let (key, sort_key) = P::split(key).ok_or(IncompatibleState)?;
         self.restore_clock(time);
         let value: Option<(i64, V)> = bytes.map(|bytes| self.fingerprint.read(bytes)).transpose()?;
         self.limit_cache();
-        let old = (value.is_none() || self.backing.is_some()).then(|| self.get(key, place).map(|(_, time)| time));
+        let old = (value.is_none() || self.backing.is_some()).then(|| self.get(key, sort_key).map(|(_, time)| time));
         let old = old.flatten();
         if let Some(backing) = &mut self.backing {
             let record = bytes.map(|bytes| disk::timestamped(time, bytes));
-            backing.write((key, place), record.as_deref(), old.is_some());
+            backing.write((key, sort_key), record.as_deref(), old.is_some());
             backing.cached_bytes += disk::cached_size::<(P, Entry<V>)>(bytes.map_or(0, <[u8]>::len));
             // A standby replica expires nothing, so it would retain these items for ever.
-            old.into_iter().for_each(|old| backing.unschedule((self.due)(place, old), key, place));
+            old.into_iter().for_each(|old| backing.unschedule((self.due)(sort_key, old), key, sort_key));
         }
         if let Some((older, value)) = value {
-            let (place, entry) = entry(&mut self.entries, &mut self.interner, key, place);
+            let (id, entry) = entry(&mut self.entries, &mut self.interner, key, sort_key);
             entry.is_logged = true;
-            self.put(place, time.saturating_sub(older), Some(value));
+            self.put(id, time.saturating_sub(older), Some(value));
         } else if old.is_some() {
-            let (place, _) = entry(&mut self.entries, &mut self.interner, key, place);
-            self.put(place, time, None);
-            self.entries.remove(place);
-            self.interner.release(place.0);
+            let (id, _) = entry(&mut self.entries, &mut self.interner, key, sort_key);
+            self.put(id, time, None);
+            self.entries.remove(id);
+            self.interner.release(id.0);
         }
         Ok(())
     }
@@ -200,13 +198,13 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         }
     }
 
-    fn put(&mut self, place: (KeyId, P), time: i64, value: Option<V>) {
-        let entry = self.entries.get_mut(place).expect("only existing entries are changed");
+    fn put(&mut self, id: (KeyId, P), time: i64, value: Option<V>) {
+        let entry = self.entries.get_mut(id).expect("only existing entries are changed");
         self.len += usize::from(value.is_some());
         self.len -= usize::from(entry.value.is_some());
         (entry.value, entry.time) = (value, time);
         if entry.value.is_some() {
-            self.schedule((self.due)(place.1, time), place);
+            self.schedule((self.due)(id.1, time), id);
         }
     }
 }

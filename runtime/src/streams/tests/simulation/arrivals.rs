@@ -46,26 +46,26 @@ struct Writer {
 
 impl Arrivals {
     /// Schedules records that are created in this order: as a backlog, as live input, or as one followed by the other.
-    pub(super) fn draw(dice: &World, world: &World, input: Vec<(&'static str, OwnedRecord)>, retries: Retries) -> Self {
-        let backlog = [input.len(), 0, dice.below(input.len())][dice.below(3)];
+    pub(super) fn draw(rng: &World, world: &World, input: Vec<(&'static str, OwnedRecord)>, retries: Retries) -> Self {
+        let backlog = [input.len(), 0, rng.below(input.len())][rng.below(3)];
         let (mut created, mut writers, mut input) = (0, BTreeMap::new(), input.into_iter());
         let mut records: Vec<Scheduled> =
             input.by_ref().take(backlog).map(|(topic, record)| (0, topic, record)).collect();
         for (topic, record) in input {
-            let is_lull = dice.below(25) == 0;
-            created += if is_lull { DELAY + dice.below(2 * DELAY) } else { dice.below(40) };
-            let new = || Writer { linger: [1, DELAY / 5, DELAY][dice.below(3)], last: 0 };
+            let is_lull = rng.below(25) == 0;
+            created += if is_lull { DELAY + rng.below(2 * DELAY) } else { rng.below(40) };
+            let new = || Writer { linger: [1, DELAY / 5, DELAY][rng.below(3)], last: 0 };
             let writer = writers.entry((topic, record.partition)).or_insert_with(new);
             let sent = match retries {
-                _ if dice.below(10) > 0 => created.next_multiple_of(writer.linger),
+                _ if rng.below(10) > 0 => created.next_multiple_of(writer.linger),
                 Retries::InTime => created + DELAY,
-                Retries::Overdue => created + DELAY + dice.below(4 * DELAY),
+                Retries::Overdue => created + DELAY + rng.below(4 * DELAY),
             };
             writer.last = writer.last.max(sent);
             records.push((writer.last, topic, record));
         }
         records.sort_by_key(|(arrival, ..)| *arrival);
-        let (mut requests, start) = (requests(dice, world, records), world.elapsed());
+        let (mut requests, start) = (requests(rng, world, records), world.elapsed());
         requests.sort_by_key(|(arrival, _)| *arrival);
         Self(
             requests
@@ -92,16 +92,16 @@ impl Arrivals {
 
 /// The requests that write these records. Half of the topics are written in transactions, which span partitions and overlap. Some are
 /// aborted, and some hold the last stable offset for longer than `max_producer_delay`.
-fn requests(dice: &World, world: &World, records: Vec<Scheduled>) -> Vec<(usize, Request)> {
+fn requests(rng: &World, world: &World, records: Vec<Scheduled>) -> Vec<(usize, Request)> {
     let (mut is_transactional, mut open, mut requests) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
-    let end = |last_write: usize| last_write + dice.below(if dice.below(8) == 0 { 3 * DELAY } else { 30 });
+    let end = |last_write: usize| last_write + rng.below(if rng.below(8) == 0 { 3 * DELAY } else { 30 });
     let last = records.last().map_or(0, |(arrival, ..)| *arrival);
     for (arrival, topic, record) in records {
-        if !*is_transactional.entry(topic).or_insert_with(|| dice.below(2) == 0) {
+        if !*is_transactional.entry(topic).or_insert_with(|| rng.below(2) == 0) {
             requests.push((arrival, Request::Write { topic, record, transaction: None }));
             continue;
         }
-        if dice.below(8) == 0 {
+        if rng.below(8) == 0 {
             let (aborted, timestamp) = (world.broker().begin(), record.timestamp.map(|time| time + ABORTED_LEAD));
             let record = OwnedRecord { timestamp, ..record.clone() };
             requests.push((arrival, Request::Write { topic, record, transaction: Some(aborted) }));
@@ -109,7 +109,7 @@ fn requests(dice: &World, world: &World, records: Vec<Scheduled>) -> Vec<(usize,
         }
         let transaction = *open.entry(topic).or_insert_with(|| world.broker().begin());
         requests.push((arrival, Request::Write { topic, record, transaction: Some(transaction) }));
-        if dice.below(4) == 0 {
+        if rng.below(4) == 0 {
             open.remove(topic);
             requests.push((end(arrival), Request::Commit(transaction)));
         }

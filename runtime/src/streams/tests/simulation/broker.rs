@@ -6,23 +6,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::record::owned::OwnedRecord;
 
 /// A partition of a topic.
-pub(super) type Place = (&'static str, i32);
+pub(super) type TopicPartition = (&'static str, i32);
 
 #[derive(Debug, Default)]
 pub(super) struct Broker {
-    logs: BTreeMap<Place, Log>,
-    fates: Vec<Fate>,
+    logs: BTreeMap<TopicPartition, Log>,
+    transaction_states: Vec<TransactionState>,
     /// The transactions without markers, each with the partitions that it has written.
-    unmarked: BTreeMap<usize, BTreeSet<Place>>,
+    unmarked: BTreeMap<usize, BTreeSet<TopicPartition>>,
     /// The producers by transactional id.
     producers: BTreeMap<String, Producer>,
     /// The groups by name.
     groups: BTreeMap<&'static str, Group>,
-    positions: BTreeMap<Place, Position>,
+    positions: BTreeMap<TopicPartition, Position>,
     /// The offsets in open transactions, each with the number of its transaction.
-    pending: Vec<(usize, Place, Position)>,
+    pending: Vec<(usize, TopicPartition, Position)>,
     /// How many offsets have been sent.
-    told: usize,
+    sequence: usize,
     /// The requests that are in transit, each with the transactional id and the epoch of its sender.
     late: Vec<(String, u32, LateRequest)>,
 }
@@ -37,13 +37,13 @@ struct Group {
 #[derive(Debug)]
 pub(super) enum LateRequest {
     End { is_commit: bool },
-    Offsets { member: (String, i32), positions: Vec<(Place, i64)> },
+    Offsets { member: (String, i32), positions: Vec<(TopicPartition, i64)> },
 }
 
 /// A committed offset. The offset that was sent last wins, in whatever order transactions end.
 #[derive(Clone, Copy, Debug)]
 struct Position {
-    told: usize,
+    sequence: usize,
     end: i64,
 }
 
@@ -63,7 +63,7 @@ struct Entry {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum TransactionState {
     Open,
     /// The commit is acknowledged to the client, but the markers are not written yet.
     Ending,
@@ -88,15 +88,20 @@ pub(super) struct Fenced;
 pub(super) struct NoMember;
 
 impl Entry {
-    fn fate(&self, fates: &[Fate]) -> Fate {
-        self.transaction.map_or(Fate::Committed, |number| fates[number])
+    fn transaction_state(&self, transaction_states: &[TransactionState]) -> TransactionState {
+        self.transaction.map_or(TransactionState::Committed, |number| transaction_states[number])
     }
 }
 
 impl Log {
-    fn push(&mut self, entry: Entry, fates: &[Fate]) {
+    fn push(&mut self, entry: Entry, transaction_states: &[TransactionState]) {
         self.entries.push(entry);
-        let is_stable = |entry: &&Entry| matches!(entry.fate(fates), Fate::Committed | Fate::Aborted);
+        let is_stable = |entry: &&Entry| {
+            matches!(
+                entry.transaction_state(transaction_states),
+                TransactionState::Committed | TransactionState::Aborted
+            )
+        };
         self.stable += self.entries[self.stable..].iter().take_while(is_stable).count();
     }
 }
@@ -113,7 +118,7 @@ impl Broker {
         let producer = self.producers.entry(id.to_owned()).or_default();
         producer.epoch += 1;
         if let Some(open) = producer.open.take() {
-            self.end(open, Fate::Aborted);
+            self.end(open, TransactionState::Aborted);
         }
     }
 
@@ -123,46 +128,57 @@ impl Broker {
         if let Some(open) = producer.open {
             return Ok(open);
         }
-        producer.open = Some(self.fates.len());
-        producer.last.take().into_iter().for_each(|last| self.end(last, Fate::Committed));
+        producer.open = Some(self.transaction_states.len());
+        producer.last.take().into_iter().for_each(|last| self.end(last, TransactionState::Committed));
         Ok(self.begin())
     }
 
     /// Begins a transaction. Returns its number.
     pub(super) fn begin(&mut self) -> usize {
-        self.unmarked.insert(self.fates.len(), BTreeSet::new());
-        self.fates.push(Fate::Open);
-        self.fates.len() - 1
+        self.unmarked.insert(self.transaction_states.len(), BTreeSet::new());
+        self.transaction_states.push(TransactionState::Open);
+        self.transaction_states.len() - 1
     }
 
     /// Commits an open transaction. Its markers are written later.
     pub(super) fn commit(&mut self, transaction: usize) {
-        self.fates[transaction] = Fate::Ending;
+        self.transaction_states[transaction] = TransactionState::Ending;
     }
 
     /// Aborts an open transaction.
     pub(super) fn abort(&mut self, transaction: usize) {
-        self.end(transaction, Fate::Aborted);
+        self.end(transaction, TransactionState::Aborted);
     }
 
     /// Writes the markers of one committed transaction that has none yet, if there is one.
-    pub(super) fn spread(&mut self, chosen: usize) {
-        let ending: Vec<usize> =
-            self.unmarked.keys().copied().filter(|number| self.fates[*number] == Fate::Ending).collect();
-        if let Some(number) = ending.get(chosen % ending.len().max(1)) {
-            self.end(*number, Fate::Committed);
+    pub(super) fn write_markers(&mut self, chosen: usize) {
+        let committed_numbers: Vec<usize> = self
+            .unmarked
+            .keys()
+            .copied()
+            .filter(|number| self.transaction_states[*number] == TransactionState::Ending)
+            .collect();
+        if let Some(number) = committed_numbers.get(chosen % committed_numbers.len().max(1)) {
+            self.end(*number, TransactionState::Committed);
         }
     }
 
     /// Writes the markers of all committed transactions.
-    pub(super) fn spread_all(&mut self) {
-        (0..self.unmarked.len()).for_each(|_| self.spread(0));
+    pub(super) fn write_all_markers(&mut self) {
+        (0..self.unmarked.len()).for_each(|_| self.write_markers(0));
     }
 
     /// Ends all transactions, because no producer will continue them.
     pub(super) fn end_all(&mut self) {
-        for number in 0..self.fates.len() {
-            self.end(number, if self.fates[number] == Fate::Ending { Fate::Committed } else { Fate::Aborted });
+        for number in 0..self.transaction_states.len() {
+            self.end(
+                number,
+                if self.transaction_states[number] == TransactionState::Ending {
+                    TransactionState::Committed
+                } else {
+                    TransactionState::Aborted
+                },
+            );
         }
     }
 
@@ -174,18 +190,18 @@ impl Broker {
         topic: &'static str,
         record: OwnedRecord,
     ) -> Result<i64, Fenced> {
-        let (transaction, place) = (Some(self.transaction(id, epoch)?), (topic, record.partition));
+        let (transaction, topic_partition) = (Some(self.transaction(id, epoch)?), (topic, record.partition));
         self.append(topic, record, transaction);
-        Ok(self.end_of(place))
+        Ok(self.end_of(topic_partition))
     }
 
     pub(super) fn append(&mut self, topic: &'static str, record: OwnedRecord, transaction: Option<usize>) {
-        let place = (topic, record.partition);
+        let topic_partition = (topic, record.partition);
         if let Some(written) = transaction.and_then(|number| self.unmarked.get_mut(&number)) {
-            written.insert(place);
+            written.insert(topic_partition);
         }
-        let record = Some(OwnedRecord { offset: self.end_of(place), ..record });
-        self.logs.entry(place).or_default().push(Entry { record, transaction }, &self.fates);
+        let record = Some(OwnedRecord { offset: self.end_of(topic_partition), ..record });
+        self.logs.entry(topic_partition).or_default().push(Entry { record, transaction }, &self.transaction_states);
     }
 
     /// Adds offsets to a transaction. The outer error is the producer's, the inner one the group's.
@@ -193,15 +209,19 @@ impl Broker {
         &mut self,
         (id, epoch): (&str, u32),
         (member, generation): &(String, i32),
-        positions: &[(Place, i64)],
+        positions: &[(TopicPartition, i64)],
     ) -> Result<Result<(), NoMember>, Fenced> {
         let transaction = self.transaction(id, epoch)?;
         if self.generation(member) != Some(*generation) {
             return Ok(Err(NoMember));
         }
-        self.told += 1;
-        let told = self.told;
-        self.pending.extend(positions.iter().map(|(place, end)| (transaction, *place, Position { told, end: *end })));
+        self.sequence += 1;
+        let sequence = self.sequence;
+        self.pending.extend(
+            positions
+                .iter()
+                .map(|(topic_partition, end)| (transaction, *topic_partition, Position { sequence, end: *end })),
+        );
         Ok(Ok(()))
     }
 
@@ -244,29 +264,36 @@ impl Broker {
         }
     }
 
-    fn end(&mut self, transaction: usize, fate: Fate) {
+    fn end(&mut self, transaction: usize, transaction_state: TransactionState) {
         let Some(written) = self.unmarked.remove(&transaction) else { return };
-        self.fates[transaction] = fate;
-        for (_, place, position) in self.pending.extract_if(.., |(of, ..)| *of == transaction) {
-            let known = self.positions.get(&place).is_some_and(|known| known.told > position.told);
-            if fate == Fate::Committed && !known {
-                self.positions.insert(place, position);
+        self.transaction_states[transaction] = transaction_state;
+        for (_, topic_partition, position) in self.pending.extract_if(.., |(of, ..)| *of == transaction) {
+            let known = self.positions.get(&topic_partition).is_some_and(|known| known.sequence > position.sequence);
+            if transaction_state == TransactionState::Committed && !known {
+                self.positions.insert(topic_partition, position);
             }
         }
-        for place in written {
-            self.logs.entry(place).or_default().push(Entry { record: None, transaction: None }, &self.fates);
+        for topic_partition in written {
+            self.logs
+                .entry(topic_partition)
+                .or_default()
+                .push(Entry { record: None, transaction: None }, &self.transaction_states);
         }
     }
 
     /// Compacts one partition of a changelog.
     pub(super) fn compact(&mut self, chosen: usize) {
         let changelogs = self.logs.keys().filter(|(topic, _)| topic.ends_with("-changelog"));
-        let changelogs: Vec<Place> = changelogs.copied().collect();
-        let place = changelogs.get(chosen % changelogs.len().max(1));
-        let Some(Log { entries, stable }) = place.and_then(|place| self.logs.get_mut(place)) else { return };
+        let changelogs: Vec<TopicPartition> = changelogs.copied().collect();
+        let topic_partition = changelogs.get(chosen % changelogs.len().max(1));
+        let Some(Log { entries, stable }) =
+            topic_partition.and_then(|topic_partition| self.logs.get_mut(topic_partition))
+        else {
+            return;
+        };
         let mut known = BTreeSet::new();
         for entry in entries[..*stable].iter_mut().rev() {
-            let is_committed = entry.fate(&self.fates) == Fate::Committed;
+            let is_committed = entry.transaction_state(&self.transaction_states) == TransactionState::Committed;
             entry.record.take_if(|record| !is_committed || !known.insert(record.key.clone()));
         }
     }
@@ -284,26 +311,34 @@ impl Broker {
     }
 
     /// The committed offset. The outer option is `None` while a transaction may still change it.
-    pub(super) fn position(&self, place: Place) -> Option<Option<i64>> {
-        let is_pending = self.pending.iter().any(|(_, of, _)| *of == place);
-        (!is_pending).then(|| self.positions.get(&place).map(|position| position.end))
+    pub(super) fn position(&self, topic_partition: TopicPartition) -> Option<Option<i64>> {
+        let is_pending = self.pending.iter().any(|(_, of, _)| *of == topic_partition);
+        (!is_pending).then(|| self.positions.get(&topic_partition).map(|position| position.end))
     }
 
     /// The log end offset of a partition.
-    pub(super) fn end_of(&self, place: Place) -> i64 {
-        i64::try_from(self.logs.get(&place).map_or(0, |log| log.entries.len())).unwrap_or(i64::MAX)
+    pub(super) fn end_of(&self, topic_partition: TopicPartition) -> i64 {
+        i64::try_from(self.logs.get(&topic_partition).map_or(0, |log| log.entries.len())).unwrap_or(i64::MAX)
     }
 
     /// The last stable offset of a partition.
-    pub(super) fn stable_end_of(&self, place: Place) -> i64 {
-        i64::try_from(self.logs.get(&place).map_or(0, |log| log.stable)).unwrap_or(i64::MAX)
+    pub(super) fn stable_end_of(&self, topic_partition: TopicPartition) -> i64 {
+        i64::try_from(self.logs.get(&topic_partition).map_or(0, |log| log.stable)).unwrap_or(i64::MAX)
     }
 
     /// The committed records between two offsets.
-    pub(super) fn committed(&self, place: Place, from: i64, to: i64) -> impl Iterator<Item = &OwnedRecord> {
+    pub(super) fn committed(
+        &self,
+        topic_partition: TopicPartition,
+        from: i64,
+        to: i64,
+    ) -> impl Iterator<Item = &OwnedRecord> {
         let [from, to] = [from, to].map(|offset| usize::try_from(offset).unwrap_or(0));
-        let entries = self.logs.get(&place).and_then(|log| log.entries.get(from..to.min(log.stable)));
-        let committed = entries.unwrap_or_default().iter().filter(|entry| entry.fate(&self.fates) == Fate::Committed);
+        let entries = self.logs.get(&topic_partition).and_then(|log| log.entries.get(from..to.min(log.stable)));
+        let committed = entries
+            .unwrap_or_default()
+            .iter()
+            .filter(|entry| entry.transaction_state(&self.transaction_states) == TransactionState::Committed);
         committed.filter_map(|entry| entry.record.as_ref())
     }
 }

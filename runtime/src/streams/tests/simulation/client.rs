@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
 
-use super::broker::{Fenced, LateRequest, Place};
+use super::broker::{Fenced, LateRequest, TopicPartition};
 use super::instance::lock;
 use super::scheduler::Scheduler;
 use super::world::{Fault, World};
@@ -44,7 +44,7 @@ pub(super) struct Process {
     /// The topics of records that were accepted and then failed.
     pub(super) lost: Mutex<Vec<&'static str>>,
     /// The offsets after the last records that were written.
-    pub(super) ends: Mutex<BTreeMap<Place, i64>>,
+    pub(super) ends: Mutex<BTreeMap<TopicPartition, i64>>,
 }
 
 fn failure(reason: &str, is_fatal: bool, is_retryable: bool) -> TransactionError {
@@ -180,9 +180,9 @@ impl Transactor for Client {
         };
         let (id, epoch) = self.own();
         // The client still accepts the record, and reports the failure when the transaction ends.
-        let place = (topic, record.partition);
+        let topic_partition = (topic, record.partition);
         match world.broker().write(id, epoch, topic, record) {
-            Ok(end) => drop(lock(ends).insert(place, end)),
+            Ok(end) => drop(lock(ends).insert(topic_partition, end)),
             Err(Fenced) => drop(self.fenced()),
         }
         self.maybe_deliver_late();
@@ -203,10 +203,10 @@ impl Transactor for Client {
     ) -> Result<(), TransactionError> {
         self.request()?;
         let topics = &self.process.topics;
-        let place = |(topic, partition, end): &(&str, i32, i64)| -> Option<(Place, i64)> {
+        let topic_partition = |(topic, partition, end): &(&str, i32, i64)| -> Option<(TopicPartition, i64)> {
             Some(((topics.iter().copied().find(|known| known == topic)?, *partition), *end))
         };
-        let positions: Vec<_> = offsets.iter().filter_map(place).collect();
+        let positions: Vec<_> = offsets.iter().filter_map(topic_partition).collect();
         let world = &self.process.world;
         let added = world.broker().add_positions(self.own(), &group.member(), &positions);
         added.map_err(|Fenced| self.fenced())?.map_err(|_| failure("another generation of the group", false, false))?;

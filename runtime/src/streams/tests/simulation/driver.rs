@@ -9,12 +9,12 @@ use tokio::runtime::Runtime;
 use tokio::task::yield_now;
 
 use super::arrivals::{Arrivals, PRODUCER_DELAY};
-use super::broker::Place;
+use super::broker::TopicPartition;
 use super::files::Files;
 use super::instance::{self, Instance};
 use super::sales::{input, of_sales};
 use super::world::{Fault, World};
-use crate::client::producer::transactor::Turn;
+use crate::client::producer::transactor::WriterSlot;
 use crate::processor::Processor;
 use crate::record::owned::OwnedRecord;
 use crate::service::ServiceError;
@@ -22,13 +22,13 @@ use crate::service::ServiceError;
 /// How many instances there are.
 const INSTANCES: usize = 3;
 /// The number of steps with faults, and the maximum number of fault-free steps after them.
-pub(super) const STORM: usize = 3000;
-pub(super) const CALM: usize = 100_000;
+pub(super) const FAULT_STEPS: usize = 3000;
+pub(super) const MAX_RECOVERY_STEPS: usize = 100_000;
 
 /// A run checks whether it is done after this many steps.
 const CHECK_INTERVAL: usize = 8;
 /// The milliseconds between two checks after the run is done.
-const AFTERMATH_TICK: u64 = 75;
+const SETTLE_TICK: u64 = 75;
 
 /// The instances of one service.
 pub(super) struct Simulation {
@@ -37,7 +37,7 @@ pub(super) struct Simulation {
     pub(super) files: Files,
     pub(super) service: fn() -> Processor,
     /// The partitions, and the instance that owns each.
-    pub(super) places: BTreeMap<Place, Option<usize>>,
+    pub(super) assignment: BTreeMap<TopicPartition, Option<usize>>,
     pub(super) instances: Vec<Instance>,
     /// How many processes there have been.
     pub(super) processes: usize,
@@ -48,13 +48,13 @@ pub(super) struct Simulation {
     /// The input that is written at scheduled times.
     pub(super) arrivals: Arrivals,
     /// The task that gets no records for now.
-    pub(super) stalled: Option<Place>,
+    pub(super) stalled: Option<TopicPartition>,
     /// How many steps are taken with faults.
-    pub(super) storm: usize,
+    pub(super) fault_steps: usize,
     /// The maximum number of milliseconds by which a step advances the clock.
     pub(super) tick: u64,
     /// How long a run continues after all input is processed, because an idle partition can still follow its peers.
-    pub(super) aftermath: Duration,
+    pub(super) settle_time: Duration,
     /// The error of an instance that rejected its state, or detected the effect of a [`Fault::Duplicate`]. It ends the
     /// run.
     pub(super) stopped: Option<String>,
@@ -68,23 +68,23 @@ impl Simulation {
     pub(super) fn of(world: Arc<World>, service: fn() -> Processor, topics: &[&'static str]) -> Self {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
         let runtime = runtime.expect("the test can start a Tokio runtime");
-        let (places, instances, files, topics) = (BTreeMap::new(), Vec::new(), Files::new(), topics.to_vec());
-        let (input, stalled, storm) = (of_sales(input()), None, STORM);
+        let (assignment, instances, files, topics) = (BTreeMap::new(), Vec::new(), Files::new(), topics.to_vec());
+        let (input, stalled, fault_steps) = (of_sales(input()), None, FAULT_STEPS);
         let mut new = Self {
             world,
             runtime,
             files,
             service,
-            places,
+            assignment,
             instances,
             processes: 0,
             topics,
             input,
             arrivals: Arrivals::default(),
             stalled,
-            storm,
+            fault_steps,
             tick: 15,
-            aftermath: Duration::ZERO,
+            settle_time: Duration::ZERO,
             stopped: None,
         };
         for slot in 0..INSTANCES {
@@ -92,19 +92,19 @@ impl Simulation {
             new.instances.push(instance);
         }
         let tasks = new.partitions().filter(|(topic, _)| new.instances[0].together(topic)[0] == *topic);
-        new.places = tasks.map(|place| (place, None)).collect();
+        new.assignment = tasks.map(|topic_partition| (topic_partition, None)).collect();
         new.regroup();
         new
     }
 
     /// For a service with watermarks, whose input is written by [`Arrivals`] or by another service.
     pub(super) fn without_input(world: &Arc<World>, service: fn() -> Processor, topics: &[&'static str]) -> Self {
-        let (input, storm, aftermath) = (Vec::new(), STORM / 2, 3 * PRODUCER_DELAY);
-        Self { input, storm, aftermath, ..Self::of(Arc::clone(world), service, topics) }
+        let (input, fault_steps, settle_time) = (Vec::new(), FAULT_STEPS / 2, 3 * PRODUCER_DELAY);
+        Self { input, fault_steps, settle_time, ..Self::of(Arc::clone(world), service, topics) }
     }
 
     /// The partitions of the topics that are read.
-    fn partitions(&self) -> impl Iterator<Item = Place> {
+    fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
         self.topics.iter().flat_map(|topic| (0..self.world.partitions).map(|partition| (*topic, partition)))
     }
 
@@ -116,22 +116,22 @@ impl Simulation {
 
     /// Starts the next group generation, which each instance learns of later, and assigns the unowned partitions.
     fn regroup(&mut self) {
-        let members = self.instances.iter().filter(|instance| !instance.is_expelled);
+        let members = self.instances.iter().filter(|instance| !instance.is_evicted);
         self.world
             .broker()
             .regroup(self.instances[0].group, members.map(|instance| instance.membership.member.clone()));
-        for (place, owner) in self.places.iter_mut().filter(|(_, owner)| owner.is_none()) {
+        for (topic_partition, owner) in self.assignment.iter_mut().filter(|(_, owner)| owner.is_none()) {
             let slot = self.world.below(self.instances.len());
-            if !self.instances[slot].is_expelled {
+            if !self.instances[slot].is_evicted {
                 *owner = Some(slot);
-                self.instances[slot].take(*place, self.runtime.handle());
+                self.instances[slot].take(*topic_partition, self.runtime.handle());
             }
         }
     }
 
     /// Unassigns the partitions of an instance.
-    fn disown(&mut self, slot: usize) {
-        self.places.values_mut().filter(|owner| **owner == Some(slot)).for_each(|owner| *owner = None);
+    fn unassign(&mut self, slot: usize) {
+        self.assignment.values_mut().filter(|owner| **owner == Some(slot)).for_each(|owner| *owner = None);
     }
 
     /// Runs all tasks, and waits for their snapshots.
@@ -146,16 +146,16 @@ impl Simulation {
         self.instances[slot].kill();
         // Its tasks end with it.
         self.work();
-        self.disown(slot);
+        self.unassign(slot);
         let next = self.process(slot);
-        std::mem::replace(&mut self.instances[slot], next).bury();
+        std::mem::replace(&mut self.instances[slot], next).join();
         self.regroup();
     }
 
     /// Replaces all instances with those of another version, one by one, with up to `pause` steps after each.
     pub(super) fn deploy(&mut self, service: fn() -> Processor, pause: usize) {
         (self.service, self.stopped) = (service, None);
-        self.world.is_calm.store(false, Ordering::Relaxed);
+        self.world.is_fault_free.store(false, Ordering::Relaxed);
         for slot in 0..INSTANCES {
             self.kill(slot);
             (0..self.world.below(pause)).for_each(|_| self.step());
@@ -166,10 +166,10 @@ impl Simulation {
     fn catch_up(&mut self, slot: usize) {
         let instance = &mut self.instances[slot];
         instance.membership.catch_up();
-        if instance.is_expelled {
+        if instance.is_evicted {
             instance.lose_all();
-            instance.is_expelled = !instance.places.is_empty();
-            if !instance.is_expelled {
+            instance.is_evicted = !instance.assignment.is_empty();
+            if !instance.is_evicted {
                 self.regroup();
             }
         }
@@ -192,7 +192,7 @@ impl Simulation {
             }
             6 => {
                 self.world.pass_time(self.tick);
-                self.world.broker().spread(self.world.below(3));
+                self.world.broker().write_markers(self.world.below(3));
             }
             _ => {
                 let written = self.input.len().min(self.world.below(2));
@@ -200,19 +200,23 @@ impl Simulation {
                 self.input.drain(..written).for_each(|(topic, record)| broker.append(topic, record, None));
             }
         }
-        let places: Vec<Place> = self.instances[slot].places.keys().copied().collect();
-        let stalled = self.stalled.filter(|_| !self.world.is_calm.load(Ordering::Relaxed));
-        if let Some(place) = places.get(self.world.below(places.len())).filter(|place| Some(**place) != stalled) {
-            self.instances[slot].step(*place);
+        let assignment: Vec<TopicPartition> = self.instances[slot].assignment.keys().copied().collect();
+        let stalled = self.stalled.filter(|_| !self.world.is_fault_free.load(Ordering::Relaxed));
+        if let Some(topic_partition) = assignment
+            .get(self.world.below(assignment.len()))
+            .filter(|topic_partition| Some(**topic_partition) != stalled)
+        {
+            self.instances[slot].step(*topic_partition);
         }
         for slot in 0..INSTANCES {
             let left = self.instances[slot].leave();
-            let own = left.into_iter().filter(|place| self.places[place] == Some(slot));
-            let own: Vec<Place> = own.collect();
-            self.places.extend(own.into_iter().map(|place| (place, None)));
-            if let Some(error) = self.instances[slot].ending.error() {
+            let own = left.into_iter().filter(|topic_partition| self.assignment[topic_partition] == Some(slot));
+            let own: Vec<TopicPartition> = own.collect();
+            self.assignment.extend(own.into_iter().map(|topic_partition| (topic_partition, None)));
+            if let Some(error) = self.instances[slot].shutdown.error() {
                 let text = error.to_string();
-                let is_torn = text.contains("is torn") && instance::lock(&self.world.met).contains(&Fault::Duplicate);
+                let is_torn =
+                    text.contains("is torn") && instance::lock(&self.world.injected).contains(&Fault::Duplicate);
                 if is_torn || text.contains("has to be rebuilt") {
                     self.stopped = Some(text);
                     return;
@@ -222,7 +226,7 @@ impl Simulation {
                 self.kill(slot);
             }
         }
-        if self.places.values().any(Option::is_none) {
+        if self.assignment.values().any(Option::is_none) {
             self.regroup();
         }
         self.fail(slot);
@@ -231,14 +235,14 @@ impl Simulation {
     /// Runs every task and thread once. This needs far fewer steps than random scheduling to confirm that a finished
     /// service stays idle.
     fn step_all(&mut self) {
-        self.world.broker().spread_all();
+        self.world.broker().write_all_markers();
         for slot in 0..INSTANCES {
             self.catch_up(slot);
             let instance = &mut self.instances[slot];
             instance.poll_ends();
             // A task can have two inputs.
-            let places = Vec::from_iter(instance.places.keys().copied()).repeat(2);
-            places.into_iter().for_each(|place| instance.step(place));
+            let assignment = Vec::from_iter(instance.assignment.keys().copied()).repeat(2);
+            assignment.into_iter().for_each(|topic_partition| instance.step(topic_partition));
         }
         self.work();
         self.instances.iter().for_each(Instance::commit);
@@ -249,30 +253,34 @@ impl Simulation {
     fn fail(&mut self, slot: usize) {
         if self.world.fails(Fault::Kill, 300) {
             self.kill(slot);
-        } else if self.world.fails(Fault::Expulsion, 200) {
+        } else if self.world.fails(Fault::Eviction, 200) {
             // Its partitions are reassigned before it notices.
-            self.instances[slot].is_expelled = true;
-            self.disown(slot);
+            self.instances[slot].is_evicted = true;
+            self.unassign(slot);
             self.regroup();
         } else if self.world.fails(Fault::Revocation, 100) {
-            let own: Vec<Place> =
-                self.places.iter().filter(|(_, of)| **of == Some(slot)).map(|(place, _)| *place).collect();
-            if let Some(place) = own.first() {
-                self.instances[slot].halt(*place);
+            let own: Vec<TopicPartition> = self
+                .assignment
+                .iter()
+                .filter(|(_, of)| **of == Some(slot))
+                .map(|(topic_partition, _)| *topic_partition)
+                .collect();
+            if let Some(topic_partition) = own.first() {
+                self.instances[slot].halt(*topic_partition);
             }
         } else if self.world.fails(Fault::Damage, 20) {
             self.files.tear(&self.world);
         } else if self.world.fails(Fault::Compaction, 50) {
             self.world.broker().compact(self.world.below(100));
         } else if self.world.fails(Fault::Expiry, 500) {
-            self.instances[slot].expire([Turn::First, Turn::Second][self.world.below(2)]);
+            self.instances[slot].expire([WriterSlot::First, WriterSlot::Second][self.world.below(2)]);
         } else if self.topics.len() > 1 && self.world.fails(Fault::Stall, 1000) {
             self.stall();
         }
     }
 
     pub(super) fn stall(&mut self) {
-        self.stalled = self.places.keys().nth(self.world.below(self.places.len())).copied();
+        self.stalled = self.assignment.keys().nth(self.world.below(self.assignment.len())).copied();
     }
 
     /// Whether all input is processed and committed.
@@ -281,42 +289,46 @@ impl Simulation {
         self.input.is_empty()
             && self.arrivals.is_empty()
             && self.instances.iter().all(Instance::is_idle)
-            && self.partitions().all(|place| {
-                let end = broker.end_of(place);
-                broker.stable_end_of(place) == end
-                    && broker.position(place).is_some_and(|position| {
-                        broker.committed(place, position.unwrap_or_default(), end).next().is_none()
+            && self.partitions().all(|topic_partition| {
+                let end = broker.end_of(topic_partition);
+                broker.stable_end_of(topic_partition) == end
+                    && broker.position(topic_partition).is_some_and(|position| {
+                        broker.committed(topic_partition, position.unwrap_or_default(), end).next().is_none()
                     })
             })
     }
 
     fn describe(&self) -> String {
         let broker = self.world.broker();
-        let places = self.places.iter().map(|((topic, partition), owner)| {
-            let place = (*topic, *partition);
-            let (position, end, stable) = (broker.position(place), broker.end_of(place), broker.stable_end_of(place));
-            let at = owner.and_then(|slot| self.instances[slot].places.get(&place));
+        let assignment = self.assignment.iter().map(|((topic, partition), owner)| {
+            let topic_partition = (*topic, *partition);
+            let (position, end, stable) = (
+                broker.position(topic_partition),
+                broker.end_of(topic_partition),
+                broker.stable_end_of(topic_partition),
+            );
+            let at = owner.and_then(|slot| self.instances[slot].assignment.get(&topic_partition));
             format!("{topic}[{partition}] is at {position:?} of {end}, stable until {stable}, with {owner:?}: {at:?}")
         });
-        places.collect::<Vec<_>>().join("; ")
+        assignment.collect::<Vec<_>>().join("; ")
     }
 
     /// Runs services with faults, and then without, until they have processed all input or one has stopped.
     pub(super) fn finish(all: &mut [Self]) {
-        let (world, storm, aftermath) = (Arc::clone(&all[0].world), all[0].storm, all[0].aftermath);
-        world.is_calm.store(false, Ordering::Relaxed);
-        (0..storm).for_each(|_| all.iter_mut().for_each(Self::step));
-        world.is_calm.store(true, Ordering::Relaxed);
+        let (world, fault_steps, settle_time) = (Arc::clone(&all[0].world), all[0].fault_steps, all[0].settle_time);
+        world.is_fault_free.store(false, Ordering::Relaxed);
+        (0..fault_steps).for_each(|_| all.iter_mut().for_each(Self::step));
+        world.is_fault_free.store(true, Ordering::Relaxed);
         let mut busy_at = world.elapsed();
-        for _ in 0..CALM / CHECK_INTERVAL {
+        for _ in 0..MAX_RECOVERY_STEPS / CHECK_INTERVAL {
             if all.iter().any(|one| one.stopped.is_some()) {
                 return;
             }
             if !all.iter().all(Self::is_done) {
                 (0..CHECK_INTERVAL).for_each(|_| all.iter_mut().for_each(Self::step));
                 busy_at = world.elapsed();
-            } else if world.elapsed() < busy_at + aftermath {
-                world.pass_time(AFTERMATH_TICK);
+            } else if world.elapsed() < busy_at + settle_time {
+                world.pass_time(SETTLE_TICK);
                 all.iter_mut().for_each(Self::step_all);
             } else {
                 return;
@@ -333,9 +345,9 @@ impl Simulation {
         self.instances.iter_mut().for_each(Instance::kill);
         self.work();
         for instance in self.instances.drain(..) {
-            instance.expire(Turn::First);
-            instance.expire(Turn::Second);
-            instance.bury();
+            instance.expire(WriterSlot::First);
+            instance.expire(WriterSlot::Second);
+            instance.join();
         }
     }
 

@@ -25,7 +25,7 @@ use flow::{Edit, Flow, Kind, Record, Results, reference};
 /// How many edits are simulated.
 const EDITS: u64 = 40;
 /// How many steps each phase takes with faults, at most.
-const STORM: usize = 600;
+const FAULT_STEPS: usize = 600;
 
 /// How the second version replaces the first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,38 +40,38 @@ enum Deployment {
 
 impl Deployment {
     /// An edit of a stream must take effect at one offset of each source partition, or the reference is not defined.
-    fn draw(dice: &World, flow: &Flow, edit: Edit) -> Self {
+    fn draw(rng: &World, flow: &Flow, edit: Edit) -> Self {
         let count = match edit {
             _ if flow.kind == Kind::Table => 3,
             Edit::Order => 3,
             Edit::Argument | Edit::WindowSize => 1,
             _ => 2,
         };
-        [Self::Drained, Self::Abrupt, Self::Rolling][dice.below(count)]
+        [Self::Drained, Self::Abrupt, Self::Rolling][rng.below(count)]
     }
 }
 
 /// Records in event-time order. Those of a table include tombstones, so that a store is empty now and then.
-fn input(dice: &World, world: &World, flow: &Flow) -> Vec<(&'static str, OwnedRecord)> {
-    let (keys, mut time) = (1 + dice.below(8), 1_000_000);
+fn input(rng: &World, world: &World, flow: &Flow) -> Vec<(&'static str, OwnedRecord)> {
+    let (keys, mut time) = (1 + rng.below(8), 1_000_000);
     let record = |_| {
-        time += dice.within(1..60);
-        let key = format!("k{}", dice.below(keys)).into_bytes();
-        let is_tombstone = flow.kind == Kind::Table && dice.below(4) == 0;
-        let value = (!is_tombstone).then(|| dice.within(0..100).to_be_bytes().to_vec());
+        time += rng.within(1..60);
+        let key = format!("k{}", rng.below(keys)).into_bytes();
+        let is_tombstone = flow.kind == Kind::Table && rng.below(4) == 0;
+        let value = (!is_tombstone).then(|| rng.within(0..100).to_be_bytes().to_vec());
         let partition = world.partition_of(Some(key.as_slice()));
         (
             SOURCE.name(),
             OwnedRecord { partition, timestamp: Some(time), key: Some(key), value, ..OwnedRecord::default() },
         )
     };
-    (0..10 + dice.below(30)).map(record).collect()
+    (0..10 + rng.below(30)).map(record).collect()
 }
 
 /// The committed offset of each source partition, once the last transactions have their markers.
 fn committed_offsets(world: &World) -> Vec<i64> {
     let mut broker = world.broker();
-    broker.spread_all();
+    broker.write_all_markers();
     let offset = |partition| broker.position((SOURCE.name(), partition)).expect("no transaction is open").unwrap_or(0);
     (0..world.partitions).map(offset).collect()
 }
@@ -79,28 +79,29 @@ fn committed_offsets(world: &World) -> Vec<i64> {
 /// Runs the edit of a seed, and checks its results. Returns whether it was refused.
 fn simulate(seed: u64) -> bool {
     const MILD: &[Fault] = &[Fault::Kill, Fault::Revocation, Fault::Compaction];
-    let dice = World::new(seed);
-    let old = Flow::draw(&dice);
-    let (edit, new) = old.edited(&dice);
-    let deployment = Deployment::draw(&dice, &old, edit);
-    let medium = if dice.below(5) == 0 { Medium::Disk } else { Medium::Memory };
+    let rng = World::new(seed);
+    let old = Flow::draw(&rng);
+    let (edit, new) = old.edited(&rng);
+    let deployment = Deployment::draw(&rng, &old, edit);
+    let medium = if rng.below(5) == 0 { Medium::Disk } else { Medium::Memory };
     let case = format!("{edit:?} of {old:?}, {deployment:?}, {medium:?}");
-    let world = Arc::new(if dice.below(3) == 0 { World::new(seed).with_only(MILD) } else { World::new(seed) });
+    let world = Arc::new(if rng.below(3) == 0 { World::new(seed).with_only(MILD) } else { World::new(seed) });
     engine::install([&old, &new], medium);
 
-    let mut before = input(&dice, &world, &old);
-    let after = before.split_off(if dice.below(6) == 0 { 0 } else { dice.below(before.len()) });
+    let mut before = input(&rng, &world, &old);
+    let after = before.split_off(if rng.below(6) == 0 { 0 } else { rng.below(before.len()) });
     let mut simulation = Simulation::without_input(&world, version::<0>, &[SOURCE.name(), BY_GROUP.name()]);
-    (simulation.storm, simulation.arrivals) = (STORM, Arrivals::draw(&dice, &world, before, Retries::InTime));
+    (simulation.fault_steps, simulation.arrivals) =
+        (FAULT_STEPS, Arrivals::draw(&rng, &world, before, Retries::InTime));
     Simulation::finish(std::slice::from_mut(&mut simulation));
-    simulation.arrivals = Arrivals::draw(&dice, &world, after, Retries::InTime);
+    simulation.arrivals = Arrivals::draw(&rng, &world, after, Retries::InTime);
     if deployment != Deployment::Drained {
-        world.is_calm.store(false, Ordering::Relaxed);
-        (0..dice.below(STORM)).for_each(|_| simulation.step());
+        world.is_fault_free.store(false, Ordering::Relaxed);
+        (0..rng.below(FAULT_STEPS)).for_each(|_| simulation.step());
     }
     assert_eq!(simulation.stopped, None, "the first version refuses its own state: {case}");
 
-    simulation.deploy(version::<1>, if deployment == Deployment::Rolling { STORM / 2 } else { 0 });
+    simulation.deploy(version::<1>, if deployment == Deployment::Rolling { FAULT_STEPS / 2 } else { 0 });
     // An edit of a table, or a reordering of fields, gives the same results whenever it takes effect.
     let edited_from = (old.kind != Kind::Table && edit != Edit::Order).then(|| committed_offsets(&world));
     Simulation::finish(std::slice::from_mut(&mut simulation));

@@ -1,6 +1,6 @@
 //! Totals and windows equal those of a sequential run, both with all faults at once and with a few at a time.
 
-use super::driver::CALM;
+use super::driver::MAX_RECOVERY_STEPS;
 use super::sales::{input, of_sales, read, totals};
 use super::*;
 
@@ -36,8 +36,8 @@ fn check_with(faults: &'static [Fault], service: fn() -> Processor) {
     with_seeds(FEW_SEEDS, |seed| {
         let world = Arc::new(World::new(seed).with_only(faults));
         check(Arc::clone(&world), service);
-        let met = instance::lock(&world.met);
-        assert!(faults.iter().all(|fault| met.contains(fault)), "only {met:?} went wrong");
+        let injected = instance::lock(&world.injected);
+        assert!(faults.iter().all(|fault| injected.contains(fault)), "only {injected:?} went wrong");
     });
 }
 
@@ -53,7 +53,7 @@ fn restored_state_has_only_committed_changes() {
 
 #[test]
 fn an_evicted_instance_commits_nothing() {
-    check_with(&[Fault::Expulsion], sales);
+    check_with(&[Fault::Eviction], sales);
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn a_late_request_does_not_act_on_a_later_transaction() {
         with_seeds(FEW_SEEDS, |seed| {
             let world = Arc::new(World::new(seed).with_only(faults));
             check(Arc::clone(&world), sales);
-            assert!(seed > 0 || instance::lock(&world.met).contains(&Fault::Delay), "no request was delayed");
+            assert!(seed > 0 || instance::lock(&world.injected).contains(&Fault::Delay), "no request was delayed");
         });
     }
 }
@@ -83,7 +83,7 @@ fn a_torn_transaction_is_reported_and_not_written_again() {
     with_seeds(FEW_SEEDS, |seed| {
         let world = Arc::new(World::new(seed).with_only(&[Fault::Duplicate]));
         let mut simulation = Simulation::of(Arc::clone(&world), sales, &[SALES.name()]);
-        let error = (0..10 * CALM).find_map(|_| {
+        let error = (0..10 * MAX_RECOVERY_STEPS).find_map(|_| {
             if simulation.input.is_empty() {
                 simulation.input = of_sales(input());
             }

@@ -77,19 +77,19 @@ impl Files {
         self.tear_store(world);
         let all = self.all();
         let Some(path) = all.get(world.below(all.len())) else { return };
-        let Ok(whole) = fs::read(path) else { return };
+        let Ok(intact) = fs::read(path) else { return };
         let old = self.old.entry(path.clone()).or_default();
         let earlier = old.get(world.below(old.len())).cloned();
         let new = path.with_file_name(format!("{}.new", path.file_name().unwrap_or_default().to_string_lossy()));
         let done = match world.below(6) {
-            0 => fs::write(path, &whole[..world.below(whole.len())]),
-            1 if !whole.is_empty() => {
-                let (mut bytes, at) = (whole.clone(), world.below(whole.len()));
+            0 => fs::write(path, &intact[..world.below(intact.len())]),
+            1 if !intact.is_empty() => {
+                let (mut bytes, at) = (intact.clone(), world.below(intact.len()));
                 bytes[at] ^= 1 << world.below(8);
                 fs::write(path, bytes)
             }
             // The last snapshot was written, but not renamed.
-            2 if !new.is_dir() => fs::write(&new, &whole).and_then(|()| match earlier {
+            2 if !new.is_dir() => fs::write(&new, &intact).and_then(|()| match earlier {
                 Some(earlier) => fs::write(path, earlier),
                 None => fs::remove_file(path),
             }),
@@ -103,7 +103,7 @@ impl Files {
             }
         };
         done.expect("the test can modify its files");
-        old.push(whole);
+        old.push(intact);
     }
 }
 

@@ -16,7 +16,7 @@ mod reference;
 use super::event::Event;
 use super::sales::{of_sales, read};
 use super::*;
-use engine::{DRAWN, IS_ON_DISK, Made, PASSED, SHARED, drawn};
+use engine::{DRAWN, EngineStage, IS_ON_DISK, PASSED, SHARED, drawn};
 use graph::{Flow, Kind, LATEST, Stage, UNIT, label, units};
 use reference::Plain;
 
@@ -25,20 +25,20 @@ const FLOWS: u64 = 25;
 const COMPARED: u64 = 100;
 
 /// Records that arrive late, in bursts, or after a pause.
-fn input(dice: &World) -> Vec<OwnedRecord> {
+fn input(rng: &World) -> Vec<OwnedRecord> {
     let mut time = 0;
     let mut records = Vec::new();
     for number in 0..RECORDS {
-        time += if dice.below(15) == 0 { units(dice, 200) } else { units(dice, 12) };
-        let late = if dice.below(4) == 0 { units(dice, 60).min(LATEST) } else { 0 };
+        time += if rng.below(15) == 0 { units(rng, 200) } else { units(rng, 12) };
+        let late = if rng.below(4) == 0 { units(rng, 60).min(LATEST) } else { 0 };
         for partition in partitions() {
             // No key is in two partitions.
-            let key = ["tea", "rice", ""][dice.below(3)].to_owned() + &"@".repeat(partition as usize);
+            let key = ["tea", "rice", ""][rng.below(3)].to_owned() + &"@".repeat(partition as usize);
             records.push(OwnedRecord {
                 partition,
                 timestamp: i64::try_from(number).ok().map(|number| (time - late).max(0) + number),
                 key: Some(key.into_bytes()),
-                value: Some(units(dice, 40).wrapping_div(UNIT).to_be_bytes().to_vec()),
+                value: Some(units(rng, 40).wrapping_div(UNIT).to_be_bytes().to_vec()),
                 ..OwnedRecord::default()
             });
         }
@@ -80,17 +80,17 @@ fn agree(flow: &Flow, found: &Passed, expected: &Passed) {
 #[test]
 fn stages_equal_their_reference() {
     with_seeds(COMPARED, |seed| {
-        let dice = World::new(seed);
-        let (flow, input) = (Flow::draw(&dice), input(&dice));
-        agree(&flow, &passed(&flow, &input, Made::new), &passed(&flow, &input, Plain::new));
+        let rng = World::new(seed);
+        let (flow, input) = (Flow::draw(&rng), input(&rng));
+        agree(&flow, &passed(&flow, &input, EngineStage::new), &passed(&flow, &input, Plain::new));
     });
 }
 
 #[test]
 fn drop_counters_equal_the_losses_of_the_reference() {
     with_seeds(FLOWS, |seed| {
-        let dice = World::new(seed);
-        let (flow, mut input) = (Arc::new(Flow::draw(&dice)), input(&dice));
+        let rng = World::new(seed);
+        let (flow, mut input) = (Arc::new(Flow::draw(&rng)), input(&rng));
         input.retain(|record| record.partition == 0);
         *SHARED.lock().expect("the lock is not poisoned") = Some(Arc::clone(&flow));
         DRAWN.set(Arc::clone(&flow));
@@ -118,8 +118,8 @@ fn drop_counters_equal_the_losses_of_the_reference() {
 
 /// Asserts that the flow of a seed has the same output in the simulation as in the reference.
 fn check(seed: u64, world: World, service: fn() -> Processor) {
-    let dice = World::new(seed);
-    let (flow, input) = (Arc::new(Flow::draw(&dice)), input(&dice));
+    let rng = World::new(seed);
+    let (flow, input) = (Arc::new(Flow::draw(&rng)), input(&rng));
     DRAWN.set(Arc::clone(&flow));
     let simulation =
         Simulation { input: of_sales(input.clone()), ..Simulation::of(Arc::new(world), service, &[SALES.name()]) };

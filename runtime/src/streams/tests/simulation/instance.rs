@@ -10,14 +10,14 @@ use tokio::runtime::Handle;
 use tokio::task;
 
 use super::arrivals::PRODUCER_DELAY;
-use super::broker::Place;
+use super::broker::TopicPartition;
 use super::client::{Client, Process};
 use super::files::Files;
 use super::logs::Logs;
 use super::scheduler::Scheduler;
 use super::world::{Fault, World};
 use crate::client::producer::Producer;
-use crate::client::producer::transactor::Turn;
+use crate::client::producer::transactor::WriterSlot;
 use crate::engine::Route;
 use crate::engine::failure_router::FailureRouter;
 use crate::engine::partition_state::PartitionState;
@@ -40,11 +40,11 @@ use crate::testing::{context, register};
 
 pub(super) struct Instance {
     pub(super) group: &'static str,
-    pub(super) ending: Shutdown,
-    pub(super) places: BTreeMap<Place, Partition>,
+    pub(super) shutdown: Shutdown,
+    pub(super) assignment: BTreeMap<TopicPartition, Partition>,
     pub(super) membership: Arc<Membership>,
     /// Whether the group has evicted it.
-    pub(super) is_expelled: bool,
+    pub(super) is_evicted: bool,
     /// The end offsets that its tasks see.
     ends: (Arc<Ends>, History),
     process: Arc<Process>,
@@ -53,7 +53,7 @@ pub(super) struct Instance {
     routes: Vec<Arc<dyn Route>>,
     on_error: OnError,
     failure_router: Option<FailureRouter>,
-    committing: JoinHandle<()>,
+    commit_thread: JoinHandle<()>,
 }
 
 /// The group membership of the instance, as far as it knows.
@@ -89,7 +89,7 @@ impl GroupOffsets for Arc<Membership> {
 
     fn committed(&self, partitions: &[(&'static str, i32)]) -> Option<Vec<Option<i64>>> {
         let broker = self.world.broker();
-        partitions.iter().map(|place| broker.position(*place)).collect()
+        partitions.iter().map(|topic_partition| broker.position(*topic_partition)).collect()
     }
 }
 
@@ -108,14 +108,14 @@ impl Instance {
         read: Vec<&'static str>,
         (slot, number): (usize, usize),
     ) -> Self {
-        let (mut made, group) = (None, service.application.group);
+        let (mut created, group) = (None, service.application.group);
         let logs = Box::new(Logs(Arc::clone(world)));
-        let ending = Shutdown::new();
+        let shutdown = Shutdown::new();
         let mut changelogs =
             ClusterChangelogs::of(logs, Some(Arc::clone(&files.snapshots)), Arc::new(Readiness::new()));
         changelogs.directory = Some(files.directory());
         // The first instance writes snapshots; those with standby replicas do so only at shutdown.
-        changelogs.has_standby = (service.streams.has_standby && slot > 0).then(|| ending.clone());
+        changelogs.has_standby = (service.streams.has_standby && slot > 0).then(|| shutdown.clone());
         let connect = |written: &[TopicSchemas]| {
             let process = Arc::new(Process {
                 world: Arc::clone(world),
@@ -127,10 +127,12 @@ impl Instance {
                 lost: Mutex::default(),
                 ends: Mutex::default(),
             });
-            made = Some(Arc::clone(&process));
-            Producer::in_model(
+            created = Some(Arc::clone(&process));
+            Producer::simulated(
                 written,
-                Box::new(move |turn| Box::new(Client::of(&process, turn.transactional_id(&process.transactional_id)))),
+                Box::new(move |writer_slot| {
+                    Box::new(Client::of(&process, writer_slot.transactional_id(&process.transactional_id)))
+                }),
             )
         };
         let parts = service.max_producer_delay(PRODUCER_DELAY).into_offline(
@@ -142,26 +144,26 @@ impl Instance {
             },
         );
         register(&parts.application.schemas, &BTreeMap::new());
-        let process = made.expect("every service has a producer here");
+        let process = created.expect("every service has a producer here");
         let membership =
             Membership { member: format!("{group}-{number}"), generation: Mutex::default(), world: Arc::clone(world) };
         let membership = Arc::new(membership);
-        let (transactions, committing) = Transactions::open(&parts.application.producer, &ending, Arc::default())
+        let (transactions, commit_thread) = Transactions::open(&parts.application.producer, &shutdown, Arc::default())
             .expect("the simulated producer can be initialized");
         transactions.of(Arc::clone(&membership));
         let own = Arc::clone(&process);
-        let committing = thread::spawn(move || {
-            own.scheduler.await_turn();
-            committing.run();
+        let commit_thread = thread::spawn(move || {
+            own.scheduler.await_control();
+            commit_thread.run();
             own.scheduler.end();
         });
         lock(&world.metrics).push(Arc::clone(&parts.state.metrics));
         Self {
             group,
-            ending,
-            places: BTreeMap::new(),
+            shutdown,
+            assignment: BTreeMap::new(),
             membership,
-            is_expelled: false,
+            is_evicted: false,
             ends: (Arc::clone(&parts.state.ends), History::new(&parts.state.ends)),
             process,
             on_error: parts.application.on_error,
@@ -174,7 +176,7 @@ impl Instance {
             producer: parts.application.producer,
             transactions: Arc::new(transactions),
             routes: parts.application.routes,
-            committing,
+            commit_thread,
         }
     }
 
@@ -189,7 +191,7 @@ impl Instance {
 
     /// Runs the commit thread until its next request to the cluster.
     pub(super) fn commit(&self) {
-        self.process.scheduler.run(self.committing.thread());
+        self.process.scheduler.run(self.commit_thread.thread());
         for topic in lock(&self.process.lost).drain(..) {
             self.producer.lose(topic);
         }
@@ -208,17 +210,18 @@ impl Instance {
     }
 
     /// Starts the task of a partition.
-    pub(super) fn take(&mut self, place: Place, runtime: &Handle) {
+    pub(super) fn take(&mut self, topic_partition: TopicPartition, runtime: &Handle) {
         let (mut inputs, mut task) = (Vec::new(), None);
-        for topic in self.together(place.0) {
+        for topic in self.together(topic_partition.0) {
             let task_context = TaskContext {
                 transactions: Some(Arc::clone(&self.transactions)),
-                ending: self.ending.clone(),
+                shutdown: self.shutdown.clone(),
                 on_error: self.on_error,
                 failure_router: self.failure_router.clone(),
                 ..TaskContext::plain(context(super::INFO), Metrics::new().consumed(topic))
             };
-            let (records, partition_state) = (MemoryPartition::retained(), Arc::new(PartitionState::new(place.1)));
+            let (records, partition_state) =
+                (MemoryPartition::retained(), Arc::new(PartitionState::new(topic_partition.1)));
             let record_queue = RecordQueue::Stored(records.clone());
             task = Some(Arc::clone(self.route(topic)).spawn(
                 Arc::clone(&partition_state),
@@ -228,34 +231,38 @@ impl Instance {
             ));
             inputs.push(Fetch { topic, partition_state, records, next: None });
         }
-        self.places.insert(place, Partition { inputs, task: task.expect("the last input starts the task") });
+        self.assignment
+            .insert(topic_partition, Partition { inputs, task: task.expect("the last input starts the task") });
     }
 
     /// Advances one input of a partition by a step: looks up its start offset, or fetches its next records.
-    pub(super) fn step(&mut self, place: Place) {
-        let Self { places, process, transactions, .. } = self;
-        let (world, Some(Partition { inputs, .. })) = (&process.world, places.get_mut(&place)) else { return };
+    pub(super) fn step(&mut self, topic_partition: TopicPartition) {
+        let Self { assignment, process, transactions, .. } = self;
+        let (world, Some(Partition { inputs, .. })) = (&process.world, assignment.get_mut(&topic_partition)) else {
+            return;
+        };
         let chosen = if inputs.len() > 1 { world.below(inputs.len()) } else { 0 };
         let input = &mut inputs[chosen];
-        let place = (input.topic, place.1);
+        let topic_partition = (input.topic, topic_partition.1);
         if world.fails(Fault::Renewal, 40)
             && input.partition_state.is_idle()
             && let Some(end) = input.partition_state.next()
         {
             transactions.renew(ProcessedOffset {
                 partition_state: Arc::clone(&input.partition_state),
-                topic: place.0,
+                topic: topic_partition.0,
                 end,
                 has_moved: false,
             });
         }
         let Some(next) = input.next else {
-            input.next = world.broker().position(place).map(Option::unwrap_or_default);
+            input.next = world.broker().position(topic_partition).map(Option::unwrap_or_default);
             return;
         };
         let broker = world.broker();
-        let (to, end) = (next + i64::try_from(1 + world.below(12)).unwrap_or_default(), broker.stable_end_of(place));
-        broker.committed(place, next, to).for_each(|record| input.records.push(record.clone()));
+        let (to, end) =
+            (next + i64::try_from(1 + world.below(12)).unwrap_or_default(), broker.stable_end_of(topic_partition));
+        broker.committed(topic_partition, next, to).for_each(|record| input.records.push(record.clone()));
         input.next = Some(to.min(end).max(next));
         if to >= end {
             input.records.set_end(Some(end));
@@ -284,28 +291,28 @@ impl Instance {
     }
 
     /// Tells the task of a partition to stop after its last commit.
-    pub(super) fn halt(&mut self, place: Place) {
-        self.places
-            .get(&place)
+    pub(super) fn halt(&mut self, topic_partition: TopicPartition) {
+        self.assignment
+            .get(&topic_partition)
             .into_iter()
             .flat_map(|partition| &partition.inputs)
             .for_each(|input| input.partition_state.halt());
     }
 
     /// Releases the partitions whose tasks have ended, and returns them.
-    pub(super) fn leave(&mut self) -> Vec<Place> {
-        let ended = self.places.iter().filter(|(_, partition)| partition.task.is_finished());
-        let left: Vec<Place> = ended.map(|(place, _)| *place).collect();
+    pub(super) fn leave(&mut self) -> Vec<TopicPartition> {
+        let ended = self.assignment.iter().filter(|(_, partition)| partition.task.is_finished());
+        let left: Vec<TopicPartition> = ended.map(|(topic_partition, _)| *topic_partition).collect();
         // As in a real group member, no task waits for an offset renewal, which would overwrite the next owner's
         // commit.
-        let removed = left.iter().filter_map(|place| self.places.remove(place));
+        let removed = left.iter().filter_map(|topic_partition| self.assignment.remove(topic_partition));
         removed.flat_map(|partition| partition.inputs).for_each(|input| input.partition_state.lose());
         left
     }
 
     /// Marks all partitions as lost. Tasks that have not stopped by the next call are dropped.
     pub(super) fn lose_all(&mut self) {
-        for Partition { inputs, task } in self.places.values() {
+        for Partition { inputs, task } in self.assignment.values() {
             if inputs[0].partition_state.is_lost() {
                 task.abort();
             }
@@ -317,28 +324,28 @@ impl Instance {
     }
 
     /// Times out the open transaction of one of its clients.
-    pub(super) fn expire(&self, turn: Turn) {
-        self.world().broker().expire(&turn.transactional_id(&self.process.transactional_id));
+    pub(super) fn expire(&self, writer_slot: WriterSlot) {
+        self.world().broker().expire(&writer_slot.transactional_id(&self.process.transactional_id));
     }
 
     /// Kills the process.
     pub(super) fn kill(&mut self) {
         self.process.is_killed.store(true, Ordering::Relaxed);
-        self.ending.fail(crate::service::ServiceError::Fatal { reason: "killed".to_owned() });
-        self.places.values().for_each(|partition| partition.task.abort());
-        self.places.clear();
+        self.shutdown.fail(crate::service::ServiceError::Fatal { reason: "killed".to_owned() });
+        self.assignment.values().for_each(|partition| partition.task.abort());
+        self.assignment.clear();
     }
 
     /// Joins the commit thread of a killed process.
-    pub(super) fn bury(self) {
+    pub(super) fn join(self) {
         // The thread exits at its next request, or when its channel closes. The channel is dropped with the other
         // fields.
-        let Self { process, committing, .. } = { self };
+        let Self { process, commit_thread, .. } = { self };
         // The pending commits of a stateless task keep their own channel open, so a transaction has to time out.
-        while process.scheduler.run(committing.thread()) {
+        while process.scheduler.run(commit_thread.thread()) {
             process.world.pass_time(15);
         }
-        committing.join().ok();
+        commit_thread.join().ok();
     }
 }
 

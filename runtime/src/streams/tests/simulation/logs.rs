@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rdkafka::error::KafkaError;
 use tokio::task::yield_now;
 
-use super::broker::Place;
+use super::broker::TopicPartition;
 use super::world::World;
 use crate::streams::state::changelog_reader::{BoxFuture, ChangelogSource, ChangelogStream, LogExtent};
 use crate::streams::state::store::ChangeSink;
@@ -30,7 +30,7 @@ impl ChangelogSource for Logs {
         partition: i32,
     ) -> BoxFuture<'_, Result<Vec<Box<dyn ChangelogStream>>, KafkaError>> {
         let log = |(topic, next)| -> Box<dyn ChangelogStream> {
-            Box::new(Log { world: Arc::clone(&self.0), place: (topic, partition), next })
+            Box::new(Log { world: Arc::clone(&self.0), topic_partition: (topic, partition), next })
         };
         Box::pin(ready(Ok(from.into_iter().map(log).collect())))
     }
@@ -38,19 +38,19 @@ impl ChangelogSource for Logs {
 
 struct Log {
     world: Arc<World>,
-    place: Place,
+    topic_partition: TopicPartition,
     next: i64,
 }
 
 impl ChangelogStream for Log {
-    fn take(&mut self, see: ChangeSink<'_>) -> Option<i64> {
+    fn take(&mut self, visit: ChangeSink<'_>) -> Option<i64> {
         let broker = self.world.broker();
-        let end = broker.stable_end_of(self.place);
+        let end = broker.stable_end_of(self.topic_partition);
         if end <= self.next {
             return None;
         }
-        for record in broker.committed(self.place, self.next, end) {
-            see(
+        for record in broker.committed(self.topic_partition, self.next, end) {
+            visit(
                 record.key.as_deref().unwrap_or_default(),
                 record.value.as_deref(),
                 record.timestamp.unwrap_or_default(),

@@ -43,24 +43,24 @@ struct Outcome {
 
 /// Generates the pipeline of a seed, applies `edit` to it, and runs it.
 fn simulate(seed: u64, limits: Limits, edit: fn(&mut Pipeline)) -> Outcome {
-    let dice = World::new(seed);
-    let mut pipeline = Pipeline::draw(&dice, limits);
+    let rng = World::new(seed);
+    let mut pipeline = Pipeline::draw(&rng, limits);
     edit(&mut pipeline);
-    let mut world = match dice.below(3) {
+    let mut world = match rng.below(3) {
         0 => World::new(seed).with_only(&[Fault::Stall, Fault::Kill]),
         1 if limits == Limits::Exceeded => World::new(seed).with_only(&[Fault::Stall]),
         _ => World::new(seed),
     };
     // A small buffer makes tasks drop the records of fast channels, and read them again.
-    (world.partitions, world.buffer) = (dice.within(2..5) as i32, [0, 2000, usize::MAX][dice.below(3)]);
-    let (input, world) = (Input::draw(&dice, &world, &pipeline), Arc::new(world));
+    (world.partitions, world.buffer) = (rng.within(2..5) as i32, [0, 2000, usize::MAX][rng.below(3)]);
+    let (input, world) = (Input::draw(&rng, &world, &pipeline), Arc::new(world));
     let retries = if limits == Limits::Kept { Retries::InTime } else { Retries::Overdue };
     engine::install(&pipeline);
     let mut last = start(&world, &pipeline, 0);
-    last.arrivals = Arrivals::draw(&dice, &world, input.records(), retries);
+    last.arrivals = Arrivals::draw(&rng, &world, input.records(), retries);
     if let Some(level) = pipeline.chain {
         // A processor that is killed or stalled exceeds the producer delay of its readers, unless they start after it.
-        let is_backlog = dice.below(3) == 0 || (limits == Limits::Kept && pipeline.chain_merges());
+        let is_backlog = rng.below(3) == 0 || (limits == Limits::Kept && pipeline.chain_merges());
         last = run_first_processor(last, (!is_backlog).then(|| start(&world, &pipeline, level)))
             .unwrap_or_else(|| start(&world, &pipeline, level));
         (0..world.partitions)
@@ -95,7 +95,7 @@ fn run_first_processor(first: Simulation, second: Option<Simulation>) -> Option<
     all.iter_mut().for_each(|simulation| simulation.tick /= count);
     Simulation::finish(&mut all);
     all.remove(0).end();
-    all.pop().map(|second| Simulation { storm: 0, tick: second.tick * count, ..second })
+    all.pop().map(|second| Simulation { fault_steps: 0, tick: second.tick * count, ..second })
 }
 
 impl Outcome {
@@ -127,7 +127,7 @@ impl Outcome {
     /// Compares the committed drops with the sum of `topology_records_dropped_total` over all processes. A record that is processed again
     /// after a fault is counted again.
     fn assert_counters(&self) {
-        let is_exact = lock(&self.world.met).iter().all(|fault| *fault == Fault::Stall);
+        let is_exact = lock(&self.world.injected).iter().all(|fault| *fault == Fault::Stall);
         for (stage, reason) in NAMES.into_iter().flatten().flat_map(|stage| REASONS.map(|reason| (stage, reason))) {
             let drops = self.stages.get(stage).into_iter().flat_map(|output| &output.dropped);
             let dropped = drops.filter(|(of, _)| *of == reason).count() as u64;

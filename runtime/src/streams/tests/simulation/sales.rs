@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use super::driver::STORM;
+use super::driver::FAULT_STEPS;
 use super::*;
 use crate::engine::RawRecord;
 use crate::engine::failure_router::{FailureTopics, restored};
@@ -35,8 +35,8 @@ impl State for Sizes {
         Self(Table::new(3))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("sizes-changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("sizes-changelog", &mut self.0);
     }
 }
 
@@ -50,20 +50,25 @@ impl Total for Revenue {
 }
 
 /// Repartitions the running total of a shop by its size. The records of one commit are pre-aggregated.
-fn regroup(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
-    let (revenue, _) = kept.totals.update(key, output.time(), |revenue| revenue.total.add(*value));
+fn regroup(key: &str, value: &i64, state: &mut SalesState, output: &mut Output) -> Result<(), HandlerError> {
+    let (revenue, _) = state.totals.update(key, output.time(), |revenue| revenue.total.add(*value));
     let mut subtotal = Revenue::default();
     subtotal.total.add(revenue.total.value());
     output.subtotal(&BY_SIZE, &format!("size-{value}"), subtotal)
 }
 
 /// Sums the subtotals of a size.
-fn add_up(key: &str, come: &Subtotal<i64, Revenue>, kept: &mut Sizes, output: &mut Output) -> Result<(), HandlerError> {
-    let value = match come {
+fn add_up(
+    key: &str,
+    partial: &Subtotal<i64, Revenue>,
+    state: &mut Sizes,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let value = match partial {
         Subtotal::One(value) => *value,
         Subtotal::Of(revenue) => revenue.total.value(),
     };
-    let (total, _) = kept.0.update(key, output.time(), |total| *total += value);
+    let (total, _) = state.0.update(key, output.time(), |total| *total += value);
     let total = *total;
     output.send(&SIZES, key, &total)
 }
@@ -128,11 +133,11 @@ fn a_record_from_next_year_closes_no_window() {
     assert_eq!(run(input), expected);
 }
 
-const GIVEN_UP: &str = "given-up";
+const DEAD_LETTERS: &str = "given-up";
 
 /// Sums sales, and fails for some after it has already counted them.
-fn picky(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
-    let (revenue, _) = kept.totals.update(key, output.time(), |revenue| revenue.total.add(*value));
+fn failing(key: &str, value: &i64, state: &mut SalesState, output: &mut Output) -> Result<(), HandlerError> {
+    let (revenue, _) = state.totals.update(key, output.time(), |revenue| revenue.total.add(*value));
     output.send(&TOTALS, key, &revenue.total.value())?;
     if *value == 3 { Err(HandlerError::reject("three is one too many")) } else { Ok(()) }
 }
@@ -142,11 +147,11 @@ fn a_failed_record_is_dead_lettered_once() {
     with_seeds(SEEDS, |seed| {
         let service = || {
             let on_error = OnError { then: Then::DeadLetter, ..OnError::default() };
-            let topics = FailureTopics { dead_letters: Some(GIVEN_UP), ..FailureTopics::default() };
-            processor(SubTopology::new().input(SALES, picky)).on_error(on_error).failure_topics(topics).sink(TOTALS)
+            let topics = FailureTopics { dead_letters: Some(DEAD_LETTERS), ..FailureTopics::default() };
+            processor(SubTopology::new().input(SALES, failing)).on_error(on_error).failure_topics(topics).sink(TOTALS)
         };
-        let mut committed = Simulation::new(seed, service, &[SALES.name()]).run(&[TOTALS.name(), GIVEN_UP]);
-        let given_up = committed.remove(GIVEN_UP).unwrap_or_default();
+        let mut committed = Simulation::new(seed, service, &[SALES.name()]).run(&[TOTALS.name(), DEAD_LETTERS]);
+        let given_up = committed.remove(DEAD_LETTERS).unwrap_or_default();
         let origin = |record: &OwnedRecord| {
             let raw = RawRecord::given(record);
             let (_, record) = restored(&raw).expect("it has the source headers");
@@ -178,26 +183,26 @@ fn state_of_another_flow_stops_the_service_and_is_preserved() {
             Self(Table::new(99))
         }
 
-        fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-            see("totals-changelog", &mut self.0);
+        fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+            visit("totals-changelog", &mut self.0);
         }
     }
 
-    let before = || processor(SubTopology::new().input(SALES, picky)).sink(TOTALS);
+    let before = || processor(SubTopology::new().input(SALES, failing)).sink(TOTALS);
     let mut simulation = Simulation::new(7, before, &[SALES.name()]);
-    (0..STORM).for_each(|_| simulation.step());
+    (0..FAULT_STEPS).for_each(|_| simulation.step());
     let changelog = |simulation: &Simulation| {
         let broker = simulation.world.broker();
         partitions()
             .map(|number| broker.committed(("totals-changelog", number), 0, i64::MAX).count())
             .collect::<Vec<_>>()
     };
-    simulation.world.is_calm.store(true, Ordering::Relaxed);
+    simulation.world.is_fault_free.store(true, Ordering::Relaxed);
     while !simulation.is_done() {
         simulation.step();
     }
-    let kept = changelog(&simulation);
-    assert!(kept.iter().all(|changes| *changes > 0), "{kept:?}");
+    let state = changelog(&simulation);
+    assert!(state.iter().all(|changes| *changes > 0), "{state:?}");
     simulation.service = || {
         let count = |_: &str, _: &i64, _: &mut Other, _: &mut Output| Ok(());
         processor(SubTopology::new().input(SALES, count)).sink(TOTALS)
@@ -205,9 +210,9 @@ fn state_of_another_flow_stops_the_service_and_is_preserved() {
     let mut next = simulation.process(0);
     next.take((SALES.name(), 0), simulation.runtime.handle());
     (0..100).for_each(|_| simulation.work());
-    let error = next.ending.error().map(|error| error.to_string()).unwrap_or_default();
+    let error = next.shutdown.error().map(|error| error.to_string()).unwrap_or_default();
     assert!(error.contains("totals-changelog"), "{error}");
-    assert_eq!(changelog(&simulation), kept);
+    assert_eq!(changelog(&simulation), state);
     simulation.instances.push(next);
     simulation.end();
 }

@@ -18,7 +18,7 @@ impl Scheduler {
     }
 
     /// Blocks the commit thread until it is given control.
-    pub(super) fn await_turn(&self) {
+    pub(super) fn await_control(&self) {
         while !self.is_running.load(Ordering::Acquire) {
             thread::park();
         }
@@ -28,7 +28,7 @@ impl Scheduler {
     pub(super) fn pass(&self) {
         if thread::current().id() != self.driver.id() {
             self.resume_driver();
-            self.await_turn();
+            self.await_control();
         }
     }
 

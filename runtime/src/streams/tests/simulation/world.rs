@@ -15,7 +15,7 @@ pub(super) enum Fault {
     /// A process is killed.
     Kill,
     /// The group evicts an instance, which learns of that later.
-    Expulsion,
+    Eviction,
     /// One partition of an instance is revoked.
     Revocation,
     /// A transaction times out.
@@ -43,7 +43,7 @@ pub(super) enum Fault {
 
 pub(super) struct World {
     /// Once set, no more faults are injected.
-    pub(super) is_calm: AtomicBool,
+    pub(super) is_fault_free: AtomicBool,
     /// The only faults to inject, at a higher rate; `None` for all kinds.
     only: Option<&'static [Fault]>,
     /// How many partitions each topic has.
@@ -51,12 +51,12 @@ pub(super) struct World {
     /// How many bytes a task buffers for each partition of a shuffle.
     pub(super) buffer: usize,
     /// The faults that have occurred.
-    pub(super) met: Mutex<Vec<Fault>>,
+    pub(super) injected: Mutex<Vec<Fault>>,
     /// The metrics of every process that has been started.
     pub(super) metrics: Mutex<Vec<Arc<Metrics>>>,
     broker: Mutex<Broker>,
     chance: Mutex<u64>,
-    began: Instant,
+    started_at: Instant,
     milliseconds: AtomicU64,
 }
 
@@ -64,15 +64,15 @@ impl World {
     /// The same seed gives the same faults.
     pub(super) fn new(seed: u64) -> Self {
         Self {
-            is_calm: AtomicBool::new(false),
+            is_fault_free: AtomicBool::new(false),
             only: None,
             partitions: super::client::PARTITIONS as i32,
             buffer: usize::MAX,
-            met: Mutex::default(),
+            injected: Mutex::default(),
             metrics: Mutex::default(),
             broker: Mutex::default(),
             chance: Mutex::new(seed),
-            began: Instant::now(),
+            started_at: Instant::now(),
             milliseconds: AtomicU64::new(0),
         }
     }
@@ -92,11 +92,11 @@ impl World {
     }
 
     pub(super) fn now(&self) -> Instant {
-        self.began + Duration::from_millis(self.milliseconds.load(Ordering::Relaxed))
+        self.started_at + Duration::from_millis(self.milliseconds.load(Ordering::Relaxed))
     }
 
     pub(super) fn elapsed(&self) -> Duration {
-        self.now() - self.began
+        self.now() - self.started_at
     }
 
     pub(super) fn pass_time(&self, milliseconds: u64) {
@@ -126,8 +126,8 @@ impl World {
             Some(faults) if faults.contains(&fault) => times.div_ceil(5).max(10),
             Some(_) => return false,
         };
-        let fails = !self.is_calm.load(Ordering::Relaxed) && self.below(times) == 0;
-        self.met.lock().unwrap_or_else(PoisonError::into_inner).extend(fails.then_some(fault));
+        let fails = !self.is_fault_free.load(Ordering::Relaxed) && self.below(times) == 0;
+        self.injected.lock().unwrap_or_else(PoisonError::into_inner).extend(fails.then_some(fault));
         fails
     }
 }

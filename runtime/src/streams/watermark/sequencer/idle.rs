@@ -16,7 +16,7 @@ const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(3);
 #[derive(Debug, Default)]
 pub(super) struct Following {
     /// The offset after its last record, and since when that is known, on the clock of the snapshots.
-    quiet_since: Option<(i64, i64)>,
+    idle_since: Option<(i64, i64)>,
     /// The event time that it may advance to without a record.
     pub(super) time: Option<i64>,
 }
@@ -84,8 +84,8 @@ impl Sequencer {
             return;
         };
         let (active_until, due) = (direct.recency.active_until, self.report.due.load(Ordering::Relaxed));
-        following.quiet_since.take_if(|(offset, _)| *offset != active_until);
-        let (_, since) = *following.quiet_since.get_or_insert((active_until, now));
+        following.idle_since.take_if(|(offset, _)| *offset != active_until);
+        let (_, since) = *following.idle_since.get_or_insert((active_until, now));
         let is_quiet = direct.next_time().is_none() && direct.catch_up.is_current() && now - since >= self.plan.idle;
         if let Some(settled) = direct.idle_in().filter(|_| is_quiet && due < UNBOUNDED) {
             self.ends.want_peers(&self.plan, input);

@@ -50,14 +50,14 @@ impl Tracker {
             let position = upstream.inputs.iter().fold(0_i64, |sum, input| sum.wrapping_add(self.position(*input)));
             let marker = Marker { stamp: output.stamp, hold, position, is_repeat: false };
             is_unchanged &= output.sent.is_some_and(|sent| sent.marker == marker);
-            let is_repeat = !upstream.inputs.iter().any(|input| self.has_news[*input])
+            let is_repeat = !upstream.inputs.iter().any(|input| self.has_source_progress[*input])
                 && output.sent.is_some_and(|sent| Marker { position, ..sent.marker } == marker);
             markers.push((marker, is_repeat));
         }
         if is_unchanged && !self.owes_markers() {
             return Vec::new();
         }
-        self.has_news.fill(false);
+        self.has_source_progress.fill(false);
         let mut broadcasts = Vec::new();
         let outputs = self.outputs.iter_mut().zip(&self.plan.outputs).zip(&self.report.complete);
         for (((output, plan), complete), (marker, is_repeat)) in outputs.zip(markers) {

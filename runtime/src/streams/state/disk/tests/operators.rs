@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use super::{Folder, at, commit, compacted, dice, restore};
+use super::{TempDirectory, at, commit, compacted, restore, rng};
 use crate::schema::format::Utf8;
 use crate::stream::operator::foreign_key_join::ask;
 use crate::stream::*;
@@ -46,22 +46,22 @@ fn compare<S: Store>(
 ) {
     let mut resumed = 0;
     for (seed, budget) in (0..6).zip([1, 3000, 30_000].into_iter().cycle()) {
-        let (folder, mut dice) = (Folder::new(name, budget), dice(seed));
+        let (folder, mut rng) = (TempDirectory::new(name, budget), rng(seed));
         let (mut memory, mut disk, mut logs) = (new(), new(), [Vec::new(), Vec::new()]);
         let (mut local, _) = folder.open(&mut disk, 0).expect("the directory is writable");
         let (mut now, keys) = (100, [3, 30][seed as usize % 2]);
         for step in 0..600 {
-            let place = format!("{name}, seed {seed}, step {step}");
-            now += if dice(100) == 0 { 300 } else { dice(4) };
-            let (key, time, number) = (key(dice(keys)), now - dice(3) * dice(15), dice(12));
-            assert_eq!(apply(&mut disk, &key, time, number), apply(&mut memory, &key, time, number), "{place}");
-            let settle = if dice(8) == 0 { S::undo } else { S::keep };
+            let context = format!("{name}, seed {seed}, step {step}");
+            now += if rng(100) == 0 { 300 } else { rng(4) };
+            let (key, time, number) = (key(rng(keys)), now - rng(3) * rng(15), rng(12));
+            assert_eq!(apply(&mut disk, &key, time, number), apply(&mut memory, &key, time, number), "{context}");
+            let settle = if rng(8) == 0 { S::undo } else { S::keep };
             [&mut memory, &mut disk].into_iter().for_each(settle);
-            assert_eq!(disk.len(), memory.len(), "{place}");
-            if dice(20) == 0 {
-                assert_eq!(rows(&disk), rows(&memory), "{place}");
+            assert_eq!(disk.len(), memory.len(), "{context}");
+            if rng(20) == 0 {
+                assert_eq!(rows(&disk), rows(&memory), "{context}");
             }
-            if dice(6) > 0 {
+            if rng(6) > 0 {
                 continue;
             }
             let before = logs[1].len();
@@ -71,7 +71,7 @@ fn compare<S: Store>(
                 local.seal(&mut disk, Some(at(before))).flush();
             }
             local.check().expect("nothing is damaged");
-            if dice(10) == 0 {
+            if rng(10) == 0 {
                 drop((local, disk));
                 (memory, disk) = (new(), new());
                 let from;
@@ -79,8 +79,8 @@ fn compare<S: Store>(
                 resumed += from.unwrap_or_default();
                 restore(&mut disk, &logs[1][from.unwrap_or_default()..]);
                 restore(&mut memory, &logs[1]);
-                assert_eq!(compacted(&logs[1]), compacted(&logs[0]), "{place}");
-                assert_eq!((disk.len(), rows(&disk)), (memory.len(), rows(&memory)), "{place}");
+                assert_eq!(compacted(&logs[1]), compacted(&logs[0]), "{context}");
+                assert_eq!((disk.len(), rows(&disk)), (memory.len(), rows(&memory)), "{context}");
             }
         }
     }
@@ -112,7 +112,7 @@ fn a_versioned_table_on_disk_equals_one_in_memory() {
 
 #[test]
 fn a_row_that_is_ahead_keeps_its_time_and_advances_no_restored_clock() {
-    let (folder, new) = (Folder::new("ahead", 1), || VersionedTable::<Utf8, i64>::new(1, 10));
+    let (folder, new) = (TempDirectory::new("ahead", 1), || VersionedTable::<Utf8, i64>::new(1, 10));
     let (mut table, mut log) = (new(), Vec::new());
     let (mut local, _) = folder.open(&mut table, 0).expect("the directory is writable");
     for (key, time) in [("salt", 9000), ("tea", 20), ("tea", 25), ("rice", 9000)] {
@@ -251,7 +251,7 @@ fn a_foreign_key_index_on_disk_equals_one_in_memory() {
 
 #[test]
 fn a_removed_key_hides_no_other_while_a_window_closes_in_steps() {
-    let (folder, mut log) = (Folder::new("windows-removed", 1), Vec::new());
+    let (folder, mut log) = (TempDirectory::new("windows-removed", 1), Vec::new());
     let mut windows = Windows::<Utf8, i64>::new(1, TimeWindows { size: 60, every: 60, grace: 0 });
     let _local = folder.open(&mut windows, 0).expect("the directory is writable");
     let window = windows.of(1).next().expect("it is open");

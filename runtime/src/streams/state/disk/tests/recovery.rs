@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
-use super::{Folder, TOPIC, at, commit, dice, files};
+use super::{TOPIC, TempDirectory, at, commit, files, rng};
 use crate::schema::format::Utf8;
 use crate::stream::{Deduplicate, Store, Table};
 use crate::streams::state::changelog_reader::LogExtent;
@@ -14,7 +14,7 @@ use crate::streams::state::disk::directory::StateDirectory;
 use crate::streams::state::disk::is_repaired_by_rebuild;
 
 /// A table with `keys` keys, with a checkpoint after every hundred.
-fn filled(folder: &Folder, keys: i64) -> (Table<Utf8, i64>, LocalStore) {
+fn filled(folder: &TempDirectory, keys: i64) -> (Table<Utf8, i64>, LocalStore) {
     let mut table = Table::<Utf8, i64>::new(1);
     let (mut local, _) = folder.open(&mut table, 0).expect("the directory is writable");
     for number in 0..keys {
@@ -31,16 +31,16 @@ fn filled(folder: &Folder, keys: i64) -> (Table<Utf8, i64>, LocalStore) {
 
 #[test]
 fn a_flipped_bit_is_detected_or_harmless() {
-    let (mut dice, mut outcomes) = (dice(1), BTreeMap::<&str, usize>::new());
+    let (mut rng, mut outcomes) = (rng(1), BTreeMap::<&str, usize>::new());
     for _ in 0..150 {
-        let folder = Folder::new("bits", 1 << 20);
+        let folder = TempDirectory::new("bits", 1 << 20);
         drop(filled(&folder, 600));
         let files = files(&folder.0);
-        let path = &files[dice(files.len() as i64) as usize];
+        let path = &files[rng(files.len() as i64) as usize];
         let mut bytes = fs::read(path).expect("it exists");
         let length = bytes.len() as i64;
         // The metadata of a table file is at its end.
-        bytes[(length - 1 - dice(if length % 2 == 0 { length } else { length.min(200) })) as usize] ^= 1 << dice(8);
+        bytes[(length - 1 - rng(if length % 2 == 0 { length } else { length.min(200) })) as usize] ^= 1 << rng(8);
         fs::write(path, bytes).expect("it is writable");
         let mut table = Table::<Utf8, i64>::new(1);
         let outcome = match folder.open(&mut table, 600) {
@@ -63,7 +63,7 @@ fn a_flipped_bit_is_detected_or_harmless() {
 
 #[test]
 fn changes_whose_transaction_has_not_committed_never_reach_the_files() {
-    let folder = Folder::new("uncommitted", 1 << 20);
+    let folder = TempDirectory::new("uncommitted", 1 << 20);
     let (mut table, mut local) = filled(&folder, 100);
     table.change("1", 0, Some(-1));
     table.keep();
@@ -76,7 +76,7 @@ fn changes_whose_transaction_has_not_committed_never_reach_the_files() {
 
 #[test]
 fn two_tasks_with_one_state_directory_use_different_files() {
-    let folder = Folder::new("shared", 1 << 20);
+    let folder = TempDirectory::new("shared", 1 << 20);
     let (mut first, local) = filled(&folder, 100);
     let (second, other) = filled(&folder, 200);
     assert_eq!((first.len(), first.get("150"), second.len()), (100, None, 200));
@@ -86,7 +86,7 @@ fn two_tasks_with_one_state_directory_use_different_files() {
 
 #[test]
 fn a_checkpoint_of_another_changelog_or_flow_is_not_used() {
-    let folder = Folder::new("foreign", 1 << 20);
+    let folder = TempDirectory::new("foreign", 1 << 20);
     let changelog = LogExtent { topic: "changelog", id: Some(TOPIC), first: 0, end: 100 };
     for other in [
         LogExtent { id: Some((3, 4)), ..changelog },
@@ -115,7 +115,7 @@ fn a_checkpoint_of_another_changelog_or_flow_is_not_used() {
 
 #[test]
 fn a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint() {
-    let folder = Folder::new("full", 1 << 20);
+    let folder = TempDirectory::new("full", 1 << 20);
     let (mut table, mut local) = filled(&folder, 100);
     // The tree writes its next list of files here.
     let next = (1..).map(|version| folder.0.join(format!("store.0.lsm/v{version}")));
@@ -130,7 +130,7 @@ fn a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint() {
 
 #[test]
 fn a_stalled_store_is_discarded() {
-    let mut folder = Folder::new("stalled", 1);
+    let mut folder = TempDirectory::new("stalled", 1);
     let mut budget = Budget::new(1);
     budget.stall_timeout = std::time::Duration::from_secs(2);
     folder.1 = StateDirectory::new(folder.0.clone(), budget);
@@ -149,12 +149,14 @@ fn a_stalled_store_is_discarded() {
 
 #[test]
 fn only_expired_stores_that_are_not_in_use_are_deleted() {
-    let folder = Folder::new("expired", 1 << 20);
+    let folder = TempDirectory::new("expired", 1 << 20);
     let [_used, expired, recent] = [(); 3].map(|()| filled(&folder, 100));
     drop((expired, recent));
     let store = |number: usize| folder.0.join(format!("store.{number}.lsm"));
     for number in [0, 1] {
-        fs::File::open(store(number)).and_then(|file| file.set_modified(std::time::UNIX_EPOCH)).expect("the test owns the file");
+        fs::File::open(store(number))
+            .and_then(|file| file.set_modified(std::time::UNIX_EPOCH))
+            .expect("the test owns the file");
     }
     folder.1.delete_expired();
     assert_eq!([0, 1, 2].map(|number| store(number).exists()), [true, false, true]);

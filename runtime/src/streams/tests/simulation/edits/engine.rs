@@ -118,8 +118,8 @@ impl<const V: usize> State for Rows<V> {
         Self(Table::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see(ROWS_CHANGELOG, &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(ROWS_CHANGELOG, &mut self.0);
     }
 
     fn is_on_disk() -> bool {
@@ -147,10 +147,10 @@ impl<const V: usize> State for Sums<V> {
         }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         match self {
-            Self::Plain(store) => see(SUMS_CHANGELOG, &mut **store),
-            Self::Windowed(store) => see(SUMS_CHANGELOG, &mut **store),
+            Self::Plain(store) => visit(SUMS_CHANGELOG, &mut **store),
+            Self::Windowed(store) => visit(SUMS_CHANGELOG, &mut **store),
         }
     }
 

@@ -64,24 +64,24 @@ pub(super) struct Record<'f> {
 pub(super) type Results = BTreeMap<String, i64>;
 
 impl Flow {
-    pub(super) fn draw(dice: &World) -> Self {
-        let windows = Kind::Windows { size: dice.within(50..400), grace: dice.within(10..100) };
+    pub(super) fn draw(rng: &World) -> Self {
+        let windows = Kind::Windows { size: rng.within(50..400), grace: rng.within(10..100) };
         Self {
-            kind: [Kind::Table, Kind::Table, Kind::Stream, windows][dice.below(4)],
-            filter: dice.within(2..6),
-            addend: dice.within(0..10),
-            groups: dice.within(1..6),
+            kind: [Kind::Table, Kind::Table, Kind::Stream, windows][rng.below(4)],
+            filter: rng.within(2..6),
+            addend: rng.within(0..10),
+            groups: rng.within(1..6),
             fields: [("a", 7), ("b", 11), ("c", 100)].map(|(name, divisor)| Field { name, divisor }),
         }
     }
 
     /// A random edit, and the flow after it.
-    pub(super) fn edited(&self, dice: &World) -> (Edit, Self) {
+    pub(super) fn edited(&self, rng: &World) -> (Edit, Self) {
         let mut edits = vec![Edit::Filter, Edit::Map, Edit::Key, Edit::Order, Edit::Order, Edit::Argument];
         if let Kind::Windows { .. } = self.kind {
             edits.extend([Edit::WindowSize, Edit::LongerGrace, Edit::ShorterGrace]);
         }
-        let (edit, field, mut new) = (edits[dice.below(edits.len())], dice.below(3), self.clone());
+        let (edit, field, mut new) = (edits[rng.below(edits.len())], rng.below(3), self.clone());
         match (edit, &mut new.kind) {
             (Edit::Filter, _) => new.filter += 1,
             (Edit::Map, _) => new.addend += 1,
@@ -93,7 +93,7 @@ impl Flow {
             (Edit::ShorterGrace, Kind::Windows { grace, .. }) => *grace /= 2,
             _ => unreachable!("only a flow with windows has the other edits"),
         }
-        if edit == Edit::Order && dice.below(2) == 0 {
+        if edit == Edit::Order && rng.below(2) == 0 {
             new.fields.swap(0, 1);
         }
         (edit, new)

@@ -4,19 +4,19 @@ use std::cell::{Cell, RefCell};
 use std::sync::Mutex;
 
 use super::collections::Collections;
-use super::graph::{Emit, Flow, Kind, MOST, Medium, Stage, Tombstones, free, label, late_or, row};
+use super::graph::{Emit, Flow, Kind, MAX_STAGES, Medium, Stage, Tombstones, free, label, late_or, row};
 use super::groups::Group;
 use crate::DropReason;
 use crate::streams::tests::simulation::event::{Event, mixed};
 use crate::streams::tests::simulation::*;
 
 pub(super) const PASSED: Topic<Utf8, Long> = Topic::new("passed");
-const CHANGELOGS: [&str; MOST] =
+const CHANGELOGS: [&str; MAX_STAGES] =
     ["first-changelog", "second-changelog", "third-changelog", "fourth-changelog", "last-changelog"];
-const NAMES: [&str; MOST] = ["1", "2", "3", "4", "5"];
+const NAMES: [&str; MAX_STAGES] = ["1", "2", "3", "4", "5"];
 
 /// A stage that is built from the engine's stores.
-pub(super) enum Made {
+pub(super) enum EngineStage {
     Free(Kind),
     Sum(Table<Utf8, i64>),
     Dedupe(Deduplicate<Utf8>),
@@ -34,7 +34,7 @@ pub(super) enum Made {
     WindowedGroups(Box<Incremental<Windows<Utf8, Group>>>),
 }
 
-impl Made {
+impl EngineStage {
     pub(super) fn new(kind: Kind) -> Self {
         let table = |medium| if medium == Medium::Disk { Table::new(1).on_disk() } else { Table::new(1) };
         match kind {
@@ -129,18 +129,18 @@ fn history(rows: &mut VersionedTable<Utf8, i64>, event: &Event, dropped: &mut Op
     Some(Event { value, ..event.clone() })
 }
 
-impl Stage for Made {
+impl Stage for EngineStage {
     fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError> {
         let Event { time, key, value } = event;
         let (time, value) = (*time, *value);
-        let told = |time, value| Event { time, key: key.clone(), value };
+        let emitted = |time, value| Event { time, key: key.clone(), value };
         let add = |sum: &mut i64| *sum = mixed(*sum, value);
         let mut passed = Vec::new();
         match self {
             Self::Free(kind) => return free(*kind, event),
             Self::Sum(sums) => {
                 let (sum, time) = sums.update(key, time, add);
-                passed.push(told(time, *sum));
+                passed.push(emitted(time, *sum));
             }
             Self::Dedupe(seen) => {
                 passed.extend(seen.is_first(key, time).then(|| event.clone()));
@@ -154,7 +154,7 @@ impl Stage for Made {
             Self::Windows(windows, emit) => {
                 for window in windows.of(time) {
                     let (sum, time) = windows.update(key, window, time, add);
-                    passed.push(told(time, mixed(*sum, window.start.0)));
+                    passed.push(emitted(time, mixed(*sum, window.start.0)));
                 }
                 *dropped = late_or(passed.is_empty(), windows.has_closed(time), DropReason::PartlyLate);
                 settle(*emit, &mut passed, || windows.next_final());
@@ -164,16 +164,16 @@ impl Stage for Made {
                 for window in sessions.of(key, time, |all, one| *all = mixed(*all, one)) {
                     *dropped = sessions.has_closed(window, time).then_some(DropReason::PartlyLate);
                     let (sum, time) = sessions.update(key, window, time, add);
-                    passed.push(told(time, mixed(*sum, window.start.0)));
+                    passed.push(emitted(time, mixed(*sum, window.start.0)));
                     let merged = std::iter::from_fn(|| sessions.next_merged());
-                    passed.extend(merged.map(|gone| told(gone.end.0 - 1, -gone.start.0)));
+                    passed.extend(merged.map(|gone| emitted(gone.end.0 - 1, -gone.start.0)));
                 }
                 settle(*emit, &mut passed, || sessions.next_final());
             }
             Self::Sliding(windows, emit) => {
                 for window in windows.of(key, time) {
                     let (sum, time) = windows.update(key, window, time, |sum| *sum = sum.wrapping_add(value));
-                    passed.push(told(time, mixed(*sum, window.start.0)));
+                    passed.push(emitted(time, mixed(*sum, window.start.0)));
                 }
                 *dropped = late_or(passed.is_empty(), windows.has_closed(time), DropReason::PartlyLate);
                 settle(*emit, &mut passed, || windows.next_final());
@@ -190,7 +190,7 @@ impl Stage for Made {
                 let (time, row) = row(event);
                 rows.change(key, time, row);
             }
-            Self::Lookup(rows) => passed.push(told(time, mixed(value, rows.get(key).copied().unwrap_or(-1)))),
+            Self::Lookup(rows) => passed.push(emitted(time, mixed(value, rows.get(key).copied().unwrap_or(-1)))),
             Self::History(rows) => passed.extend(history(rows, event, dropped)),
             Self::Remind(timers, wait) => {
                 timers.pass(time);
@@ -202,7 +202,7 @@ impl Stage for Made {
             Self::Alarms(timers, wait) => return alarms(timers, event, *wait),
             Self::Collections(store) => {
                 let (collections, time) = store.update(key, time, |collections| collections.apply(value));
-                passed.push(told(time, collections.result()));
+                passed.push(emitted(time, collections.result()));
             }
             Self::Groups(store) => {
                 let (group, time) = store.update(key, time, |group| group.apply(value));
@@ -210,7 +210,7 @@ impl Stage for Made {
                 if result.is_none() {
                     store.remove(key, time);
                 }
-                passed.push(told(time, result.unwrap_or(-1)));
+                passed.push(emitted(time, result.unwrap_or(-1)));
             }
             Self::WindowedGroups(store) => {
                 for window in store.of(time) {
@@ -219,7 +219,7 @@ impl Stage for Made {
                     if result.is_none() {
                         store.remove(key, window, time);
                     }
-                    passed.push(told(time, result.unwrap_or(-1)));
+                    passed.push(emitted(time, result.unwrap_or(-1)));
                 }
                 *dropped = passed.is_empty().then_some(DropReason::Late);
             }
@@ -258,12 +258,12 @@ thread_local! {
 }
 
 /// The state of a randomly generated flow.
-struct Stages(Arc<Flow>, Vec<Made>);
+struct Stages(Arc<Flow>, Vec<EngineStage>);
 
 impl State for Stages {
     fn new() -> Self {
         let flow = DRAWN.with_borrow(Arc::clone);
-        let stages = flow.0.iter().map(|(_, kind)| Made::new(*kind)).collect();
+        let stages = flow.0.iter().map(|(_, kind)| EngineStage::new(*kind)).collect();
         Self(flow, stages)
     }
 
@@ -271,9 +271,9 @@ impl State for Stages {
         IS_ON_DISK.get()
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         for (changelog, stage) in CHANGELOGS.into_iter().zip(&mut self.1) {
-            stage.store().into_iter().for_each(|store| see(changelog, store));
+            stage.store().into_iter().for_each(|store| visit(changelog, store));
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::streams::tests::simulation::event::{Event, mixed};
 use crate::streams::tests::simulation::world::World;
 
 /// The maximum number of stages in a flow.
-pub(super) const MOST: usize = 5;
+pub(super) const MAX_STAGES: usize = 5;
 /// All durations are multiples of this. The remainder of a record's time is its number, so no two times are equal.
 pub(super) const UNIT: i64 = 64;
 /// The maximum lateness of a record.
@@ -98,19 +98,19 @@ pub(super) fn label(stage: usize, event: &Event, dropped: Option<DropReason>) ->
 }
 
 impl Flow {
-    pub(super) fn draw(dice: &World) -> Self {
+    pub(super) fn draw(rng: &World) -> Self {
         let mut flow = Self::default();
-        for number in 0..=dice.below(MOST - 1) {
-            let (mut from, kind) = (from(dice, number), Kind::draw(dice));
+        for number in 0..=rng.below(MAX_STAGES - 1) {
+            let (mut from, kind) = (from(rng, number), Kind::draw(rng));
             if matches!(kind, Kind::Sliding(..)) {
                 from.retain(|number| flow.is_prompt(*number));
                 from.resize(from.len().max(1), 0);
             }
             flow.0.push((from, kind));
         }
-        if dice.below(2) == 0 {
+        if rng.below(2) == 0 {
             // This stage reads the source last, so all other stages have processed a record before it fails.
-            flow.0.push((vec![0], Kind::Refuse(7 + units(dice, 4) / UNIT)));
+            flow.0.push((vec![0], Kind::Refuse(7 + units(rng, 4) / UNIT)));
         }
         flow
     }
@@ -127,19 +127,19 @@ impl Flow {
         &self,
         stages: &mut [impl Stage],
         (from, event): (usize, &Event),
-        see: Observer<'_>,
+        observe: Observer<'_>,
     ) -> Result<(), HandlerError> {
         for number in (1..=self.0.len()).filter(|number| self.0[number - 1].0.contains(&from)) {
             let mut dropped = None;
             let mut passed = stages[number - 1].pass(event, &mut dropped)?;
             if dropped.is_some() {
-                see(number, event, dropped)?;
+                observe(number, event, dropped)?;
             }
             // The order of keys that are emitted at once is unspecified.
             passed.sort();
             for event in passed {
-                see(number, &event, None)?;
-                self.pass(stages, (number, &event), see)?;
+                observe(number, &event, None)?;
+                self.pass(stages, (number, &event), observe)?;
             }
         }
         Ok(())
@@ -147,42 +147,41 @@ impl Flow {
 }
 
 /// The inputs of a stage: one or two existing stages.
-fn from(dice: &World, number: usize) -> Vec<usize> {
-    let mut from = vec![dice.below(number + 1)];
-    if dice.below(5) == 0 {
-        from.push(dice.below(number + 1));
+fn from(rng: &World, number: usize) -> Vec<usize> {
+    let mut from = vec![rng.below(number + 1)];
+    if rng.below(5) == 0 {
+        from.push(rng.below(number + 1));
     }
     from
 }
 
 /// A random duration, at most this long.
-pub(super) fn units(dice: &World, most: usize) -> i64 {
-    i64::try_from(dice.below(most + 1)).unwrap_or_default() * UNIT
+pub(super) fn units(rng: &World, max_units: usize) -> i64 {
+    i64::try_from(rng.below(max_units + 1)).unwrap_or_default() * UNIT
 }
 
 impl Kind {
-    fn draw(dice: &World) -> Self {
-        let emit = if dice.below(2) == 0 { Emit::Eager } else { Emit::Final };
-        let medium = if dice.below(3) == 0 { Medium::Disk } else { Medium::Memory };
-        let (size, grace) = (UNIT + units(dice, 90), units(dice, 2) * units(dice, 20) / UNIT);
-        match dice.below(18) {
-            0 => Self::Filter(2 + units(dice, 3) / UNIT),
+    fn draw(rng: &World) -> Self {
+        let emit = if rng.below(2) == 0 { Emit::Eager } else { Emit::Final };
+        let medium = if rng.below(3) == 0 { Medium::Disk } else { Medium::Memory };
+        let (size, grace) = (UNIT + units(rng, 90), units(rng, 2) * units(rng, 20) / UNIT);
+        match rng.below(18) {
+            0 => Self::Filter(2 + units(rng, 3) / UNIT),
             1 => Self::Spread,
             2 => Self::Sum(medium),
             3 => Self::Dedupe(size),
-            4 => Self::Suppress(SuppressConfig { wait: size, most: if dice.below(3) == 0 { 2 } else { 1000 } }),
-            5 => Self::Windows(
-                TimeWindows { size, every: if dice.below(4) == 0 { 2 * size } else { size }, grace },
-                emit,
-            ),
+            4 => Self::Suppress(SuppressConfig { wait: size, most: if rng.below(3) == 0 { 2 } else { 1000 } }),
+            5 => {
+                Self::Windows(TimeWindows { size, every: if rng.below(4) == 0 { 2 * size } else { size }, grace }, emit)
+            }
             6 => Self::Windows(TimeWindows { size, every: (size / 3).max(1), grace }, emit),
             7 => Self::Sessions(SessionWindows { gap: size / 2, grace }, emit),
             // With a shorter grace period, windows that a later record starts would miss some late records, as they do
             // in Kafka Streams.
             8 => Self::Sliding(SlidingWindows { reach: size, grace: LATEST }, emit),
             9 => {
-                let join = [Join::Inner, Join::Left, Join::Outer][dice.below(3)];
-                Self::Pairs(JoinWindow { before: units(dice, 30), after: size, grace }, join)
+                let join = [Join::Inner, Join::Left, Join::Outer][rng.below(3)];
+                Self::Pairs(JoinWindow { before: units(rng, 30), after: size, grace }, join)
             }
             10 => Self::Lookup(medium),
             11 => Self::History(size, Tombstones::Timed),

@@ -81,7 +81,7 @@ impl Seen {
         Self { key, first: time, last: time, value, is_done: false }
     }
 
-    fn told(self, value: i64) -> Event {
+    fn into_event(self, value: i64) -> Event {
         Event { time: self.last, key: self.key, value }
     }
 }
@@ -91,7 +91,7 @@ fn emitted(emit: Emit, changed: Vec<Event>, over: Vec<Seen>) -> Vec<Event> {
     let is_final = emit == Emit::Final;
     let over = over.into_iter().map(|window| {
         let value = mixed(window.value, window.first);
-        window.told(value)
+        window.into_event(value)
     });
     if is_final { over.collect() } else { changed }
 }
@@ -124,11 +124,11 @@ impl Stage for Plain {
             Kind::Suppress(hold) => {
                 let first = self.take(|seen| seen.key == *key).first().map_or(time, |seen| seen.first);
                 self.seen.push(Seen { first, ..Seen::of(event) });
-                let mut told = self.take(|seen| seen.first + hold.wait <= now);
+                let mut into_event = self.take(|seen| seen.first + hold.wait <= now);
                 self.seen.sort_by_key(|seen| seen.first);
                 let too_many = self.seen.len().saturating_sub(hold.most);
-                told.extend(self.seen.drain(..too_many));
-                told.into_iter().map(|seen| seen.clone().told(seen.value)).collect()
+                into_event.extend(self.seen.drain(..too_many));
+                into_event.into_iter().map(|seen| seen.clone().into_event(seen.value)).collect()
             }
             Kind::Alarms(wait) => {
                 let (fired, name) = (self.take(|timer| timer.first <= now), value.rem_euclid(3));
@@ -136,7 +136,7 @@ impl Stage for Plain {
                 self.seen.extend(
                     (value % 5 != 0).then(|| Seen::of(&Event { time: time + wait, key: key.clone(), value: name })),
                 );
-                fired.into_iter().map(|timer| timer.clone().told(timer.value)).collect()
+                fired.into_iter().map(|timer| timer.clone().into_event(timer.value)).collect()
             }
             Kind::Collections => {
                 self.seen.push(Seen::of(event));
@@ -275,7 +275,7 @@ fn plain_windows(plain: &mut Plain, event: &Event, pace: TimeWindows, emit: Emit
         });
         (window.value, window.last) = (mixed(window.value, event.value), window.last.max(time));
         plain.seen.push(window.clone());
-        changed.push(window.clone().told(mixed(window.value, start)));
+        changed.push(window.clone().into_event(mixed(window.value, start)));
     }
     emitted(emit, changed, over)
 }
@@ -302,7 +302,7 @@ fn plain_sessions(
         changed.push(Event { time: last, key: event.key.clone(), value: mixed(value, first) });
         changed.extend(near.into_iter().filter(|_| !is_same).map(|gone| {
             let value = -gone.first;
-            gone.told(value)
+            gone.into_event(value)
         }));
     }
     let over = plain.expire(|session| session.last < open);
@@ -340,7 +340,7 @@ fn plain_sliding(plain: &mut Plain, (event, before): (&Event, i64), reach: Slidi
     let is_in = |start: i64| (start..=start + reach).contains(&event.time);
     let is_changed = |(key, start): &(String, i64)| *key == event.key && is_in(*start);
     let changed = new.into_iter().filter(|(place, _)| is_changed(place) || !old.contains_key(place));
-    let changed = changed.map(|((_, start), window)| window.clone().told(mixed(window.value, start))).collect();
+    let changed = changed.map(|((_, start), window)| window.clone().into_event(mixed(window.value, start))).collect();
     emitted(emit, changed, over.into_values().collect())
 }
 
@@ -349,12 +349,12 @@ fn plain_pairs(plain: &mut Plain, event: &Event, within: JoinWindow, join: Join)
     let (now, time, is_left) = (plain.now, event.time, event.value % 2 == 0);
     let is_left_one = |seen: &Seen| seen.value % 2 == 0;
     let is_over = |seen: &Seen| seen.first < now - grace - if is_left_one(seen) { after } else { before };
-    let is_told = |seen: &Seen| !seen.is_done && (join == Join::Outer || join == Join::Left && is_left_one(seen));
+    let is_emitted = |seen: &Seen| !seen.is_done && (join == Join::Outer || join == Join::Left && is_left_one(seen));
     let alone = |seen: Seen| {
         let value = if is_left_one(&seen) { mixed(seen.value, -1) } else { mixed(-1, seen.value) };
-        seen.told(value)
+        seen.into_event(value)
     };
-    let mut passed: Vec<Event> = plain.expire(is_over).into_iter().filter(is_told).map(alone).collect();
+    let mut passed: Vec<Event> = plain.expire(is_over).into_iter().filter(is_emitted).map(alone).collect();
     let mut own = Seen::of(event);
     let (from, to) = if is_left { (time - before, time + after) } else { (time - after, time + before) };
     plain.dropped = late_or(is_over(&own), time < now - grace, DropReason::ExpiredPartner);
@@ -368,7 +368,7 @@ fn plain_pairs(plain: &mut Plain, event: &Event, within: JoinWindow, join: Join)
     }
     if !is_over(&own) {
         plain.seen.push(own);
-    } else if is_told(&own) {
+    } else if is_emitted(&own) {
         passed.push(alone(own));
     }
     passed

@@ -86,21 +86,21 @@ impl<const L: usize> State for Level<L> {
         IS_ON_DISK.get()
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         for (changelog, stage) in CHANGELOGS[L].into_iter().zip(&mut self.1) {
             match stage {
                 Stage::Filter(_) => {}
-                Stage::Window(store) => see(changelog, store),
-                Stage::Session(store) => see(changelog, store),
-                Stage::Sliding(store) => see(changelog, store),
-                Stage::Dedupe(store) => see(changelog, store),
-                Stage::Timeout(store, _) => see(changelog, store),
-                Stage::Join(store) => see(changelog, &mut **store),
-                Stage::Lookup(store) => see(changelog, store),
+                Stage::Window(store) => visit(changelog, store),
+                Stage::Session(store) => visit(changelog, store),
+                Stage::Sliding(store) => visit(changelog, store),
+                Stage::Dedupe(store) => visit(changelog, store),
+                Stage::Timeout(store, _) => visit(changelog, store),
+                Stage::Join(store) => visit(changelog, &mut **store),
+                Stage::Lookup(store) => visit(changelog, store),
                 Stage::DelayedLookup(buffer, rows) => {
                     rows.retain_since(buffer.earliest_left());
-                    see(changelog, &mut **buffer);
-                    see("versions-changelog", rows);
+                    visit(changelog, &mut **buffer);
+                    visit("versions-changelog", rows);
                 }
             }
         }

@@ -45,20 +45,19 @@ pub(super) enum Limits {
 }
 
 impl Pipeline {
-    pub(super) fn draw(dice: &World, limits: Limits) -> Self {
-        let disorder =
-            if dice.below(if limits == Limits::Kept { 4 } else { 2 }) == 0 { dice.within(1..151) } else { 0 };
+    pub(super) fn draw(rng: &World, limits: Limits) -> Self {
+        let disorder = if rng.below(if limits == Limits::Kept { 4 } else { 2 }) == 0 { rng.within(1..151) } else { 0 };
         let grace = if limits == Limits::Kept { disorder } else { disorder / 4 };
-        let levels = 2 + dice.below(2);
-        let chain = (dice.below(4) == 0).then(|| 1 + dice.below(levels - 1));
+        let levels = 2 + rng.below(2);
+        let chain = (rng.below(4) == 0).then(|| 1 + rng.below(levels - 1));
         let mut new = Self { chain, disorder, grace, has_watermarks: true, ..Self::default() };
         // Whether events have distinct times and arrive in their order, which dedupe, timers and lookups need to be defined.
         let mut is_ordered = disorder == 0 && limits == Limits::Kept;
         for level in 0..levels {
-            let count = if level == 0 { dice.below(3) } else { 1 + dice.below(2) };
+            let count = if level == 0 { rng.below(3) } else { 1 + rng.below(2) };
             let mut stages = Vec::new();
             while stages.len() < count {
-                let operator = new.draw_operator(dice, level, is_ordered);
+                let operator = new.draw_operator(rng, level, is_ordered);
                 // A sub-topology downstream of a repartition has state.
                 if matches!(operator, Operator::Filter(_)) && stages.is_empty() {
                     continue;
@@ -71,24 +70,24 @@ impl Pipeline {
         new
     }
 
-    fn draw_operator(&mut self, dice: &World, level: usize, is_ordered: bool) -> Operator {
-        let size = dice.within(20..320);
-        match dice.below(11) {
-            0 => Operator::Filter(dice.within(2..5)),
+    fn draw_operator(&mut self, rng: &World, level: usize, is_ordered: bool) -> Operator {
+        let size = rng.within(20..320);
+        match rng.below(11) {
+            0 => Operator::Filter(rng.within(2..5)),
             1 => Operator::Window { size, every: size / 2 },
             2 => Operator::Session(size / 2),
             3 => Operator::Sliding(size / 3),
             4 | 5 if is_ordered => Operator::Dedupe(size),
             6 if is_ordered => Operator::Timeout(size),
             7 if is_ordered && self.side.is_none() => {
-                self.side = Some((level, [Side::Direct, Side::Repartitioned][dice.below(2)]));
+                self.side = Some((level, [Side::Direct, Side::Repartitioned][rng.below(2)]));
                 if size % 2 == 0 { Operator::Lookup } else { Operator::DelayedLookup(size) }
             }
             8 | 9 if self.side.is_none() => {
-                let side = [Side::Direct, Side::Repartitioned, Side::Loop][dice.below(if level == 0 { 3 } else { 2 })];
+                let side = [Side::Direct, Side::Repartitioned, Side::Loop][rng.below(if level == 0 { 3 } else { 2 })];
                 self.side = Some((level, side));
-                let kind = dice.below(3);
-                Operator::Join { before: dice.within(0..100), after: size / 2, is_left: kind > 0, is_right: kind > 1 }
+                let kind = rng.below(3);
+                Operator::Join { before: rng.within(0..100), after: size / 2, is_left: kind > 0, is_right: kind > 1 }
             }
             _ if size % 3 == 0 => Operator::Zoned(size),
             _ => Operator::Window { size, every: size },

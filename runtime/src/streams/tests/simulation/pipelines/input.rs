@@ -36,16 +36,16 @@ fn record(partition: i32, event: &Event) -> OwnedRecord {
 
 impl Input {
     /// Generates the input. Some records come from a producer whose clock is an hour ahead.
-    pub(super) fn draw(dice: &World, world: &World, pipeline: &Pipeline) -> Self {
+    pub(super) fn draw(rng: &World, world: &World, pipeline: &Pipeline) -> Self {
         let has_side = pipeline.side.is_some_and(|(_, side)| side != Side::Loop);
         // With few keys, some partitions never receive a record.
-        let (keys, mut time, mut records) = (1 + dice.below(8), START, Vec::new());
-        for _ in 0..20 + dice.below(RECORDS - 20) {
-            time += dice.within(1..if dice.below(12) == 0 { 1500 } else { 40 });
-            let topic = if has_side && dice.below(5) < 2 { SIDE.name() } else { MAIN.name() };
-            let (key, late) = (format!("k{}", dice.below(keys)), dice.within(0..pipeline.disorder + 1));
+        let (keys, mut time, mut records) = (1 + rng.below(8), START, Vec::new());
+        for _ in 0..20 + rng.below(RECORDS - 20) {
+            time += rng.within(1..if rng.below(12) == 0 { 1500 } else { 40 });
+            let topic = if has_side && rng.below(5) < 2 { SIDE.name() } else { MAIN.name() };
+            let (key, late) = (format!("k{}", rng.below(keys)), rng.within(0..pipeline.disorder + 1));
             let partition = world.partition_of(Some(key.as_bytes()));
-            records.push((topic, partition, Event { time: time - late, key, value: dice.within(0..50) }));
+            records.push((topic, partition, Event { time: time - late, key, value: rng.within(0..50) }));
         }
         let all = |topic: &'static str| (0..world.partitions).map(move |partition| (topic, partition));
         let mut closed: Vec<_> = records.iter().map(|(topic, partition, _)| (*topic, *partition)).collect();
@@ -54,16 +54,16 @@ impl Input {
             closed.extend(all(MAIN.name()).chain(all(SIDE.name()).filter(|_| has_side)));
         }
         // The other partitions then follow their peer, if their tasks write a repartition topic.
-        if dice.below(3) == 0 {
+        if rng.below(3) == 0 {
             closed.clear();
         }
         closed.extend(all(MAIN.name()).filter(|(_, partition)| *partition == 0 || pipeline.chain == Some(1)));
         closed.sort_unstable();
         closed.dedup();
-        for _ in 0..dice.below(3) {
-            let (topic, ..) = records[dice.below(records.len())];
+        for _ in 0..rng.below(3) {
+            let (topic, ..) = records[rng.below(records.len())];
             let ahead = closing(crate::record::time::now() + 3_600_000);
-            records.insert(dice.below(records.len()), (topic, dice.below(world.partitions as usize) as i32, ahead));
+            records.insert(rng.below(records.len()), (topic, rng.below(world.partitions as usize) as i32, ahead));
         }
         records.extend(closed.into_iter().map(|(topic, partition)| (topic, partition, closing(END))));
         Self(records)

@@ -8,7 +8,7 @@ const MAX_EDIT_DISTANCE: usize = 2;
 
 /// The known name that `name` misspells, shortens or extends by whole words. `family` is a prefix that allows any
 /// suffix.
-pub(super) fn meant<'a>(name: &str, known: &[&'a str], family: &'a str) -> Option<&'a str> {
+pub(super) fn suggest<'a>(name: &str, known: &[&'a str], family: &'a str) -> Option<&'a str> {
     let upper = name.to_ascii_uppercase();
     if let Some(nearest) = nearest(&upper, known) {
         return Some(nearest);
@@ -31,7 +31,7 @@ pub(crate) fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
 
 /// The end of the first `count` words of a name, including the trailing underscore; `None` if nothing follows.
 fn nth_word(name: &str, count: usize) -> Option<usize> {
-    name.match_indices('_').nth(count - 1).map(|(place, _)| place + 1).filter(|end| *end < name.len())
+    name.match_indices('_').nth(count - 1).map(|(index, _)| index + 1).filter(|end| *end < name.len())
 }
 
 /// The edit distance from `a` to `b`, counting substitutions, insertions, deletions and adjacent transpositions.
@@ -60,22 +60,22 @@ mod tests {
 
     #[test]
     fn edit_distance_counts_substitutions_deletions_and_transpositions() {
-        let told = [("log", "log"), ("logs", "log"), ("lgo", "log"), ("env", "log"), ("", "log"), ("warm", "warn")];
-        assert_eq!(told.map(|(a, b)| distance(a, b)), [0, 1, 1, 3, 3, 1]);
+        let pairs = [("log", "log"), ("logs", "log"), ("lgo", "log"), ("env", "log"), ("", "log"), ("warm", "warn")];
+        assert_eq!(pairs.map(|(a, b)| distance(a, b)), [0, 1, 1, 3, 3, 1]);
     }
 
     #[test]
     fn suggests_similar_names_and_ignores_unrelated_ones() {
         let known = ["TOPOLOGY_LOG", "TOPOLOGY_LOG_FORMAT", "TOPOLOGY_SCHEMA_REGISTRY_URL"];
-        let meant = |name| meant(name, &known, "TOPOLOGY_KAFKA_");
-        assert_eq!(meant("TOPOLOGY_LOGS"), Some("TOPOLOGY_LOG"));
-        assert_eq!(meant("TOPOLGY_LOG"), Some("TOPOLOGY_LOG"));
-        assert_eq!(meant("topology_log"), Some("TOPOLOGY_LOG"));
-        assert_eq!(meant("TOPOLOGY_LOG_LEVEL"), Some("TOPOLOGY_LOG"));
-        assert_eq!(meant("TOPOLOGY_SCHEMA_REGISTRY"), Some("TOPOLOGY_SCHEMA_REGISTRY_URL"));
-        assert_eq!(meant("TOPOLOGY_KAFAK_LINGER_MS"), Some("TOPOLOGY_KAFKA_"));
+        let suggest = |name| suggest(name, &known, "TOPOLOGY_KAFKA_");
+        assert_eq!(suggest("TOPOLOGY_LOGS"), Some("TOPOLOGY_LOG"));
+        assert_eq!(suggest("TOPOLGY_LOG"), Some("TOPOLOGY_LOG"));
+        assert_eq!(suggest("topology_log"), Some("TOPOLOGY_LOG"));
+        assert_eq!(suggest("TOPOLOGY_LOG_LEVEL"), Some("TOPOLOGY_LOG"));
+        assert_eq!(suggest("TOPOLOGY_SCHEMA_REGISTRY"), Some("TOPOLOGY_SCHEMA_REGISTRY_URL"));
+        assert_eq!(suggest("TOPOLOGY_KAFAK_LINGER_MS"), Some("TOPOLOGY_KAFKA_"));
         for others in ["TOPOLOGY_ENV", "TOPOLOGY_BIN", "TOPOLOGY_REGISTRY_AUTH", "TOPOLOGY", "PATH", "HOME_LOG"] {
-            assert_eq!(meant(others), None, "{others}");
+            assert_eq!(suggest(others), None, "{others}");
         }
     }
 }
