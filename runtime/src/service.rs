@@ -173,15 +173,15 @@ impl Service {
     }
 
     /// Reports a reason in `/ready`, and logs it if it has changed.
-    pub(crate) fn waits(&self, need: Need, reason: &str) {
-        if self.readiness.waits(need, reason) {
+    pub(crate) fn set_waiting(&self, need: Need, reason: &str) {
+        if self.readiness.set_waiting(need, reason) {
             tracing::warn!("{reason}");
         }
     }
 
     /// Reports a reason in `/ready` without logging it, for the normal phases of startup.
-    pub(crate) fn waits_quietly(&self, need: Need, reason: &str) {
-        self.readiness.waits(need, reason);
+    pub(crate) fn set_waiting_quietly(&self, need: Need, reason: &str) {
+        self.readiness.set_waiting(need, reason);
     }
 
     /// Sleeps until the pause elapses or shutdown starts.

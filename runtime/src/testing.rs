@@ -312,7 +312,7 @@ impl Harness {
     /// Advances time, runs the retries that become due, and returns their outcomes. With `idle`, windows also close and
     /// timers fire; any resulting failures are among the outcomes.
     pub fn advance(&mut self, time: Duration) -> Vec<Outcome> {
-        let mut outcomes = self.pass(time);
+        let mut outcomes = self.advance_idle_time(time);
         while let Some(next) = self.later.iter().position(|(due, ..)| *due <= self.now) {
             let (_, topic, record) = self.later.remove(next);
             outcomes.push(self.handle(topic, vec![record]));

@@ -28,7 +28,7 @@ use crate::record::error::Chain;
 use crate::schema::topic_schemas::SideSchemas;
 use crate::service::settings::Settings;
 use crate::service::{self, Service, ServiceError};
-use crate::streams::operator::global_table::follow::learn;
+use crate::streams::operator::global_table::follow::fetch_schema;
 use crate::streams::state::restore::for_bulk_reads;
 
 /// The number of records that [`Scan::next_batch`] reads.
@@ -155,7 +155,7 @@ impl<O: Operation> Driver<O> {
     pub(super) async fn recover(&self, error: ProcessError) -> Result<(), ServiceError> {
         match error {
             ProcessError::UnknownSchema { schemas, id } => {
-                learn(self.service.registry(), self.service.shutdown(), &schemas, id).await;
+                fetch_schema(self.service.registry(), self.service.shutdown(), &schemas, id).await;
                 self.check_interrupt()
             }
             ProcessError::Fatal(error) => Err(error),

@@ -118,8 +118,8 @@ impl<'d> Replay<'d> {
         offline.state.globals.follow(config, service).await;
         let outputs = application.written.iter().map(|schemas| schemas.topic);
         let tables: Vec<&'static str> = outputs.filter(|topic| tables.iter().any(|table| table == topic)).collect();
-        let folder = service.settings().state_dir().map_or_else(temp_dir, Path::to_owned);
-        let rows = StateDiff::of(&offline.state, &tables, folder.join(format!("{group}-replay")));
+        let directory = service.settings().state_dir().map_or_else(temp_dir, Path::to_owned);
+        let rows = StateDiff::of(&offline.state, &tables, directory.join(format!("{group}-replay")));
         let inputs = application.routes.iter().map(|route| route.schemas().topic);
         let (internal, sources): (Vec<_>, Vec<_>) = inputs.partition(|topic| application.own_topics.contains(topic));
         let open = |topics: &[&'static str]| {
@@ -128,7 +128,7 @@ impl<'d> Replay<'d> {
         };
         let (sources, stored) = (open(&sources)?, open(&rows.topics().collect::<Vec<_>>())?);
         let repartitions = driver.partitions(&internal)?;
-        let spill = SpillConfig::new(folder, service.settings().state_memory());
+        let spill = SpillConfig::new(directory, service.settings().state_memory());
         let flow = Flow::of(&offline, service.context(), driver.partition_counts.clone(), spill);
         let recovered = blocking(|| recovery.offsets())?;
         let stranded = recovered.iter().find_map(|offset| pending.stranded(&offset.topic, &offset.metadata));
@@ -187,7 +187,7 @@ impl<'d> Replay<'d> {
         loop {
             let queue = |topic, raw: &RawRecord<'_>| {
                 self.placements.observe_source(topic, raw);
-                self.flow.push(topic, raw.to_given(""));
+                self.flow.push(topic, raw.to_owned_record(""));
                 Ok(())
             };
             if !scan.next_batch(&mut self.sources, queue).await? {

@@ -258,7 +258,7 @@ pub(crate) async fn await_topics<F>(service: &Service, topics: Vec<&'static str>
 where
     F: Fn(&str) -> TopicState + Clone + Send + 'static,
 {
-    service.waits_quietly(Need::Topics, "fetching topic metadata from the cluster");
+    service.set_waiting_quietly(Need::Topics, "fetching topic metadata from the cluster");
     for topic in topics {
         let mut backoff = Backoff::startup();
         while !service.shutdown().is_set() {
@@ -268,7 +268,7 @@ where
             // The request only times out; the reason for a failed login arrives as a client error.
             let login = service.readiness().login_failure().filter(|_| reason.starts_with(NO_BROKER));
             let login = login.map(|failure| service.settings().security().credentials.explain(&failure));
-            service.waits(Need::Topics, &login.unwrap_or(reason));
+            service.set_waiting(Need::Topics, &login.unwrap_or(reason));
             service.pause(backoff.pause()).await;
         }
     }
@@ -333,7 +333,7 @@ fn note_login_failure(reason: &str, readiness: &Readiness) {
 }
 
 fn note_unreachable(readiness: &Readiness) {
-    if readiness.waits(Need::Brokers, "no broker can be reached") {
+    if readiness.set_waiting(Need::Brokers, "no broker can be reached") {
         tracing::warn!("no broker can be reached; retrying");
     }
 }

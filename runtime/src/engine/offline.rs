@@ -15,7 +15,7 @@ use crate::service::context::Context;
 /// Where to spill state that may not fit in memory.
 #[derive(Debug)]
 pub(crate) struct SpillConfig {
-    pub(crate) folder: PathBuf,
+    pub(crate) directory: PathBuf,
     /// The memory budget of all tasks, in bytes.
     pub(crate) memory: usize,
     /// The state that the tasks share to stay within that budget. Only the streams layer knows its type.
@@ -23,8 +23,8 @@ pub(crate) struct SpillConfig {
 }
 
 impl SpillConfig {
-    pub(crate) fn new(folder: PathBuf, memory: usize) -> Self {
-        Self { folder, memory, shared: OnceLock::new() }
+    pub(crate) fn new(directory: PathBuf, memory: usize) -> Self {
+        Self { directory, memory, shared: OnceLock::new() }
     }
 }
 

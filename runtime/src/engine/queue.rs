@@ -222,7 +222,7 @@ impl Records {
                 let fetched = batch.get(index)?;
                 Some(fetched.error().map_or_else(|| Ok(RawRecord::fetched(fetched)), Err))
             }
-            RecordSource::Given(records) => records.get(index).map(|given| Ok(RawRecord::given(given))),
+            RecordSource::Given(records) => records.get(index).map(|given| Ok(RawRecord::from_owned(given))),
             RecordSource::Shared(shares) => {
                 let share = shares.get(index)?;
                 share.records.get(share.index)

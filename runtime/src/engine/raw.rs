@@ -49,7 +49,7 @@ impl<'a> RawRecord<'a> {
         }
     }
 
-    pub(crate) fn given(record: &'a OwnedRecord) -> Self {
+    pub(crate) fn from_owned(record: &'a OwnedRecord) -> Self {
         let OwnedRecord { partition, offset, timestamp, key, value, headers } = record;
         Self {
             input: 0,
@@ -191,7 +191,7 @@ impl<'a> RawRecord<'a> {
     }
 
     /// An owned copy, without the headers named `without`.
-    pub(crate) fn to_given(self, without: &str) -> OwnedRecord {
+    pub(crate) fn to_owned_record(self, without: &str) -> OwnedRecord {
         let headers = self.each_header().filter(|(name, _)| *name != without.as_bytes());
         let headers = headers.map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect();
         let (key, value) = (self.key.map(<[u8]>::to_vec), self.value.map(<[u8]>::to_vec));

@@ -168,7 +168,7 @@ impl PendingReplies {
     }
 
     /// Records a refused command.
-    pub(crate) fn note(&self, raw: &RawRecord<'_>, reply: &CommandReply) {
+    pub(crate) fn record_rejection(&self, raw: &RawRecord<'_>, reply: &CommandReply) {
         let (Some(refused), Some(reason)) = (&self.refused, reply.reason()) else { return };
         let [key, value] = [raw.key, raw.value].map(|bytes| bytes.map(<[u8]>::to_vec));
         let command = RefusedCommand { key, value, timestamp: raw.timestamp, reason };

@@ -111,7 +111,7 @@ pub(crate) trait Lifecycle: Task {
     fn consume(&self, _raw: &RawRecord<'_>, _task_state: &mut Self::State) {}
 
     /// Whether [`flush`](Self::flush) has something to write although no record was processed.
-    fn owes_commit(&self, _task_state: &mut Self::State) -> bool {
+    fn needs_commit(&self, _task_state: &mut Self::State) -> bool {
         false
     }
 

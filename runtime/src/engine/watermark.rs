@@ -156,7 +156,7 @@ mod tests {
     use crate::streams::watermark::{UNBOUNDED, UNKNOWN};
 
     fn framing(name: &str, value: &[u8]) -> Framing {
-        Framing::of(&RawRecord::given(&OwnedRecord {
+        Framing::of(&RawRecord::from_owned(&OwnedRecord {
             headers: vec![(name.into(), Some(value.to_vec()))],
             ..OwnedRecord::default()
         }))
@@ -179,7 +179,7 @@ mod tests {
         for complete in [UNKNOWN, 6] {
             let headers = marker.headers(complete).into_iter().map(|(name, value)| (name.into(), Some(value)));
             let record = OwnedRecord { headers: headers.collect(), ..OwnedRecord::default() };
-            let raw = RawRecord::given(&record);
+            let raw = RawRecord::from_owned(&record);
             assert_eq!((Framing::of(&raw), complete_position(&raw)), (Framing::Marker(marker), complete));
         }
     }

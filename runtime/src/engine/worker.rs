@@ -209,10 +209,10 @@ impl<H: EngineTask> Worker<H> {
         }
         // The first commit of a task checkpoints offsets that were moved, recovered, or committed by an earlier
         // release.
-        let owes_checkpoint = self.partition_state().checkpointer.is_some() && self.sent.iter().all(Option::is_none);
+        let needs_checkpoint = self.partition_state().checkpointer.is_some() && self.sent.iter().all(Option::is_none);
         if has_room
             && lingers.is_none()
-            && (owes_checkpoint || self.has_moved_without_records() || self.task.owes_commit(&mut self.task_state))
+            && (needs_checkpoint || self.has_moved_without_records() || self.task.needs_commit(&mut self.task_state))
         {
             Box::pin(self.commit_without_records()).await?;
         }

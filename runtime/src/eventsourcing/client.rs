@@ -237,7 +237,7 @@ impl CommandClient {
     fn address(&self, partition: i32) -> Result<String, String> {
         let metadata = offset_metadata(&self.client, &[(self.topic, partition)], REQUEST_TIMEOUT)
             .map_err(|error| lookup_error(&error))?;
-        let owner = metadata.into_iter().next().flatten().and_then(|note| note.parse::<InstanceAddress>().ok());
+        let owner = metadata.into_iter().next().flatten().and_then(|entry| entry.parse::<InstanceAddress>().ok());
         let owner = owner.ok_or_else(|| {
             format!("no instance has committed an offset with its address for partition {partition} yet")
         })?;

@@ -134,12 +134,12 @@ impl CommandServer {
 
     /// Forwards a command to the instance that owns the partition.
     fn forward_to_owner(&self, partition: i32, request: &Command) -> Result<(StatusCode, String), HttpError> {
-        let (parts, own) = self.server.started()?;
+        let (catalogs, own) = self.server.started()?;
         let rebalancing =
             || HttpError::unavailable(format!("partition {partition} has no owner while the group rebalances"));
-        let owners = self.server.owners(parts.first().ok_or_else(rebalancing)?, &[partition].into())?;
+        let owners = self.server.owners(catalogs.first().ok_or_else(rebalancing)?, &[partition].into())?;
         let owner: InstanceAddress =
-            owners.into_keys().next().and_then(|note| note.parse().ok()).ok_or_else(rebalancing)?;
+            owners.into_keys().next().and_then(|metadata| metadata.parse().ok()).ok_or_else(rebalancing)?;
         if owner == *own {
             return Err(rebalancing());
         }

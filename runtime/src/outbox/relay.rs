@@ -84,7 +84,7 @@ impl<D: Storage> Relay<D> {
             return self.service.shutdown().fail(error);
         }
         while let Err(reason) = self.relay().await {
-            self.service.waits(Need::Outbox, &reason);
+            self.service.set_waiting(Need::Outbox, &reason);
             sleep(RESTART_DELAY).await;
         }
     }
@@ -92,7 +92,7 @@ impl<D: Storage> Relay<D> {
     async fn relay(&mut self) -> Result<(), Reason> {
         let mut connection = with_timeout(self.options.connect()).await?;
         let Some(noted) = self.take_over(&mut connection).await? else { return Ok(()) };
-        self.service.waits_quietly(Need::Outbox, "the outbox relay is waiting for the cluster");
+        self.service.set_waiting_quietly(Need::Outbox, "the outbox relay is waiting for the cluster");
         let mut journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
         let is_written =
             noted.ids != NO_IDS && journal.has_committed(&noted.mark, &self.service, &self.shared.encoder)?;
@@ -148,7 +148,7 @@ impl<D: Storage> Relay<D> {
                     "row {id} of `topology_outbox` cannot be produced and blocks later rows: {error}. Change the \
                      topic's configuration, or delete the row"
                 );
-                self.service.waits(Need::Outbox, &reason);
+                self.service.set_waiting(Need::Outbox, &reason);
                 tries.max_rows = 1;
                 sleep(tries.pauses.pause()).await;
             }

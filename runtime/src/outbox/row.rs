@@ -126,7 +126,7 @@ impl Row {
     }
 
     /// Converts the row to a record, for the test harness.
-    pub(super) fn given(self) -> Result<OwnedRecord, String> {
+    pub(super) fn into_record(self) -> Result<OwnedRecord, String> {
         let headers = self.headers()?.into_iter().map(|(name, value)| (name.into_bytes(), Some(value)));
         let headers = headers.collect();
         Ok(OwnedRecord {

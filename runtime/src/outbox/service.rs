@@ -169,7 +169,7 @@ async fn await_database<D: Storage>(service: &Service, options: &<D::Connection 
                 break;
             }
             Err(reason) => {
-                service.waits(Need::Outbox, &reason);
+                service.set_waiting(Need::Outbox, &reason);
                 service.pause(backoff.pause()).await;
             }
         }
@@ -192,7 +192,7 @@ async fn take_all<D: Storage>(
         ids = row::ids(&next.rows);
         for row in next.rows {
             let topic = shared.encoder.topics()[shared.encoder.number(&row.topic)?].topic;
-            written.push((topic, row.given().map_err(HandlerError::reject)?));
+            written.push((topic, row.into_record().map_err(HandlerError::reject)?));
         }
     }
     Ok(written)

@@ -98,7 +98,7 @@ pub enum Undecodable {
 
 /// How payloads with a certain schema id are read.
 #[derive(Debug)]
-pub(crate) enum Reading {
+pub(crate) enum SchemaMapping {
     /// The writer schema has the same encoding as the reader schema with this index.
     Same(usize),
     /// Payloads are first resolved to the reader schema with this index.
@@ -111,7 +111,7 @@ pub(crate) enum Reading {
     Unregistered { expires_at: Instant },
 }
 
-impl Reading {
+impl SchemaMapping {
     /// Marks an id as unregistered for now: a schema may be registered after its first records are written.
     pub(crate) fn unregistered() -> Self {
         Self::Unregistered { expires_at: Instant::now() + UNREGISTERED_TTL }
@@ -137,7 +137,7 @@ impl Reading {
     }
 }
 
-impl fmt::Display for Reading {
+impl fmt::Display for SchemaMapping {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Same(_) => f.write_str("it has the same encoding as the reader schema"),
@@ -155,7 +155,7 @@ impl fmt::Display for Reading {
 pub struct SideSchemas {
     name: String,
     registered: Vec<Registered>,
-    readings: RwLock<HashMap<u32, Arc<Reading>>>,
+    readings: RwLock<HashMap<u32, Arc<SchemaMapping>>>,
 }
 
 /// One of the local schemas of a topic's keys or values.
@@ -207,11 +207,11 @@ impl SideSchemas {
     pub(crate) fn set_id(&self, number: usize, id: u32) {
         let Some(registered) = self.registered.get(number) else { return };
         if registered.id.set(id).is_ok() {
-            self.learn(
+            self.cache_mapping(
                 id,
                 match registered.contract.format {
-                    SchemaFormat::Protobuf => Reading::Messages(Outline::of(registered.contract.text)),
-                    SchemaFormat::Avro | SchemaFormat::Json => Reading::Same(number),
+                    SchemaFormat::Protobuf => SchemaMapping::Messages(Outline::of(registered.contract.text)),
+                    SchemaFormat::Avro | SchemaFormat::Json => SchemaMapping::Same(number),
                 },
             );
         }
@@ -220,15 +220,15 @@ impl SideSchemas {
     /// Caches how payloads with `id` are decoded.
     ///
     /// The number of cached unregistered ids is limited, because arbitrary bytes can look like any id.
-    pub(crate) fn learn(&self, id: u32, reading: Reading) {
+    pub(crate) fn cache_mapping(&self, id: u32, mapping: SchemaMapping) {
         let mut readings = self.readings.write().unwrap_or_else(PoisonError::into_inner);
-        let is_unregistered = |reading: &Reading| matches!(reading, Reading::Unregistered { .. });
-        if is_unregistered(&reading)
+        let is_unregistered = |mapping: &SchemaMapping| matches!(mapping, SchemaMapping::Unregistered { .. });
+        if is_unregistered(&mapping)
             && readings.values().filter(|known| is_unregistered(known)).count() >= MAX_UNREGISTERED
         {
             readings.retain(|_, known| !is_unregistered(known));
         }
-        readings.insert(id, Arc::new(reading));
+        readings.insert(id, Arc::new(mapping));
     }
 
     /// Writes the framing for a local schema. Its id is known, because services look up ids before they produce.
@@ -251,23 +251,23 @@ impl SideSchemas {
                 return decode(number, body);
             }
         }
-        let reading = self.readings.read().unwrap_or_else(PoisonError::into_inner).get(&id).map(Arc::clone);
-        match reading.as_deref() {
+        let mapping = self.readings.read().unwrap_or_else(PoisonError::into_inner).get(&id).map(Arc::clone);
+        match mapping.as_deref() {
             None => Err(Undecodable::UnknownId(id)),
-            Some(Reading::Same(number)) => decode(*number, body),
-            Some(Reading::Resolve(number, plan)) => {
+            Some(SchemaMapping::Same(number)) => decode(*number, body),
+            Some(SchemaMapping::Resolve(number, plan)) => {
                 let ours = plan.transcode(body).map_err(|reason| Undecodable::Transcode { id, reason })?;
                 decode(*number, &ours)
             }
-            Some(Reading::Messages(outline)) => {
+            Some(SchemaMapping::Messages(outline)) => {
                 let (indexes, body) = protobuf::split_indexes(body).ok_or(Undecodable::MessageIndexes(id))?;
                 decode(self.message(id, outline, &indexes)?, body)
             }
-            Some(Reading::Unregistered { expires_at }) if *expires_at <= Instant::now() => {
+            Some(SchemaMapping::Unregistered { expires_at }) if *expires_at <= Instant::now() => {
                 Err(Undecodable::UnknownId(id))
             }
-            Some(Reading::Unregistered { .. }) => Err(Undecodable::UnregisteredId(id)),
-            Some(Reading::Refused(reason)) => {
+            Some(SchemaMapping::Unregistered { .. }) => Err(Undecodable::UnregisteredId(id)),
+            Some(SchemaMapping::Refused(reason)) => {
                 Err(Undecodable::Unresolvable { id, reader: self.expected(), reason: Arc::clone(reason) })
             }
         }

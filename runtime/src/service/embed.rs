@@ -132,10 +132,10 @@ async fn supervise(
         Ok(()) => shutdown.stop(),
         Err(error) => shutdown.fail(error),
     }
-    readiness.waits(Need::Stop, "stopping");
+    readiness.set_waiting(Need::Stop, "stopping");
     let error = shutdown.error().map(Error::of);
     if let Some(error) = &error {
-        readiness.waits(Need::Restart, format!("failed: {error}"));
+        readiness.set_waiting(Need::Restart, format!("failed: {error}"));
     }
     publish.send_replace(Some(error.map_or(Ok(()), Err)));
 }

@@ -66,7 +66,7 @@ impl Service {
     }
 
     async fn await_registry(&self, cause: &RegistryError, backoff: &mut Backoff) {
-        self.waits(Need::Schemas, &format!("waiting for the schema registry: {}", Chain(cause)));
+        self.set_waiting(Need::Schemas, &format!("waiting for the schema registry: {}", Chain(cause)));
         self.pause(backoff.pause()).await;
     }
 
@@ -83,7 +83,7 @@ impl Service {
                 }
                 Err(RegistryError::NotFound { .. }) if started_at.elapsed() < timeout => {
                     let reason = format!("schema `{}` is not registered under subject `{subject}` yet", contract.name);
-                    self.waits(Need::Schemas, &reason);
+                    self.set_waiting(Need::Schemas, &reason);
                     self.pause(POLL_INTERVAL).await;
                 }
                 Err(RegistryError::NotFound { .. }) => {

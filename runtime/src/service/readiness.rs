@@ -113,7 +113,7 @@ impl Readiness {
     }
 
     /// Records what the service is waiting for. Returns whether the reason has changed, so that it is logged once.
-    pub(crate) fn waits(&self, need: Need, reason: impl Into<String>) -> bool {
+    pub(crate) fn set_waiting(&self, need: Need, reason: impl Into<String>) -> bool {
         let reason = reason.into();
         let mut state = self.state();
         let changed = state.unmet.get(&need) != Some(&reason);
@@ -188,8 +188,8 @@ mod tests {
     #[test]
     fn is_ready_when_every_need_is_met() {
         let readiness = Readiness::new();
-        assert!(readiness.waits(Need::Topics, "topic `a` does not exist"));
-        assert!(!readiness.waits(Need::Topics, "topic `a` does not exist"));
+        assert!(readiness.set_waiting(Need::Topics, "topic `a` does not exist"));
+        assert!(!readiness.set_waiting(Need::Topics, "topic `a` does not exist"));
         readiness.started();
         assert_eq!(readiness.report().reasons, ["topic `a` does not exist"]);
         assert!(readiness.mark_met(Need::Topics));

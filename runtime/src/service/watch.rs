@@ -34,7 +34,7 @@ pub(super) fn handle() -> io::Result<Handle> {
 /// Makes the service unready when it shuts down after a failure, as a signal does.
 pub(super) async fn report_stopping(shutdown: Shutdown, readiness: Arc<Readiness>) {
     shutdown.wait().await;
-    readiness.waits(Need::Stop, "stopping");
+    readiness.set_waiting(Need::Stop, "stopping");
 }
 
 /// Starts a graceful shutdown on the first signal, and resolves on the second.
@@ -46,7 +46,7 @@ pub(super) async fn second_signal(shutdown: Shutdown, readiness: Arc<Readiness>)
     };
     let mut received = async || tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} };
     received().await;
-    readiness.waits(Need::Stop, "stopping");
+    readiness.set_waiting(Need::Stop, "stopping");
     tracing::info!("shutting down; send the signal again to exit immediately");
     shutdown.stop_signal.set();
     let repeated = async {

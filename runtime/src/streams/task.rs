@@ -41,7 +41,7 @@ use misrouted::CommandRouter;
 /// Runs a sub-topology.
 pub(super) struct StreamTask {
     /// The index of the sub-topology in the processor.
-    pub(super) part: usize,
+    pub(super) sub_topology: usize,
     pub(super) state_type: StateType,
     pub(super) inputs: Vec<Arc<dyn Input>>,
     pub(super) plan: Arc<Plan>,
@@ -114,7 +114,7 @@ impl StreamTask {
         let mut latest = i64::MIN;
         state.each(&mut |_, store| latest = latest.max(store.now().unwrap_or(i64::MIN)));
         match &self.resources.changelogs {
-            Changelogs::Memory(memory) => memory.latest(self.part, partition, |known| known.unwrap_or(latest)),
+            Changelogs::Memory(memory) => memory.latest(self.sub_topology, partition, |known| known.unwrap_or(latest)),
             Changelogs::Cluster(_) => latest,
         }
     }
@@ -253,7 +253,7 @@ impl Task for StreamTask {
                 self.resources.engine.metrics.refused();
                 tracing::debug!(topic = self.topic(raw.input), offset = raw.offset, "rejected a command: {reason}");
             }
-            calls.note(raw, &reply);
+            calls.record_rejection(raw, &reply);
             calls
                 .on_commit_reply(output.command_headers(), reply)
                 .into_iter()
@@ -270,7 +270,7 @@ impl StreamTask {
         if !self.plan.is_tracked() {
             return self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output);
         }
-        task_state.tracker.aim(raw, timestamp);
+        task_state.tracker.set_item_targets(raw, timestamp);
         task_state.tracker.advance(&self.fires, &mut task_state.stores.state, &mut task_state.output)?;
         task_state.output.end_due(task_state.tracker.fired(), &mut task_state.stores.state);
         if task_state.tracker.is_interrupted() {
@@ -300,7 +300,7 @@ impl StreamTask {
         if raw.is_record() || !self.plan.is_tracked() {
             return Ok(());
         }
-        task_state.tracker.aim(raw, i64::MIN);
+        task_state.tracker.set_item_targets(raw, i64::MIN);
         let emitted = self.emit_due(task_state, acks, |task_state| self.advance(task_state).map(|_| true)).await;
         // A control item has no record that could be skipped or dead-lettered.
         emitted.map(drop).map_err(|failure| match failure {

@@ -34,7 +34,7 @@ use crate::service::context::Context;
 pub(crate) struct TaskFactory {
     /// The index of the sub-topology in the processor.
     number: usize,
-    part: Stages,
+    sub_topology: Stages,
     task: OnceLock<Arc<StreamTask>>,
     waiting: Mutex<HashMap<i32, PartialAssignment>>,
 }
@@ -50,8 +50,8 @@ struct PartialAssignment {
 }
 
 impl TaskFactory {
-    pub(crate) fn new(number: usize, part: Stages) -> Arc<Self> {
-        Arc::new(Self { number, part, task: OnceLock::new(), waiting: Mutex::default() })
+    pub(crate) fn new(number: usize, sub_topology: Stages) -> Arc<Self> {
+        Arc::new(Self { number, sub_topology, task: OnceLock::new(), waiting: Mutex::default() })
     }
 
     /// Removes an incomplete assignment. Returns whether there was one.
@@ -61,13 +61,13 @@ impl TaskFactory {
 
     /// The input topics of the sub-topology.
     pub(crate) fn schemas(&self) -> impl Iterator<Item = &TopicSchemas> {
-        self.part.inputs.iter().map(|input| input.schemas())
+        self.sub_topology.inputs.iter().map(|input| input.schemas())
     }
 
     /// The route of one of its topics.
     pub(crate) fn route(self: &Arc<Self>, input: usize, resources: StreamResources) -> Arc<dyn Route> {
         self.task.get_or_init(|| {
-            let Stages { state_type, inputs, watermarks, idle, events, .. } = &self.part;
+            let Stages { state_type, inputs, watermarks, idle, events, .. } = &self.sub_topology;
             let replicas = match &resources.changelogs {
                 Changelogs::Cluster(cluster) => {
                     cluster.has_standby.as_ref().map(|shutdown| StandbyReplicas::begin(*state_type, cluster, shutdown))
@@ -83,7 +83,7 @@ impl TaskFactory {
             let plan = Arc::new(plan.with_idle_timeout(idle.as_ref().map(|(timeout, _)| *timeout)));
             resources.ends.is_needed.fetch_or(plan.needs_snapshots(), Ordering::Relaxed);
             Arc::new(StreamTask {
-                part: self.number,
+                sub_topology: self.number,
                 state_type: *state_type,
                 inputs: inputs.clone(),
                 plan,
@@ -106,7 +106,7 @@ struct InputRoute {
 
 impl Route for InputRoute {
     fn schemas(&self) -> &TopicSchemas {
-        self.factory.part.inputs[self.input].schemas()
+        self.factory.sub_topology.inputs[self.input].schemas()
     }
 
     fn delay(&self) -> Duration {
@@ -150,7 +150,7 @@ impl Route for InputRoute {
         let number = partition_state.partition();
         let mut waiting = self.factory.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         let partition = waiting.entry(number).or_insert_with(|| PartialAssignment {
-            slots: self.factory.part.inputs.iter().map(|_| None).collect(),
+            slots: self.factory.sub_topology.inputs.iter().map(|_| None).collect(),
             end: watch::Sender::new(()),
         });
         partition.slots[self.input] = Some((Arc::clone(&partition_state), task_context, record_queue));

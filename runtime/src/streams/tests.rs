@@ -67,8 +67,8 @@ struct SalesState {
 
 impl State for SalesState {
     fn new() -> Self {
-        let pace = TimeWindows { size: 60, every: 60, grace: 10 };
-        Self { totals: Table::new(1), minutes: Windows::new(2, pace) }
+        let config = TimeWindows { size: 60, every: 60, grace: 10 };
+        Self { totals: Table::new(1), minutes: Windows::new(2, config) }
     }
 
     fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
@@ -216,7 +216,7 @@ async fn a_task_answers_queries_between_records_and_while_idle() {
         queries: Arc::clone(&queries),
         calls: None,
     };
-    let task_context = TaskContext::plain(crate::testing::context(INFO), Metrics::new().consumed(SALES.name()));
+    let task_context = TaskContext::with_defaults(crate::testing::context(INFO), Metrics::new().consumed(SALES.name()));
     let route = TaskFactory::new(3, SubTopology::<SalesState>::new().input(SALES, count).stages).route(0, resources);
     let ((records, record_queue), partition_state) = (unbounded_channel(), Arc::new(PartitionState::new(7)));
     let task = route.spawn(
@@ -230,8 +230,8 @@ async fn a_task_answers_queries_between_records_and_while_idle() {
     }
     let wanted = QueryFilter { stage: "totals", keys: Keys::One(b"eu".to_vec()), time: (i64::MIN, i64::MAX) };
     let total = || {
-        let mut answers = block_in_place(|| queries.query_tasks(3, &[6, 7], Some(&wanted)));
-        let (_, rows) = answers.pop().and_then(|answer| answer.found.ok()).expect("the task answers");
+        let mut results = block_in_place(|| queries.query_tasks(3, &[6, 7], Some(&wanted)));
+        let (_, rows) = results.pop().and_then(|result| result.found.ok()).expect("the task answers");
         let emitted = rows.into_iter().next().and_then(|row| row.value);
         emitted.map_or(0, |value| i64::from_be_bytes(value.try_into().expect("it is a long")))
     };

@@ -60,7 +60,7 @@ impl Harness {
             shutdown: shutdown.clone(),
             idle_time,
             skip_reasons: Some(skip_reasons),
-            ..TaskContext::plain(context(self.info), Arc::clone(&metrics))
+            ..TaskContext::with_defaults(context(self.info), Arc::clone(&metrics))
         });
         if let Some(state) = &self.state {
             state.publish_ends(&self.topics, &mut self.routes.iter().map(|route| route.schemas().topic));
@@ -122,7 +122,7 @@ impl Harness {
             }
             self.enqueue(topic, vec![record.clone()]);
         }
-        if crate::engine::watermark::Framing::of(&crate::engine::RawRecord::given(&record)).is_control() {
+        if crate::engine::watermark::Framing::of(&crate::engine::RawRecord::from_owned(&record)).is_control() {
             return;
         }
         record.headers.retain(|(name, _)| name != crate::record::headers::STAMP.as_bytes());

@@ -20,7 +20,7 @@ impl Harness {
     }
 
     /// Advances time, closing windows and firing timers. Returns the failures.
-    pub(super) fn pass(&mut self, time: Duration) -> Vec<Outcome> {
+    pub(super) fn advance_idle_time(&mut self, time: Duration) -> Vec<Outcome> {
         let (end, step) = (self.now + time, (time / MAX_STEPS).max(MIN_STEP));
         let mut outcomes = Vec::new();
         while self.now < end && !matches!(outcomes.last(), Some(Outcome::Stopped(_))) {

@@ -38,7 +38,7 @@ impl TestState for StreamState {
         if let Some(table) = globals.get(topic) {
             // A record that cannot be decoded leaves the table unchanged.
             let put = |record: OwnedRecord| {
-                if let Err(failure) = table.put(&RawRecord::given(&record)) {
+                if let Err(failure) = table.put(&RawRecord::from_owned(&record)) {
                     skip_reasons.push(failure.to_string());
                     return Outcome::Skipped;
                 }
@@ -48,7 +48,8 @@ impl TestState for StreamState {
             return records.into_iter().map(put).fold(Outcome::Done, |_, last| last);
         }
         let Some(past) = past else { return Outcome::Done };
-        let applied = records.iter().try_for_each(|record| past.apply_in(memory_changelogs, &RawRecord::given(record)));
+        let applied =
+            records.iter().try_for_each(|record| past.apply_in(memory_changelogs, &RawRecord::from_owned(record)));
         applied.map_or_else(|failure| Outcome::Stopped(failure.to_string()), |()| Outcome::Done)
     }
 

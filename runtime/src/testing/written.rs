@@ -32,7 +32,7 @@ impl Written {
     pub fn take<K: Format, V: Format>(&mut self, topic: &Topic<K, V>) -> Vec<Message<K::Value, V::Value>> {
         let schemas = TopicSchemas::of(*topic);
         register(std::slice::from_ref(&schemas), &self.ids);
-        let decode = |record: &OwnedRecord| RawRecord::given(record).decode(topic, &schemas);
+        let decode = |record: &OwnedRecord| RawRecord::from_owned(record).decode(topic, &schemas);
         let here = self.records.extract_if(.., |(name, _)| *name == topic.cluster_name());
         here.map(|(_, record)| decode(&record).expect("the produced record matches the topic's formats")).collect()
     }
@@ -58,7 +58,7 @@ pub struct DeadLetter {
 
 impl DeadLetter {
     pub(super) fn of(record: &OwnedRecord) -> Option<Self> {
-        let written = RawRecord::given(record);
+        let written = RawRecord::from_owned(record);
         let (origin, original) = restored(&written)?;
         Some(Self {
             topic: origin.topic.to_owned(),

@@ -67,7 +67,7 @@ fn flow(then: Then) -> (Flow, StateDiff) {
     let partitions = HashMap::from([(BY_REGION.name().to_owned(), 12), (TOTALS.name().to_owned(), 1)]);
     let context = crate::testing::context(ServiceInfo { topology: "shop", name: "revenue" });
     let spill = SpillConfig::new(std::env::temp_dir(), 1000);
-    let rows = StateDiff::of(&offline.state, &[TOTALS.name()], spill.folder.join("replay"));
+    let rows = StateDiff::of(&offline.state, &[TOTALS.name()], spill.directory.join("replay"));
     (Flow::of(&offline, context, partitions, spill), rows)
 }
 
@@ -93,11 +93,11 @@ async fn repartitioned_records_are_aggregated_in_the_partition_of_their_new_key(
     flow.flush(&mut rows).await.expect("it is in memory");
     // The stored table matches. The stored changelog has one wrong total, and one that the flow does not produce.
     for (key, value) in [("tea", 3), ("rice", 4)] {
-        rows.add_stored(TOTALS.name(), &RawRecord::given(&record(0, key, Some(value))));
+        rows.add_stored(TOTALS.name(), &RawRecord::from_owned(&record(0, key, Some(value))));
     }
     // The partitions are those that `Utils.murmur2` of Kafka's Java client computes.
     for (partition, key, value) in [(2, "tea", 2), (2, "coffee", 2)] {
-        rows.add_stored(CHANGELOG, &RawRecord::given(&record(partition, key, Some(value))));
+        rows.add_stored(CHANGELOG, &RawRecord::from_owned(&record(partition, key, Some(value))));
     }
     assert_eq!(difference(&mut rows, TOTALS.name()), Difference { rows: 2, ..Difference::default() });
     assert_eq!(difference(&mut rows, CHANGELOG), Difference { rows: 2, moving: 3, ..Difference::default() });
@@ -150,7 +150,7 @@ fn entries_are_compared_by_their_own_time_and_not_by_that_of_their_commit() {
         (entry("b", 6, 6), entry("b", 6, 90)),
         (entry("c", 7, 7), entry("c", 90, 90)),
     ] {
-        rows.add_stored(CHANGELOG, &RawRecord::given(&stored));
+        rows.add_stored(CHANGELOG, &RawRecord::from_owned(&stored));
         rows.add_rebuilt(CHANGELOG, rebuilt);
     }
     rows.next_round();
@@ -203,7 +203,7 @@ async fn replayed_minutes(sales: &[(i32, i64)], ends: [i64; 2]) -> (Flow, StateD
         .sink(TOTALS);
     let offline = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
     let spill = SpillConfig::new(std::env::temp_dir(), 1000);
-    let mut rows = StateDiff::of(&offline.state, &[TOTALS.name()], spill.folder.join("replay"));
+    let mut rows = StateDiff::of(&offline.state, &[TOTALS.name()], spill.directory.join("replay"));
     let mut flow = Flow::of(&offline, crate::testing::context(INFO), HashMap::new(), spill);
     flow.set_cluster_ends(HashMap::from([(SALES.name(), ends.map(Some).to_vec())]));
     let mut offsets = [0; 2];
@@ -242,7 +242,7 @@ async fn a_replay_closes_the_windows_that_the_idle_timeout_of_the_service_has_cl
     stored.watermark = Some(180);
     let checkpoint =
         OwnedRecord { key: Some(checkpoint::KEY.to_vec()), value: Some(stored.to_bytes()), ..OwnedRecord::default() };
-    rows.add_stored(MINUTES_CHANGELOG, &RawRecord::given(&checkpoint));
+    rows.add_stored(MINUTES_CHANGELOG, &RawRecord::from_owned(&checkpoint));
     drain(&mut flow, &mut rows).await;
     assert_eq!(minutes(&mut rows), [3, 0]);
 }

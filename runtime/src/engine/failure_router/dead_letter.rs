@@ -104,7 +104,7 @@ mod tests {
     use crate::record::error::HandlerError;
     use crate::record::owned::OwnedRecord;
 
-    fn given(headers: &[Header<'_>]) -> OwnedRecord {
+    fn record_with(headers: &[Header<'_>]) -> OwnedRecord {
         let headers = headers.iter().map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect();
         OwnedRecord {
             partition: 3,
@@ -119,20 +119,21 @@ mod tests {
     #[test]
     fn a_record_that_fails_twice_keeps_its_original_source() {
         let own: [Header<'_>; 2] = [(b"trace", Some(b"1")), (b"\xff", None)];
-        let first = given(&own);
-        let raw = RawRecord::given(&first);
+        let first = record_with(&own);
+        let raw = RawRecord::from_owned(&first);
         assert_eq!(restored(&raw).map(|(origin, _)| origin), None);
         let failure = Failure::Handler(HandlerError::retry("busy"));
         let history = FailureHistory::new(&raw, "orders", 3, &failure, "billing");
-        let second = OwnedRecord { partition: 0, offset: 1, timestamp: Some(900), ..given(&history.headers(&raw)) };
-        let history = FailureHistory::new(&RawRecord::given(&second), "billing-retry-1m", 2, &failure, "billing");
+        let second =
+            OwnedRecord { partition: 0, offset: 1, timestamp: Some(900), ..record_with(&history.headers(&raw)) };
+        let history = FailureHistory::new(&RawRecord::from_owned(&second), "billing-retry-1m", 2, &failure, "billing");
         let third = OwnedRecord {
             partition: 0,
             offset: 8,
             timestamp: None,
-            ..given(&history.headers(&RawRecord::given(&second)))
+            ..record_with(&history.headers(&RawRecord::from_owned(&second)))
         };
-        let third = RawRecord::given(&third);
+        let third = RawRecord::from_owned(&third);
         let (origin, original) = restored(&third).expect("it has failure headers");
         assert_eq!(origin, SourcePosition { topic: "orders", tries: 5 });
         assert_eq!((original.partition, original.offset, original.timestamp), (3, 17, Some(5)));
@@ -141,11 +142,11 @@ mod tests {
 
     #[test]
     fn a_missing_timestamp_stays_missing() {
-        let first = OwnedRecord { timestamp: None, ..given(&[]) };
-        let raw = RawRecord::given(&first);
+        let first = OwnedRecord { timestamp: None, ..record_with(&[]) };
+        let raw = RawRecord::from_owned(&first);
         let history =
             FailureHistory::new(&raw, "orders", 1, &Failure::Panicked("panicked: boom".to_owned()), "billing");
-        let second = given(&history.headers(&raw));
-        assert_eq!(restored(&RawRecord::given(&second)).expect("it has failure headers").1.timestamp, None);
+        let second = record_with(&history.headers(&raw));
+        assert_eq!(restored(&RawRecord::from_owned(&second)).expect("it has failure headers").1.timestamp, None);
     }
 }

@@ -84,7 +84,7 @@ impl ConsumerContext for Member {
             Rebalance::Assign(list) => self.start_tasks(list),
             Rebalance::Revoke(list) => {
                 if client.assignment_lost() {
-                    self.readiness.waits(Need::Group, format!("rejoining group `{}`", self.group));
+                    self.readiness.set_waiting(Need::Group, format!("rejoining group `{}`", self.group));
                 }
                 self.revoke(client, list);
             }

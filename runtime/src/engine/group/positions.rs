@@ -40,7 +40,7 @@ pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, shutdow
             _ => error.to_string(),
         };
         let reason = format!("waiting for the committed offsets: {cause}");
-        if member.readiness.waits(Need::Group, &reason) {
+        if member.readiness.set_waiting(Need::Group, &reason) {
             tracing::warn!(group = member.group, "{reason}");
         }
         thread::sleep(RETRY_BACKOFF);

@@ -41,7 +41,7 @@ pub(crate) async fn position(
         let (client, topics) = (Arc::clone(client), topics.clone());
         let result = tokio::task::spawn_blocking(move || commit_ends(&client, &topics)).await;
         let Err(error) = result.map_err(ServiceError::client)? else { break };
-        service.waits(Need::Topics, &format!("waiting to commit the group's initial offsets: {error}"));
+        service.set_waiting(Need::Topics, &format!("waiting to commit the group's initial offsets: {error}"));
         service.pause(backoff.pause()).await;
     }
     service.readiness().mark_met(Need::Topics);
@@ -51,7 +51,7 @@ pub(crate) async fn position(
 /// The topics that have a checkpoint.
 async fn verify(service: &Service, client: &Client) -> Result<Vec<&'static str>, ServiceError> {
     let Some(checkpointer) = &client.context().checkpointer else { return Ok(Vec::new()) };
-    service.waits_quietly(Need::Topics, "verifying the group's offsets against the changelogs");
+    service.set_waiting_quietly(Need::Topics, "verifying the group's offsets against the changelogs");
     let mut backoff = Backoff::startup();
     while !service.shutdown().is_set() {
         let checkpointer = Arc::clone(checkpointer);
@@ -61,7 +61,7 @@ async fn verify(service: &Service, client: &Client) -> Result<Vec<&'static str>,
                     service.readiness().mark_met(Need::Topics);
                 });
             }
-            Err(error) => service.waits(Need::Topics, &format!("waiting to verify the group's offsets: {error}")),
+            Err(error) => service.set_waiting(Need::Topics, &format!("waiting to verify the group's offsets: {error}")),
         }
         service.pause(backoff.pause()).await;
     }

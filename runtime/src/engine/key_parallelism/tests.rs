@@ -74,7 +74,7 @@ async fn keeps_the_order_of_each_key_and_commits_without_gaps() {
     let task_context = TaskContext {
         width: 8,
         permits: Some(Arc::new(Semaphore::new(5))),
-        ..TaskContext::plain(context, Metrics::new().consumed("source"))
+        ..TaskContext::with_defaults(context, Metrics::new().consumed("source"))
     };
     let (queue, records) = unbounded_channel();
     let parallelism = KeyParallelism::new(

@@ -382,7 +382,7 @@ mod tests {
         let client: Arc<Authenticated<BaseConsumer>> =
             Arc::new(config.set("group.id", "shop").create_with(rdkafka::ClientConfig::create).unwrap());
         let info = ServiceInfo { topology: "shop", name: "billing" };
-        let task_context = Arc::new(TaskContext::plain(context(info), Metrics::new().consumed("orders")));
+        let task_context = Arc::new(TaskContext::with_defaults(context(info), Metrics::new().consumed("orders")));
         let gaps = GapReporter { topic: "orders", partition: 0, on_gap: OnGap::Warn, task_context };
         let (seeking, partition_state) = (Box::new(Arc::clone(&client)), Arc::new(PartitionState::new(0)));
         let assigned = Assigned { client: seeking, partition_state, start: None, is_internal: false, gaps };

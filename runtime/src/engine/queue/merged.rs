@@ -161,7 +161,7 @@ impl MergedBatch {
         let raw = match &item.payload {
             Payload::None => Ok(RawRecord::empty(self.partition, item.offset)),
             Payload::Fetched(records, index) => records.get(*index)?,
-            Payload::Buffered(record) => Ok(RawRecord::given(record)),
+            Payload::Buffered(record) => Ok(RawRecord::from_owned(record)),
         };
         Some(raw.map(|raw| raw.sequenced(item.input, Sequenced { batch: self, index })))
     }

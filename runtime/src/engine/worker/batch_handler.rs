@@ -90,7 +90,7 @@ impl<H: EngineTask> Worker<H> {
             );
             self.partition_states[0].mark_handler_transition();
             match outcome {
-                Err(Failure::UnknownSchema { schemas, id }) => self.learn(records.arrived, &schemas, id).await?,
+                Err(Failure::UnknownSchema { schemas, id }) => self.fetch_schema(records.arrived, &schemas, id).await?,
                 outcome => return Ok(outcome),
             }
         }

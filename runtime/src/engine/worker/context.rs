@@ -46,7 +46,7 @@ pub(crate) struct TaskContext {
 
 impl TaskContext {
     /// A context for sequential processing with default settings, which tests start from.
-    pub(crate) fn plain(context: Context, metrics: Arc<ConsumedTopic>) -> Self {
+    pub(crate) fn with_defaults(context: Context, metrics: Arc<ConsumedTopic>) -> Self {
         Self {
             on_error: OnError::default(),
             failure_router: None,

@@ -91,7 +91,7 @@ impl TaskContext {
             return Ok(format!("a result was skipped: {failure}"));
         };
         if failure_router
-            .put(FailureDestination::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks)
+            .put(FailureDestination::DeadLetters, &RawRecord::from_owned(&result), (topic, 1, &failure), acks)
             .await
             .is_ok()
         {
@@ -99,7 +99,7 @@ impl TaskContext {
         }
         result.value = None;
         failure_router
-            .put(FailureDestination::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks)
+            .put(FailureDestination::DeadLetters, &RawRecord::from_owned(&result), (topic, 1, &failure), acks)
             .await?;
         Ok(format!("a result was dead-lettered without its value, which is too large: {failure}"))
     }

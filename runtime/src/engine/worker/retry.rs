@@ -13,7 +13,7 @@ use crate::engine::policy::OnError;
 use crate::engine::raw::RawRecord;
 use crate::record::error::Chain;
 use crate::schema::registry::RegistryError;
-use crate::schema::topic_schemas::{Reading, SideSchemas};
+use crate::schema::topic_schemas::{SchemaMapping, SideSchemas};
 use crate::service::backoff::Backoff;
 
 /// How long after a record's arrival an unknown schema id is still requested. A schema reaches a registry's followers
@@ -39,7 +39,7 @@ impl<H: EngineTask> Worker<H> {
         let mut was_last = false;
         loop {
             if let Failure::UnknownSchema { schemas, id } = &failure {
-                self.learn(arrived, schemas, *id).await?;
+                self.fetch_schema(arrived, schemas, *id).await?;
                 tries -= 1;
             } else {
                 self.topics[raw.input].metrics.failed();
@@ -131,21 +131,21 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// Fetches schema `id`, retrying until the registry responds. A registry outage never fails the record.
-    pub(super) async fn learn(&self, arrived: Instant, schemas: &SideSchemas, id: u32) -> Result<(), Halted> {
+    pub(super) async fn fetch_schema(&self, arrived: Instant, schemas: &SideSchemas, id: u32) -> Result<(), Halted> {
         let (mut backoff, mut stall) = (Backoff::startup(), None);
         loop {
             match self.task_context.registry.schema(id).await {
                 Ok(writer) => {
-                    let reading = Reading::of(schemas, &writer);
-                    tracing::info!(side = schemas.name(), id, "first record with a new writer schema: {reading}");
-                    schemas.learn(id, reading);
+                    let mapping = SchemaMapping::of(schemas, &writer);
+                    tracing::info!(side = schemas.name(), id, "first record with a new writer schema: {mapping}");
+                    schemas.cache_mapping(id, mapping);
                     return Ok(());
                 }
                 Err(RegistryError::NotFound { .. }) if arrived.elapsed() < UNKNOWN_SCHEMA_TIMEOUT => {
                     self.pause(SCHEMA_RETRY_BACKOFF).await?
                 }
                 Err(RegistryError::NotFound { .. }) => {
-                    schemas.learn(id, Reading::unregistered());
+                    schemas.cache_mapping(id, SchemaMapping::unregistered());
                     return Ok(());
                 }
                 Err(error) => {

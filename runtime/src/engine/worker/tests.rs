@@ -129,8 +129,10 @@ impl Fixture {
         let shutdown = Shutdown::new();
         let metrics = Metrics::new();
         let context = crate::testing::context(ServiceInfo { topology: "t", name: "s" });
-        let mut task_context =
-            TaskContext { shutdown: shutdown.clone(), ..TaskContext::plain(context, metrics.consumed("source")) };
+        let mut task_context = TaskContext {
+            shutdown: shutdown.clone(),
+            ..TaskContext::with_defaults(context, metrics.consumed("source"))
+        };
         set(&mut task_context);
         let partition_state = Arc::new(PartitionState::new(0));
         let (queue, records) = unbounded_channel();

@@ -74,12 +74,12 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Operator for Aggregates<K
 
     fn commit_record(&mut self) {
         self.table.keep();
-        self.older.keep();
+        self.older.commit();
     }
 
     fn rollback_record(&mut self) {
         self.table.undo();
-        self.older.undo();
+        self.older.rollback();
     }
 
     fn emit_changes(&mut self, sink: ChangeSink<'_>) {

@@ -85,14 +85,14 @@ impl OlderCommands {
         self.staged = Some(OlderCommand { key, version });
     }
 
-    pub(super) fn keep(&mut self) {
+    pub(super) fn commit(&mut self) {
         if let Some(command) = self.staged.take() {
             self.versions.insert(command.key, command.version);
             self.unwritten.push(command);
         }
     }
 
-    pub(super) fn undo(&mut self) {
+    pub(super) fn rollback(&mut self) {
         self.staged = None;
     }
 
@@ -172,7 +172,7 @@ mod tests {
         let mut older = OlderCommands::new(StateFingerprint(1));
         older.observe(1);
         older.stage((1, 2), 3);
-        older.keep();
+        older.commit();
         let mut is_known_after = |timestamp, waited| {
             older.observe(timestamp);
             older.segments.values_mut().for_each(|segment| segment.since -= waited);

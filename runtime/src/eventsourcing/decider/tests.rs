@@ -88,14 +88,14 @@ fn event(id: &str, amount: i64, headers: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> Own
 /// Replays the event of `ada` with this version.
 fn happens(replay: &mut dyn EventReplay, version: u64, amount: i64) -> Result<(), String> {
     let event = event("ada", amount, vec![(VERSION.into(), Some(version.to_string().into()))]);
-    replay.apply(&RawRecord::given(&event)).map_err(|failure| failure.to_string())
+    replay.apply(&RawRecord::from_owned(&event)).map_err(|failure| failure.to_string())
 }
 
 /// The bytes of each account in its changelog.
-fn kept(replay: &mut dyn EventReplay) -> BTreeMap<Vec<u8>, Vec<u8>> {
-    let mut kept = BTreeMap::new();
-    replay.each(&mut |_, key, value, _| drop(kept.insert(key.to_vec(), value.to_vec())));
-    kept
+fn stored(replay: &mut dyn EventReplay) -> BTreeMap<Vec<u8>, Vec<u8>> {
+    let mut stored = BTreeMap::new();
+    replay.each(&mut |_, key, value, _| drop(stored.insert(key.to_vec(), value.to_vec())));
+    stored
 }
 
 /// A deterministic generator of pseudo-random numbers below a bound.
@@ -147,10 +147,10 @@ fn restored_state_equals_a_replay_of_all_events() {
         let (mut from_the_beginning, mut from_the_snapshots) = (replay(), replay());
         for Message { key, value, headers, .. } in &events {
             let headers = headers.iter().map(|(name, value)| (name.into(), value.map(<[u8]>::to_vec))).collect();
-            from_the_beginning.apply(&RawRecord::given(&event(key, *value, headers))).expect("it is the next one");
+            from_the_beginning.apply(&RawRecord::from_owned(&event(key, *value, headers))).expect("it is the next one");
         }
         from_the_snapshots.resume(harness.changelogs(), 0);
-        assert_eq!(kept(&mut *from_the_snapshots), kept(&mut *from_the_beginning), "seed {seed}");
+        assert_eq!(stored(&mut *from_the_snapshots), stored(&mut *from_the_beginning), "seed {seed}");
     }
 }
 
@@ -158,13 +158,13 @@ fn restored_state_equals_a_replay_of_all_events() {
 fn a_replay_reports_a_version_gap_and_retains_the_earlier_state() {
     let mut replay = replay();
     assert_eq!(happens(&mut *replay, 1, 5), Ok(()));
-    let before = kept(&mut *replay);
+    let before = stored(&mut *replay);
     let mut refusal = |version, amount| happens(&mut *replay, version, amount).expect_err("it cannot happen");
     assert_eq!(refusal(3, 7), "found event 3 of this aggregate, but event 2 is missing");
     assert_eq!(refusal(9, 7), "found event 9 of this aggregate, but events 2 to 8 are missing");
     assert_eq!(refusal(1, 7), "event 1 of this aggregate is a duplicate: that version was already applied");
     assert!(refusal(2, UNLUCKY).contains("nobody takes that"));
-    assert_eq!(kept(&mut *replay), before);
+    assert_eq!(stored(&mut *replay), before);
 }
 
 #[test]

@@ -88,7 +88,7 @@ impl Processor {
             move_to_disk(&mut globals, directory.as_ref())?;
         }
         let globals = load_globals(globals, &config, service).await?;
-        let snapshots = service.settings().state_dir().map(|folder| Arc::new(Snapshots::of(folder.to_owned())));
+        let snapshots = service.settings().state_dir().map(|path| Arc::new(Snapshots::of(path.to_owned())));
         let mut changelogs = ClusterChangelogs::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
         changelogs.directory = directory;
         let changelogs =

@@ -67,7 +67,7 @@ fn fetches_each_schema_id_once() {
     let subject = subject();
     let payload = [0, 0, 0, 0, 9, 2];
     assert!(matches!(read(&subject, &payload), Err(Undecodable::UnknownId(9))));
-    subject.learn(9, Reading::of(&subject, &writer(CONTRACTS[0].text)));
+    subject.cache_mapping(9, SchemaMapping::of(&subject, &writer(CONTRACTS[0].text)));
     assert_eq!(read(&subject, &payload).unwrap(), [2]);
 }
 
@@ -75,7 +75,7 @@ fn fetches_each_schema_id_once() {
 fn resolves_another_writers_schema() {
     let subject = subject();
     let text = r#"{"type":"record","name":"R","fields":[{"name":"y","type":"string"},{"name":"x","type":"int"}]}"#;
-    subject.learn(9, Reading::of(&subject, &writer(text)));
+    subject.cache_mapping(9, SchemaMapping::of(&subject, &writer(text)));
     assert_eq!(read(&subject, &[0, 0, 0, 0, 9, 0, 4]).unwrap(), [4]);
     assert!(matches!(read(&subject, &[0, 0, 0, 0, 9, 0]), Err(Undecodable::Transcode { id: 9, .. })));
 }
@@ -83,32 +83,32 @@ fn resolves_another_writers_schema() {
 #[test]
 fn rejects_an_incompatible_schema_and_names_both_schemas() {
     let subject = subject();
-    subject.learn(9, Reading::of(&subject, &writer(r#""string""#)));
+    subject.cache_mapping(9, SchemaMapping::of(&subject, &writer(r#""string""#)));
     let refused = read(&subject, &[0, 0, 0, 0, 9]).unwrap_err();
     assert_eq!(refused.to_string(), "schema id 9 cannot be read as the Avro record `a.R`");
-    subject.learn(10, Reading::unregistered());
+    subject.cache_mapping(10, SchemaMapping::unregistered());
     assert_eq!(read(&subject, &[0, 0, 0, 0, 10]).unwrap_err().to_string(), "the registry has no schema with id 10");
     let protobuf = WriterSchema { kind: "PROTOBUF".to_owned(), ..writer("syntax = \"proto3\";") };
-    let reading = Reading::of(&subject, &protobuf).to_string();
-    assert_eq!(reading, "it cannot be read: PROTOBUF does not match the Avro record `a.R`");
+    let mapping = SchemaMapping::of(&subject, &protobuf).to_string();
+    assert_eq!(mapping, "it cannot be read: PROTOBUF does not match the Avro record `a.R`");
 }
 
 #[test]
 fn retries_an_id_that_the_registry_did_not_have() {
     let subject = subject();
     let payload = [0, 0, 0, 0, 9, 2];
-    subject.learn(9, Reading::unregistered());
+    subject.cache_mapping(9, SchemaMapping::unregistered());
     assert!(matches!(read(&subject, &payload), Err(Undecodable::UnregisteredId(9))));
-    subject.learn(9, Reading::Unregistered { expires_at: Instant::now() });
+    subject.cache_mapping(9, SchemaMapping::Unregistered { expires_at: Instant::now() });
     assert!(matches!(read(&subject, &payload), Err(Undecodable::UnknownId(9))));
-    subject.learn(9, Reading::of(&subject, &writer(CONTRACTS[0].text)));
+    subject.cache_mapping(9, SchemaMapping::of(&subject, &writer(CONTRACTS[0].text)));
     assert_eq!(read(&subject, &payload).unwrap(), [2]);
 }
 
 #[test]
 fn caches_a_bounded_number_of_unknown_ids() {
     let subject = subject();
-    (100..5000).for_each(|id| subject.learn(id, Reading::unregistered()));
+    (100..5000).for_each(|id| subject.cache_mapping(id, SchemaMapping::unregistered()));
     assert!(subject.readings.read().unwrap().len() <= MAX_UNREGISTERED + 1);
     assert_eq!(read(&subject, &[0, 0, 0, 0, 7, 2]).unwrap(), [2]);
     assert!(subject.readings.read().unwrap().contains_key(&7));
@@ -134,7 +134,7 @@ fn matches_messages_of_another_version_by_name() {
     let several = several();
     let text = "syntax = \"proto3\"; package p; message New {} message Second {} message First {}".to_owned();
     let writer = WriterSchema { references: Vec::new(), text, kind: "PROTOBUF".to_owned() };
-    several.learn(9, Reading::of(&several, &writer));
+    several.cache_mapping(9, SchemaMapping::of(&several, &writer));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 9, 2, 2, 5]).unwrap(), (2, vec![5]));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 9, 2, 4, 5]).unwrap(), (1, vec![5]));
     let message = |payload: &[u8]| numbered(&several, payload).unwrap_err().to_string();
@@ -147,12 +147,12 @@ fn matches_messages_of_another_version_by_name() {
 fn matches_schemas_of_other_versions_by_record_name() {
     let several = several();
     let json = |text: &str| WriterSchema { kind: "JSON".to_owned(), ..writer(text) };
-    several.learn(10, Reading::of(&several, &json(r#"{"title":"Click","type":"object"}"#)));
+    several.cache_mapping(10, SchemaMapping::of(&several, &json(r#"{"title":"Click","type":"object"}"#)));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 10, b'1']).unwrap(), (3, b"1".to_vec()));
     let text = r#"{"type":"record","name":"a.R","fields":[{"name":"x","type":"int"}]}"#;
-    several.learn(11, Reading::of(&several, &writer(text)));
+    several.cache_mapping(11, SchemaMapping::of(&several, &writer(text)));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 11, 4]).unwrap(), (0, vec![4]));
-    let other = Reading::of(&several, &json(r#"{"title":"Tap"}"#)).to_string();
+    let other = SchemaMapping::of(&several, &json(r#"{"title":"Tap"}"#)).to_string();
     assert!(other.starts_with("it cannot be read: JSON `Tap` does not match the Avro record `a.R`, "), "{other}");
 }
 

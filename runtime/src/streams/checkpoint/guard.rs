@@ -53,7 +53,9 @@ impl CheckpointGuard {
                     Arc::clone(&guard.monitor).spawn(Arc::clone(&guard.recovery))?;
                     return Ok(Some(Arc::new(guard)));
                 }
-                Err(error) => service.waits(Need::Topics, &format!("waiting for the ids of the changelogs: {error}")),
+                Err(error) => {
+                    service.set_waiting(Need::Topics, &format!("waiting for the ids of the changelogs: {error}"))
+                }
             }
             service.pause(backoff.pause()).await;
         }

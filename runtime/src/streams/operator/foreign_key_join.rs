@@ -216,12 +216,12 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
             .order
             .range::<[u8], _>(from)
             .map_while(|full_key| Some((&**full_key, full_key.strip_prefix(&*self.key)?)));
-        let answer = |(full_key, left_key): (&[u8], &[u8])| {
+        let respond = |(full_key, left_key): (&[u8], &[u8])| {
             let (version, _) = self.slots.get(full_key)?;
             let addressee = Addressee { version: *version, right_key: Some(self.value.clone()) };
             Some((K::read(left_key)?, SubscriptionResponse { addressee, row: row.cloned() }))
         };
-        all.filter_map(answer).collect()
+        all.filter_map(respond).collect()
     }
 
     /// Starts a key with the length-prefixed right key, so that no other right row shares that prefix. `value` has the right key.
@@ -351,11 +351,11 @@ mod tests {
     #[test]
     fn a_response_to_an_older_version_is_stale() {
         let mut references = ForeignKeyIndex::<Utf8, Utf8>::new(1);
-        let mut answer = |old, new: &str| {
+        let mut respond = |old, new: &str| {
             let (_, subscription) = subscriptions(old, Some(new)).pop().expect("a subscription is sent");
             references.ask("x", &subscription, 0, Some((&"right".to_owned(), 0))).expect("there is a row").1
         };
-        let (first, second) = (answer(None, "x1"), answer(Some("x1"), "x2"));
+        let (first, second) = (respond(None, "x1"), respond(Some("x1"), "x2"));
         assert_eq!([first.is_for(&"x2".to_owned()), second.is_for(&"x2".to_owned())], [false, true]);
         let applies = |row: &str| first.applies_to::<Utf8, _>(&row.to_owned(), |row| row.get(..1).map(str::to_owned));
         assert_eq!(["x2", "y1", ""].map(applies), [true, false, false]);

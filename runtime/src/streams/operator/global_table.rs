@@ -232,7 +232,7 @@ mod tests {
         for (number, value) in (0..KEYS).map(|number| (number, Some("old".to_owned()))).chain(updates) {
             let (key, value) = (Some(key(number).into_bytes()), value.map(String::into_bytes));
             let record = OwnedRecord { partition: 0, offset: 0, timestamp: None, key, value, headers: Vec::new() };
-            table.put(&RawRecord::given(&record)).expect("it is text");
+            table.put(&RawRecord::from_owned(&record)).expect("it is text");
         }
         Globals(vec![table])
     }
@@ -268,7 +268,7 @@ mod tests {
         for (partition, time, value) in records {
             let (key, value) = (Some(key.into()), value.map(Into::into));
             let record = OwnedRecord { partition, timestamp: Some(time), key, value, ..OwnedRecord::default() };
-            globals.0[0].put(&RawRecord::given(&record)).expect("it is text");
+            globals.0[0].put(&RawRecord::from_owned(&record)).expect("it is text");
         }
         globals.look_up(&NAMES, key).expect("the files are intact").and_then(|row| (*row).clone())
     }

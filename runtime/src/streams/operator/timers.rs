@@ -138,7 +138,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
 
     /// Observes the event time of a record.
     pub fn pass(&mut self, time: i64) {
-        self.clock.pass(time);
+        self.clock.observe(time);
         // A watermark can advance several times for one record.
         if !self.clock.follows_watermark() {
             self.queue.release_deferred();
@@ -239,7 +239,7 @@ fn too_many_firings(time: i64, now: i64) -> HandlerError {
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn keep(&mut self) {
         self.slots.keep();
-        self.clock.keep();
+        self.clock.commit();
         if self.limit == 0 {
             return self.queue.retain_busiest();
         }
@@ -250,7 +250,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
 
     fn undo(&mut self) {
         self.slots.undo();
-        self.clock.undo();
+        self.clock.rollback();
         (self.firing, self.ahead) = (None, None);
         self.queue.release_deferred();
         for (key, _) in std::mem::take(&mut self.queue.changed) {

@@ -111,7 +111,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// The open windows of a record with this event time, the earliest first; none if the record is late. Advances the
     /// stream time.
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
-        let (grid, now) = (self.grid, self.clock.pass(time));
+        let (grid, now) = (self.grid, self.clock.observe(time));
         grid.containing(time).filter(move |window| grid.close_time(*window) > now)
     }
 
@@ -140,7 +140,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
 
     /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
-        self.clock.pass(time);
+        self.clock.observe(time);
     }
 
     /// The next final value of the windows that the record in flight has closed.
@@ -225,7 +225,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
                 slots.keep();
             }
         }
-        self.clock.keep();
+        self.clock.commit();
         self.rewind();
     }
 
@@ -237,7 +237,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
                 slots.undo();
             }
         }
-        self.clock.undo();
+        self.clock.rollback();
         self.rewind();
     }
 

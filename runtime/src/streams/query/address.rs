@@ -82,8 +82,9 @@ mod tests {
 
     #[test]
     fn an_address_is_used_only_where_it_is_reachable() {
-        let address_of =
-            |note: &str| note.parse::<InstanceAddress>().map(|instance| instance.from("here").map(str::to_owned));
+        let address_of = |metadata: &str| {
+            metadata.parse::<InstanceAddress>().map(|instance| instance.from("here").map(str::to_owned))
+        };
         assert_eq!(address_of("here 127.0.0.1:80"), Ok(Ok("127.0.0.1:80".to_owned())));
         assert_eq!(address_of("there 10.0.0.2:80"), Ok(Ok("10.0.0.2:80".to_owned())));
         // On this machine, that loopback address belongs to another process.

@@ -92,13 +92,13 @@ impl PendingQuery {
 
 impl Queries {
     /// Registers the stores of each sub-topology, and the address of this instance.
-    pub(crate) fn begin(&self, parts: Vec<StoreCatalog>, address: InstanceAddress) {
-        self.started.set((parts, address)).ok();
+    pub(crate) fn begin(&self, catalogs: Vec<StoreCatalog>, address: InstanceAddress) {
+        self.started.set((catalogs, address)).ok();
     }
 
     /// The stores of each sub-topology, and the address of this instance; `None` until the processor has started.
     pub(crate) fn started(&self) -> Option<(&[StoreCatalog], &InstanceAddress)> {
-        self.started.get().map(|(parts, address)| (parts.as_slice(), address))
+        self.started.get().map(|(catalogs, address)| (catalogs.as_slice(), address))
     }
 
     /// The partition count of a topic. Blocks unless it is cached.
@@ -113,30 +113,30 @@ impl Queries {
     }
 
     /// Registers the task of a partition, and returns the channel of its queries.
-    pub(crate) fn open(&self, part: usize, partition: i32) -> UnboundedReceiver<PendingQuery> {
+    pub(crate) fn open(&self, sub_topology: usize, partition: i32) -> UnboundedReceiver<PendingQuery> {
         let (sender, pending) = unbounded_channel();
-        self.channels.lock().unwrap_or_else(PoisonError::into_inner).insert((part, partition), sender);
+        self.channels.lock().unwrap_or_else(PoisonError::into_inner).insert((sub_topology, partition), sender);
         pending
     }
 
     /// The local partitions whose tasks accept queries.
-    pub(crate) fn open_partitions(&self, part: usize) -> Vec<i32> {
+    pub(crate) fn open_partitions(&self, sub_topology: usize) -> Vec<i32> {
         let channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
-        let of_part = channels.iter().filter(|((of, _), sender)| *of == part && !sender.is_closed());
+        let of_part = channels.iter().filter(|((of, _), sender)| *of == sub_topology && !sender.is_closed());
         of_part.map(|((_, partition), _)| *partition).collect()
     }
 
     /// Queries the tasks of local partitions. Blocks. The result omits tasks that have ended or that time out.
     pub(crate) fn query_tasks(
         &self,
-        part: usize,
+        sub_topology: usize,
         partitions: &[i32],
         wanted: Option<&QueryFilter>,
     ) -> Vec<PartitionResult> {
         let (responder, receiver) = channel();
         let channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
         for partition in partitions {
-            if let Some(sender) = channels.get(&(part, *partition)) {
+            if let Some(sender) = channels.get(&(sub_topology, *partition)) {
                 let pending =
                     PendingQuery { wanted: wanted.cloned(), responder: responder.clone(), partition: *partition };
                 sender.send(pending).ok();

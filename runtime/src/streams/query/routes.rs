@@ -79,7 +79,7 @@ impl HttpError {
 
 /// A query of one sub-topology.
 struct StateRequest<'a> {
-    part: usize,
+    sub_topology: usize,
     catalog: &'a StoreCatalog,
     /// The filter and row types of one stage; `None` to get the sizes of all stages.
     wanted: Option<(QueryFilter, Rows)>,
@@ -122,13 +122,14 @@ impl QueryServer {
     fn stages(&self, uri: &Uri) -> Result<String, HttpError> {
         let parameters = Parameters::of(uri, &[HERE])?;
         if let Some(stage) = parameters.get(HERE) {
-            let (part, catalog, _) = self.stage(stage)?;
-            return self.peer_response(&StateRequest { part, catalog, wanted: None, path: String::new() });
+            let (sub_topology, catalog, _) = self.stage(stage)?;
+            return self.peer_response(&StateRequest { sub_topology, catalog, wanted: None, path: String::new() });
         }
         let mut items = Vec::new();
-        for (part, catalog) in self.started()?.0.iter().enumerate() {
+        for (sub_topology, catalog) in self.started()?.0.iter().enumerate() {
             let Some(stage) = catalog.stages.first() else { continue };
-            let request = StateRequest { part, catalog, wanted: None, path: format!("/state?{HERE}={}", stage.name) };
+            let request =
+                StateRequest { sub_topology, catalog, wanted: None, path: format!("/state?{HERE}={}", stage.name) };
             let all: Vec<i32> = (0..self.partitions(catalog)?).collect();
             items.push(self.query_all(&request, &all)?.items(usize::MAX).0);
         }
@@ -139,7 +140,7 @@ impl QueryServer {
     /// The rows of a stage for one key, or for its first keys.
     fn rows(&self, stage: &str, uri: &Uri) -> Result<String, HttpError> {
         let parameters = Parameters::of(uri, &["key", "prefix", "limit", "since", "until", HERE])?;
-        let (part, catalog, stage) = self.stage(stage)?;
+        let (sub_topology, catalog, stage) = self.stage(stage)?;
         let shapes = stage.rows.ok_or_else(|| {
             let error = format!("stage `{}` only buffers records, and has no rows to query", stage.name);
             HttpError::bad_request(
@@ -150,7 +151,7 @@ impl QueryServer {
         let wanted = parameters.wanted(stage.name, shapes, catalog)?;
         let keys = wanted.keys.clone();
         let path = format!("{}?{}&{HERE}", uri.path(), uri.query().unwrap_or_default());
-        let request = StateRequest { part, catalog, wanted: Some((wanted, shapes)), path };
+        let request = StateRequest { sub_topology, catalog, wanted: Some((wanted, shapes)), path };
         if parameters.get(HERE).is_some() {
             return self.peer_response(&request);
         }
@@ -172,7 +173,7 @@ impl QueryServer {
 
     /// The response to another instance.
     fn peer_response(&self, request: &StateRequest<'_>) -> Result<String, HttpError> {
-        let found = self.query_local(request, &self.queries.open_partitions(request.part))?;
+        let found = self.query_local(request, &self.queries.open_partitions(request.sub_topology))?;
         Ok(found.peer_response(self.service, &self.readiness.report().reasons))
     }
 
@@ -211,9 +212,9 @@ impl QueryServer {
 
     /// Finds a stateful stage and its sub-topology.
     fn stage(&self, name: &str) -> Result<(usize, &StoreCatalog, &QueryableStage), HttpError> {
-        let parts = self.started()?.0.iter().enumerate();
-        let mut stages =
-            parts.flat_map(|(part, catalog)| catalog.stages.iter().map(move |stage| (part, catalog, stage)));
+        let catalogs = self.started()?.0.iter().enumerate();
+        let mut stages = catalogs
+            .flat_map(|(sub_topology, catalog)| catalog.stages.iter().map(move |stage| (sub_topology, catalog, stage)));
         let names: Vec<&str> = stages.clone().map(|(.., stage)| stage.name).collect();
         stages.find(|(.., stage)| stage.name == name).ok_or_else(|| {
             let help = match suggest::nearest(name, &names) {
@@ -237,7 +238,9 @@ impl QueryServer {
         let (_, instance) = self.started()?;
         let mut found = QueryResults::default();
         let wanted = request.wanted.as_ref().map(|(wanted, _)| wanted);
-        for PartitionResult { partition, found: result } in self.queries.query_tasks(request.part, partitions, wanted) {
+        for PartitionResult { partition, found: result } in
+            self.queries.query_tasks(request.sub_topology, partitions, wanted)
+        {
             let (stages, rows) = result.map_err(|failure| match failure {
                 QueryFailure::Panic(panic) => HttpError::new(
                     StatusCode::INTERNAL_SERVER_ERROR,

@@ -34,10 +34,10 @@ impl MemoryChangelogs {
     }
 
     /// Updates the latest event time of a sub-topology's partition from its previous value. Returns the new value.
-    pub(crate) fn latest(&self, part: usize, partition: i32, set: impl FnOnce(Option<i64>) -> i64) -> i64 {
+    pub(crate) fn latest(&self, sub_topology: usize, partition: i32, set: impl FnOnce(Option<i64>) -> i64) -> i64 {
         let mut all = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
-        let latest = set(all.get(&(part, partition)).copied());
-        all.insert((part, partition), latest);
+        let latest = set(all.get(&(sub_topology, partition)).copied());
+        all.insert((sub_topology, partition), latest);
         latest
     }
 

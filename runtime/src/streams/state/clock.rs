@@ -18,7 +18,7 @@ impl Default for Clock {
 
 impl Clock {
     /// Observes the event time of a record. Returns the current time.
-    pub(crate) fn pass(&mut self, time: i64) -> i64 {
+    pub(crate) fn observe(&mut self, time: i64) -> i64 {
         if !self.follows_watermark {
             self.now = self.now.max(time);
         }
@@ -61,17 +61,17 @@ impl Clock {
         self.before
     }
 
-    pub(crate) fn keep(&mut self) {
+    pub(crate) fn commit(&mut self) {
         self.before = self.now;
     }
 
-    pub(crate) fn undo(&mut self) {
+    pub(crate) fn rollback(&mut self) {
         self.now = self.before;
     }
 
     /// Advances to the time of a committed change.
     pub(crate) fn restore(&mut self, time: i64) {
-        self.pass(time);
-        self.keep();
+        self.observe(time);
+        self.commit();
     }
 }

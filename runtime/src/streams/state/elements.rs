@@ -122,11 +122,11 @@ impl ElementStore {
         self.len == 0 && self.changed.is_empty()
     }
 
-    pub(crate) fn keep(&mut self) {
+    pub(crate) fn commit(&mut self) {
         self.undo_log.clear();
     }
 
-    pub(crate) fn undo(&mut self) {
+    pub(crate) fn rollback(&mut self) {
         while let Some((name, before)) = self.undo_log.pop() {
             match before {
                 Some(change) => self.changed.insert(name, change),
@@ -146,7 +146,7 @@ impl ElementStore {
 
     /// Emits every element that changed since the last call.
     pub(crate) fn changes(&mut self, time: i64, sink: ChangeSink<'_>) {
-        self.keep();
+        self.commit();
         for (name, Change { value, is_logged }) in std::mem::take(&mut self.changed) {
             if value.is_some() || is_logged {
                 self.log(&name, value.as_deref(), is_logged);

@@ -25,43 +25,43 @@ struct InternedKey {
 impl KeyInterner {
     pub(crate) fn find(&self, key: &[u8]) -> Option<KeyId> {
         let hash = self.hasher.hash_one(key);
-        self.ids.find(hash, |number| *self.keys[*number as usize].key == *key).copied()
+        self.ids.find(hash, |key_id| *self.keys[*key_id as usize].key == *key).copied()
     }
 
-    pub(crate) fn key(&self, number: KeyId) -> &[u8] {
-        &self.keys[number as usize].key
+    pub(crate) fn key(&self, key_id: KeyId) -> &[u8] {
+        &self.keys[key_id as usize].key
     }
 
     /// Returns the id of a key, and increments its reference count.
     pub(crate) fn take(&mut self, key: &[u8]) -> KeyId {
-        let number = self.find(key).unwrap_or_else(|| self.add(key));
-        self.keys[number as usize].uses += 1;
-        number
+        let key_id = self.find(key).unwrap_or_else(|| self.add(key));
+        self.keys[key_id as usize].uses += 1;
+        key_id
     }
 
     /// Decrements the reference count. The id is freed when it reaches zero.
-    pub(crate) fn release(&mut self, number: KeyId) {
-        let name = &mut self.keys[number as usize];
+    pub(crate) fn release(&mut self, key_id: KeyId) {
+        let name = &mut self.keys[key_id as usize];
         name.uses -= 1;
         if name.uses == 0 {
             let hash = self.hasher.hash_one(&*std::mem::take(&mut name.key));
-            if let Ok(entry) = self.ids.find_entry(hash, |found| *found == number) {
+            if let Ok(entry) = self.ids.find_entry(hash, |found| *found == key_id) {
                 entry.remove();
             }
-            self.free.push(number);
+            self.free.push(key_id);
         }
     }
 
     fn add(&mut self, key: &[u8]) -> KeyId {
-        let number = self.free.pop().unwrap_or_else(|| {
+        let key_id = self.free.pop().unwrap_or_else(|| {
             self.keys.push(InternedKey::default());
             KeyId::try_from(self.keys.len() - 1).expect("a partition has fewer than 4 billion keys")
         });
-        self.keys[number as usize].key = key.into();
+        self.keys[key_id as usize].key = key.into();
         let (keys, hasher) = (&self.keys, &self.hasher);
         let hash = hasher.hash_one(key);
-        self.ids.insert_unique(hash, number, |number| hasher.hash_one(&*keys[*number as usize].key));
-        number
+        self.ids.insert_unique(hash, key_id, |key_id| hasher.hash_one(&*keys[*key_id as usize].key));
+        key_id
     }
 }
 

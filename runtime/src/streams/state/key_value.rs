@@ -1,6 +1,6 @@
 //! An in-memory key-value store that tracks its changes since the last record and since the last commit.
 //!
-//! A record that fails has no effect: [`KeyValueStore::undo`] rolls back its changes. Each changed key is written to
+//! A record that fails has no effect: [`KeyValueStore::rollback`] rolls back its changes. Each changed key is written to
 //! the changelog once per commit, however often it changed.
 
 use std::fmt;
@@ -134,13 +134,13 @@ impl<V: Clone> KeyValueStore<V> {
     }
 
     /// Commits the changes of the record in flight.
-    pub(crate) fn keep(&mut self) {
+    pub(crate) fn commit(&mut self) {
         self.undo_log.clear();
         self.changed_before = self.changed.len();
     }
 
     /// Rolls back the changes of the record in flight.
-    pub(crate) fn undo(&mut self) {
+    pub(crate) fn rollback(&mut self) {
         while let Some((slot_id, value, time)) = self.undo_log.pop() {
             let slot = &mut self.slots[slot_id as usize];
             self.len += usize::from(value.is_some());
@@ -322,7 +322,7 @@ mod tests {
         let mut slots = KeyValueStore::default();
         assert_eq!([1, 2, 3].map(|amount| add(&mut slots, "a", 10 - amount, amount)), [1, 3, 6]);
         add(&mut slots, "b", 5, 1);
-        slots.keep();
+        slots.commit();
         assert_eq!(emitted(&mut slots), [("a".to_owned(), Some(6), 9), ("b".to_owned(), Some(1), 5)]);
         assert_eq!(emitted(&mut slots), []);
     }
@@ -331,16 +331,16 @@ mod tests {
     fn a_record_that_failed_leaves_no_trace() {
         let mut slots = KeyValueStore::default();
         add(&mut slots, "a", 1, 1);
-        slots.keep();
+        slots.commit();
         add(&mut slots, "a", 7, 10);
         add(&mut slots, "a", 8, 10);
         slots.replace(b"a", 9, None);
         add(&mut slots, "b", 9, 1);
-        slots.undo();
+        slots.rollback();
         assert_eq!((slots.len(), slots.get(b"a"), slots.get(b"b")), (1, Some((&1, 1)), None));
         assert_eq!(emitted(&mut slots), [("a".to_owned(), Some(1), 1)]);
         add(&mut slots, "a", 9, 10);
-        slots.undo();
+        slots.rollback();
         assert_eq!(emitted(&mut slots), [], "the value that the changelog has is not written again");
     }
 
@@ -349,11 +349,11 @@ mod tests {
         let mut slots = KeyValueStore::default();
         add(&mut slots, "a", 1, 1);
         slots.replace(b"a", 2, None);
-        slots.keep();
+        slots.commit();
         assert_eq!(emitted(&mut slots), []);
         slots.restore(b"a", Some(4), 3);
         assert_eq!(slots.replace(b"a", 5, None), Some(&4));
-        slots.keep();
+        slots.commit();
         assert_eq!(emitted(&mut slots), [("a".to_owned(), None, 5)]);
         assert_eq!(slots.len(), 0);
     }
@@ -363,10 +363,10 @@ mod tests {
         let mut slots = KeyValueStore::default();
         for round in 0..100 {
             add(&mut slots, &round.to_string(), round, 1);
-            slots.keep();
+            slots.commit();
             emitted(&mut slots);
             slots.replace(round.to_string().as_bytes(), round, None);
-            slots.keep();
+            slots.commit();
             emitted(&mut slots);
         }
         assert_eq!((slots.len(), slots.slots.len()), (0, 1));
@@ -416,7 +416,7 @@ mod tests {
                     }
                     3 => {
                         slots.update(&key, time, || 0, |value| *value += step);
-                        slots.undo();
+                        slots.rollback();
                     }
                     _ => {
                         slots.update(&key, time, || 0, |value| *value += step);
@@ -424,7 +424,7 @@ mod tests {
                         (*value, *last) = (*value + step, time.max(*last));
                     }
                 }
-                slots.keep();
+                slots.commit();
                 if rng(9) == 0 {
                     slots.changes(|key, value, time| {
                         assert_eq!(map.get(key), value.map(|value| (*value, time)).as_ref(), "seed {seed}");

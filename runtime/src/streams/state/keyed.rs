@@ -271,11 +271,11 @@ impl<V: Encode + Decode + Clone> KeyedStore<V> {
 
 impl<V: Encode + Decode + Clone + Send + Sync> Store for KeyedStore<V> {
     fn keep(&mut self) {
-        self.cache.keep();
+        self.cache.commit();
     }
 
     fn undo(&mut self) {
-        self.cache.undo();
+        self.cache.rollback();
     }
 
     /// Also empties the cache if it is full.

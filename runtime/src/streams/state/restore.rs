@@ -107,7 +107,7 @@ impl ClusterChangelogs {
     }
 
     fn report_waiting(&self) {
-        self.readiness.waits(Need::State, "restoring state from the changelogs");
+        self.readiness.set_waiting(Need::State, "restoring state from the changelogs");
     }
 }
 
@@ -185,11 +185,12 @@ pub(crate) async fn restore(
         (*state, origin.positions) = (replica.state, replica.positions);
     }
     while !partition_state.is_halted() {
-        let outcome = match Reading::begin(cluster, (&topics, partition_state.partition()), state, &mut origin).await {
-            Ok(Ok(reading)) => Ok(reading.finish(&*cluster.source, state, (partition_state, task_context)).await?),
-            Ok(Err(error)) => Ok(Err(error)),
-            Err(error) => Err(error),
-        };
+        let outcome =
+            match PartitionRestore::begin(cluster, (&topics, partition_state.partition()), state, &mut origin).await {
+                Ok(Ok(reading)) => Ok(reading.finish(&*cluster.source, state, (partition_state, task_context)).await?),
+                Ok(Err(error)) => Ok(Err(error)),
+                Err(error) => Err(error),
+            };
         if let Ok(Err(error)) = &outcome
             && let Some(Misread(changelog)) = error.get_ref().and_then(|cause| cause.downcast_ref())
         {
@@ -215,7 +216,7 @@ pub(crate) async fn restore(
             Err(error) => {
                 let reason =
                     format!("waiting to restore the state of partition {}: {error}", partition_state.partition());
-                if task_context.readiness.waits(Need::State, &reason) {
+                if task_context.readiness.set_waiting(Need::State, &reason) {
                     tracing::warn!("{reason}");
                 }
             }
@@ -288,7 +289,7 @@ impl QuietContext {
 }
 
 /// A restore of the changelogs of one partition.
-struct Reading {
+struct PartitionRestore {
     logs: Vec<ChangelogRead>,
     /// The result once all changelogs are read.
     restored: Restored,
@@ -296,7 +297,7 @@ struct Reading {
     origin: Option<&'static str>,
 }
 
-impl Reading {
+impl PartitionRestore {
     /// The inner error means that the local state is unusable.
     async fn begin(
         cluster: &ClusterChangelogs,

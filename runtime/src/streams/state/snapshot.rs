@@ -32,7 +32,7 @@ const BLOCK_SIZE: usize = 1 << 18;
 /// The snapshots in a state directory.
 #[derive(Debug)]
 pub(crate) struct Snapshots {
-    folder: PathBuf,
+    directory: PathBuf,
     writing: Mutex<Vec<JoinHandle<()>>>,
 }
 
@@ -45,14 +45,14 @@ pub(crate) struct ChangelogPosition {
 }
 
 impl Snapshots {
-    /// Uses the directory `folder`, which is created on the first write.
-    pub(crate) fn of(folder: PathBuf) -> Self {
-        Self { folder, writing: Mutex::default() }
+    /// Uses the directory `directory`, which is created on the first write.
+    pub(crate) fn of(directory: PathBuf) -> Self {
+        Self { directory, writing: Mutex::default() }
     }
 
     /// The path of a store's snapshot.
     pub(crate) fn path(&self, changelog: &str, partition: i32) -> PathBuf {
-        self.folder.join(format!("{changelog}-{partition}"))
+        self.directory.join(format!("{changelog}-{partition}"))
     }
 
     /// Opens the snapshot of a store, if it exists and is usable.
@@ -112,8 +112,8 @@ impl Snapshots {
 /// Writes a temporary file, and renames it over the old snapshot. Does nothing if another instance is writing the same
 /// one.
 fn write(path: &Path, position: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
-    if let Some(folder) = path.parent() {
-        fs::create_dir_all(folder)?;
+    if let Some(directory) = path.parent() {
+        fs::create_dir_all(directory)?;
     }
     let new = with_suffix(path, "new");
     let file = File::options().write(true).create(true).truncate(false).open(&new)?;

@@ -139,7 +139,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 
     /// Observes the event time of a record. Returns the stream time.
     pub(crate) fn pass(&mut self, time: i64) -> i64 {
-        self.clock.pass(time)
+        self.clock.observe(time)
     }
 
     /// The stream time.

@@ -90,7 +90,7 @@ impl Lifecycle for StreamTask {
         }
         task_state.stores.state.each(&mut |topic, store| sizes.report(topic, partition, store.len()));
         if !partition_state.is_halted() {
-            task_state.queries = Some(self.resources.queries.open(self.part, partition));
+            task_state.queries = Some(self.resources.queries.open(self.sub_topology, partition));
         }
         Ok(())
     }
@@ -124,10 +124,10 @@ impl Lifecycle for StreamTask {
         task_state.tracker.consume(raw);
     }
 
-    fn owes_commit(&self, task_state: &mut StreamTaskState) -> bool {
+    fn needs_commit(&self, task_state: &mut StreamTaskState) -> bool {
         // A faulty store is rebuilt when a commit is attempted.
-        task_state.tracker.owes_markers()
-            || task_state.tracker.owes_expiry()
+        task_state.tracker.needs_markers()
+            || task_state.tracker.has_pending_expiry()
             || task_state.stores.check_disks().is_err()
     }
 
@@ -144,7 +144,7 @@ impl Lifecycle for StreamTask {
     }
 
     fn spill(&self, task_state: &mut StreamTaskState, partition: i32, config: &SpillConfig) -> io::Result<()> {
-        let new = || Arc::new(StateDirectory::new(config.folder.clone(), Budget::new(config.memory))) as _;
+        let new = || Arc::new(StateDirectory::new(config.directory.clone(), Budget::new(config.memory))) as _;
         let directory = config.shared.get_or_init(new).downcast_ref().expect("only stream tasks spill");
         task_state.stores.spill(directory, partition)
     }
@@ -156,7 +156,7 @@ impl Lifecycle for StreamTask {
         acks: &mut AckTracker,
     ) -> Result<(), ServiceError> {
         if let Changelogs::Memory(memory) = &self.resources.changelogs {
-            memory.latest(self.part, partition, |_| task_state.latest);
+            memory.latest(self.sub_topology, partition, |_| task_state.latest);
         }
         let Some(producer) = &self.resources.engine.producer else { return Ok(()) };
         task_state.tracker.before_flush(&mut task_state.stores.state);

@@ -26,7 +26,7 @@ impl Punctuation for StreamTask {
         }
         let elapsed = time::milliseconds(idle_time).saturating_sub(time::milliseconds(*idle));
         let Some(tick) = tick else {
-            task_state.tracker.aim_idle(elapsed);
+            task_state.tracker.set_idle_targets(elapsed);
             return self.emit_due(task_state, acks, |task_state| self.advance(task_state)).await;
         };
         if task_state.latest == i64::MIN {
@@ -47,7 +47,7 @@ impl Punctuation for StreamTask {
     ) -> Result<bool, Failure> {
         let mut of_store = Vec::new();
         task_state.stores.state.each(&mut |changelog, _| of_store.push(reached(changelog)));
-        task_state.tracker.aim_at(&of_store);
+        task_state.tracker.set_store_targets(&of_store);
         self.emit_due(task_state, acks, |task_state| self.advance(task_state)).await
     }
 }

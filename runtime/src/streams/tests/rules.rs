@@ -1,13 +1,13 @@
-//! What stream processors commonly get wrong, and the tests that hold us to it.
+//! Rules that stream processors commonly break, and the tests that check each rule.
 //!
 //! | # | rule | tests, below `streams` or in the test target `streams` |
 //! |---|---|---|
 //! | 1 | a tumbling window accepts records until its end and its grace have passed | `a_window_is_open_until_its_grace_has_passed` |
 //! | 2 | a sliding window includes its end | `sliding::a_sliding_window_accepts_records_until_its_grace_has_passed` |
 //! | 3 | stream time is per operator | `records_dropped_upstream_do_not_advance_the_time_of_a_store` |
-//! | 4 | each hopping window is late by itself | `a_late_record_counts_in_the_windows_that_are_open` |
+//! | 4 | lateness is decided separately for each hopping window | `a_late_record_counts_in_the_windows_that_are_open` |
 //! | 5 | no window begins before 1970 | `window::no_window_begins_before_1970`, `sliding::records_before_the_end_of_the_first_window_share_it` |
-//! | 6 | a session is open for its gap too | `sessions::a_late_record_counts_if_it_extends_an_open_session` |
+//! | 6 | a session stays open for its gap as well as its grace | `sessions::a_late_record_counts_if_it_extends_an_open_session` |
 //! | 7, 8 | merged sessions are retracted, merged in order, and then added to | `sessions::a_bridging_record_merges_sessions_in_order_and_is_added_last` |
 //! | 9, 10 | an outer join emits an unmatched record once, in order, when its grace period ends | `stream_join::unmatched_records_are_emitted_once_in_order_after_the_grace_period` |
 //! | 11 | a join includes both ends of its window, which are mirrored for the other side | `stream_join::window_bounds_are_inclusive_and_mirrored_for_the_other_side` |
@@ -15,19 +15,19 @@
 //! | 13 | a result has the latest time of its inputs | `stream_join::a_pair_has_the_later_time`, `totals_continue_after_every_restart` |
 //! | 14 | a row does not join records that came before it | `streams::tables::a_record_meets_the_row_that_is_there_when_it_comes` |
 //! | 15 | records of co-partitioned topics are processed in event-time order | `engine::queue::merged::records_that_are_there_come_in_the_order_of_their_times` |
-//! | 16 | the last row to come counts; in a versioned table the latest | `the_last_row_to_arrive_wins`, `versioned_table::the_times_of_rows_decide_which_one_is_valid` |
+//! | 16 | the last row to arrive wins; in a versioned table, the row with the latest time | `the_last_row_to_arrive_wins`, `versioned_table::the_times_of_rows_decide_which_one_is_valid` |
 //! | 17 | a null removes a row, and is an error where a value is needed | `live::tests`, the tests of `examples/warehouse` |
 //! | 18 | a row that never existed emits nothing | `change::a_join_emits_nothing_without_an_old_or_new_row` |
 //! | 19 | a row that no longer passes a filter is deleted | `change::a_filter_deletes_only_rows_that_passed_before` |
-//! | 20 | a row leaves its old group before it comes to the new one | `change::a_regrouped_row_is_retracted_before_it_is_added` |
+//! | 20 | a row is retracted from its old group before it is added to the new one | `change::a_regrouped_row_is_retracted_before_it_is_added` |
 //! | 21 | a stale foreign-key response is dropped | `foreign_key_join::a_response_to_an_older_version_is_stale` |
 //! | 22 | a final value is emitted once, after a restart too | `a_window_emits_its_value_once_when_it_closes` |
 //! | 23 | suppressed updates need stream time to advance, by records or by `idle` | `suppress::nothing_is_emitted_while_stream_time_stands_still`, `the_last_window_closes_without_a_record_only_with_idle` |
 //! | 24 | the size of a commit changes no final value | `key_value::emits_the_last_value_of_each_key_once`, and every comparison of `streams` |
-//! | 25 | a key finds its partition as Java's does | `librdkafka::partitions::partitions_match_the_java_partitioner` |
+//! | 25 | keys are partitioned as by the Java client | `librdkafka::partitions::partitions_match_the_java_partitioner` |
 //! | 26 | the committed offset follows the last record read, despite gaps in the offsets | `sales::repartitioned_records_are_counted_once` |
 //! | 27 | stream time is restored with the state | `late_records_stay_late_after_a_restart`, `stream_time_is_restored_even_if_no_value_carries_it` |
-//! | 28, 29 | state is restored up to the end of its changelog, with all that is committed and nothing else | `faults::restored_state_has_only_committed_changes` |
+//! | 28, 29 | state is restored up to the end of its changelog, with exactly the committed changes | `faults::restored_state_has_only_committed_changes` |
 //! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `faults::a_transaction_that_is_aborted_leaves_nothing_in_the_state` |
 //! | 31, 33 | an instance that has lost a partition commits nothing of it | `faults::an_evicted_instance_commits_nothing`, `services::a_copier_that_was_frozen_while_another_took_over_doubles_nothing` |
 //! | 32 | an instance commits everything before it releases a partition | `faults::revoking_one_partition_commits_the_output_of_all` |
@@ -42,9 +42,9 @@
 //! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_recommitted_offset_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
 //! | 43 | a late request does not act on a later transaction | `faults::a_late_request_does_not_act_on_a_later_transaction`, `services::late_requests` |
 //!
-//! Bad input, beside what `lint` and `plan` find:
+//! Bad input that `lint` and `plan` cannot find:
 //!
-//! | what | tests |
+//! | input | tests |
 //! |---|---|
 //! | a record from 1970, or from next year | `a_record_from_1970_is_late_and_changes_nothing`, `sales::a_record_from_next_year_closes_no_window` |
 //! | 100,000 open windows | `a_hundred_thousand_open_windows_are_restored` |
@@ -95,8 +95,8 @@ fn a_late_record_counts_in_the_windows_that_are_open() {
 
 #[test]
 fn records_dropped_upstream_do_not_advance_the_time_of_a_store() {
-    let pace = TimeWindows { size: 10, every: 10, grace: 0 };
-    let (mut all, mut some) = (Counts::new(1, pace), Counts::new(1, pace));
+    let config = TimeWindows { size: 10, every: 10, grace: 0 };
+    let (mut all, mut some) = (Counts::new(1, config), Counts::new(1, config));
     for (time, passes) in [(5, true), (50, false)] {
         taken(&mut all, time);
         if passes {
@@ -116,13 +116,13 @@ fn the_last_row_to_arrive_wins() {
 
 #[test]
 fn late_records_stay_late_after_a_restart() {
-    let pace = TimeWindows { size: 10, every: 10, grace: 0 };
-    let mut windows = Counts::new(1, pace);
+    let config = TimeWindows { size: 10, every: 10, grace: 0 };
+    let mut windows = Counts::new(1, config);
     taken(&mut windows, 5);
     taken(&mut windows, 50);
-    let mut back = Counts::new(1, pace);
-    restart(&mut windows, &mut back);
-    assert_eq!(taken(&mut back, 7), [0; 0]);
+    let mut restored = Counts::new(1, config);
+    restart(&mut windows, &mut restored);
+    assert_eq!(taken(&mut restored, 7), [0; 0]);
 
     let gap = SessionWindows { gap: 10, grace: 0 };
     let mut sessions = Sessions::<Utf8, Count>::new(1, gap);
@@ -131,9 +131,9 @@ fn late_records_stay_late_after_a_restart() {
         sessions.update("a", window, time, Count::add);
         sessions.keep();
     }
-    let mut back = Sessions::<Utf8, Count>::new(1, gap);
-    restart(&mut sessions, &mut back);
-    assert_eq!(back.of("b", 39, Count::merge).next(), None);
+    let mut restored = Sessions::<Utf8, Count>::new(1, gap);
+    restart(&mut sessions, &mut restored);
+    assert_eq!(restored.of("b", 39, Count::merge).next(), None);
 
     // The last record was late, and it is the only record in the changelog.
     let within = JoinWindow { before: 10, after: 10, grace: 0 };
@@ -141,46 +141,47 @@ fn late_records_stay_late_after_a_restart() {
     pairs.left("a", 50, 1);
     pairs.right("a", 45, 1);
     pairs.keep();
-    let mut back = StreamJoin::<Utf8, i64, i64>::new(1, within, Join::Outer);
-    restart(&mut pairs, &mut back);
-    assert_eq!(back.right("b", 39, 1).len(), 1);
+    let mut restored = StreamJoin::<Utf8, i64, i64>::new(1, within, Join::Outer);
+    restart(&mut pairs, &mut restored);
+    assert_eq!(restored.right("b", 39, 1).len(), 1);
 }
 
 #[test]
 fn stream_time_is_restored_even_if_no_value_carries_it() {
     // A record between two windows.
-    let pace = TimeWindows { size: 10, every: 100, grace: 0 };
-    let (mut windows, mut back) = (Counts::new(1, pace), Counts::new(1, pace));
+    let config = TimeWindows { size: 10, every: 100, grace: 0 };
+    let (mut windows, mut restored) = (Counts::new(1, config), Counts::new(1, config));
     assert_eq!([5, 50].map(|time| taken(&mut windows, time)), [vec![0], vec![]]);
-    restart(&mut windows, &mut back);
-    assert_eq!(taken(&mut back, 7), [0; 0]);
+    restart(&mut windows, &mut restored);
+    assert_eq!(taken(&mut restored, 7), [0; 0]);
 
     // A duplicate.
-    let (mut seen, mut back) = (Deduplicate::<Utf8>::new(1, 10), Deduplicate::<Utf8>::new(1, 10));
+    let (mut seen, mut restored) = (Deduplicate::<Utf8>::new(1, 10), Deduplicate::<Utf8>::new(1, 10));
     assert_eq!([100, 109].map(|time| seen.is_first("a", time)), [true, false]);
     seen.keep();
-    restart(&mut seen, &mut back);
+    restart(&mut seen, &mut restored);
     for _ in 0..2 {
-        assert!(back.is_first("b", 85), "what is so late is not remembered");
-        back.keep();
+        assert!(restored.is_first("b", 85), "what is so late is not remembered");
+        restored.keep();
     }
 
     // A suppressed value that was emitted immediately.
     let hold = SuppressConfig { wait: 10, most: 100 };
-    let (mut held, mut back) = (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
+    let (mut held, mut restored) =
+        (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
     held.put("a", 0, Some(1));
     held.put("a", 100, Some(2));
     assert_eq!(held.next_due().map(|due| due.time), Some(100));
     held.keep();
-    restart(&mut held, &mut back);
-    back.put("b", 50, Some(1));
-    assert_eq!(back.next_due().map(|due| due.time), Some(50));
+    restart(&mut held, &mut restored);
+    restored.put("b", 50, Some(1));
+    assert_eq!(restored.next_due().map(|due| due.time), Some(50));
 }
 
 #[test]
 fn a_record_from_1970_is_late_and_changes_nothing() {
-    let pace = TimeWindows { size: 60_000, every: 60_000, grace: 5_000 };
-    let mut windows = Counts::new(1, pace);
+    let config = TimeWindows { size: 60_000, every: 60_000, grace: 5_000 };
+    let mut windows = Counts::new(1, config);
     let now = 1_766_000_000_000;
     taken(&mut windows, now);
     assert_eq!((taken(&mut windows, 0), taken(&mut windows, -1), windows.len()), (vec![], vec![], 1));
@@ -189,15 +190,15 @@ fn a_record_from_1970_is_late_and_changes_nothing() {
 
 #[test]
 fn a_hundred_thousand_open_windows_are_restored() {
-    let pace = TimeWindows { size: 100_000, every: 1, grace: 0 };
-    let mut windows = Counts::new(1, pace);
+    let config = TimeWindows { size: 100_000, every: 1, grace: 0 };
+    let mut windows = Counts::new(1, config);
     assert_eq!(taken(&mut windows, 200_000).len(), 100_000);
-    let mut back = Counts::new(1, pace);
-    restart(&mut windows, &mut back);
+    let mut restored = Counts::new(1, config);
+    restart(&mut windows, &mut restored);
     // A third of them have closed by then.
-    assert_eq!(taken(&mut back, 233_333).len(), 100_000);
+    assert_eq!(taken(&mut restored, 233_333).len(), 100_000);
     let mut counts: Vec<i64> = Vec::new();
-    back.values(b"a", &mut |_, count, _| counts.extend(count.map(Count::value::<i64>)));
+    restored.values(b"a", &mut |_, count, _| counts.extend(count.map(Count::value::<i64>)));
     let have = |count: i64| counts.iter().filter(|found| **found == count).count();
     assert_eq!((have(2), have(1)), (66_667, 33_333));
 }
@@ -217,9 +218,9 @@ fn closed_windows_are_deleted_from_the_changelog() {
 
 #[test]
 fn the_last_window_closes_without_a_record_only_with_idle() {
-    let tick = |time: i64, kept: &mut SalesState, output: &mut Output| {
-        kept.minutes.pass(time);
-        let Some(closed) = kept.minutes.next_final() else { return Ok(false) };
+    let tick = |time: i64, state: &mut SalesState, output: &mut Output| {
+        state.minutes.pass(time);
+        let Some(closed) = state.minutes.next_final() else { return Ok(false) };
         output.at(closed.time, |output| output.send(&MINUTES, &closed.key, &closed.value.total.value())).map(|()| true)
     };
     let part = SubTopology::new().input(SALES, sale).idle(Duration::from_secs(5), tick);

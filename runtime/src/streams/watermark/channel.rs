@@ -29,7 +29,7 @@ impl Progress {
 
     /// Moves past an item. A restarted upstream task begins without event time, so neither time ever goes back.
     #[inline]
-    pub(super) fn pass(&mut self, offset: i64, kind: &Kind) {
+    pub(super) fn advance(&mut self, offset: i64, kind: &Kind) {
         self.next = offset + 1;
         if let Some(stamp) = stamp(kind) {
             (self.time, self.watermark) = (self.time.max(stamp.time), self.watermark.max(stamp.watermark));
@@ -136,10 +136,10 @@ impl Channel {
     #[inline]
     pub(super) fn release(&mut self, offset: i64, kind: &Kind, complete: i64) {
         let before = self.released.time;
-        self.released.pass(offset, kind);
+        self.released.advance(offset, kind);
         let has_advanced = self.released.time > before;
         if has_advanced || matches!(kind, Kind::Marker(Marker { is_repeat: false, .. })) {
-            self.recency.pass(offset, has_advanced);
+            self.recency.advance(offset, has_advanced);
         }
         if let Kind::Marker(_) = kind {
             self.complete = complete;

@@ -261,7 +261,7 @@ impl Direct {
             self.position = Some(resume);
         }
         if time != UNKNOWN {
-            self.recency.pass(offset, time > self.latest);
+            self.recency.advance(offset, time > self.latest);
             self.latest = self.latest.max(time);
         }
         if self.is_at_end && self.head.is_none() && kind == Kind::Direct && offset >= 0 {

@@ -76,7 +76,7 @@ impl Task for Forwarding {
         }
         self.source.apply(raw, output).await?;
         output.inherit_timestamp(raw);
-        tracker.aim(raw, super::UNKNOWN);
+        tracker.set_item_targets(raw, super::UNKNOWN);
         tracker.stamp(0, output).map_err(Failure::Handler)?;
         output.write(Some(raw), acks).await?;
         output.count_drops(&self.source.resources.metrics);
@@ -99,8 +99,8 @@ impl Lifecycle for Forwarding {
         task_state.tracker.iter_mut().for_each(|tracker| tracker.consume(raw));
     }
 
-    fn owes_commit(&self, task_state: &mut ForwardingState) -> bool {
-        task_state.tracker.as_mut().is_some_and(Tracker::owes_markers)
+    fn needs_commit(&self, task_state: &mut ForwardingState) -> bool {
+        task_state.tracker.as_mut().is_some_and(Tracker::needs_markers)
     }
 
     async fn flush(&self, task_state: &mut ForwardingState, _: i32, acks: &mut AckTracker) -> Result<(), ServiceError> {

@@ -136,7 +136,7 @@ impl PeerReader {
         let Some((topic, (plan, input))) = round.sources.get_key_value(message.topic()) else { return false };
         let topic_partition = (*topic, message.partition());
         let Some(end) = round.ends.get(&topic_partition).copied() else { return false };
-        let time = match plan.inputs[*input].event_time(&RawRecord::given(&owned(message))) {
+        let time = match plan.inputs[*input].event_time(&RawRecord::from_owned(&owned(message))) {
             // The partition is read again in the next round.
             Err(Failure::UnknownSchema { schemas, id }) => {
                 if self.requested.insert((topic, id)) {

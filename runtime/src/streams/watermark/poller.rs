@@ -16,7 +16,7 @@ use super::ends::{Ends, History, Offsets, Snapshot};
 use super::peers::{FetchSchema, PeerReader};
 use crate::record::time::milliseconds;
 use crate::service::{Service, ServiceError, Shutdown};
-use crate::streams::operator::global_table::follow::{count_within, learn};
+use crate::streams::operator::global_table::follow::{count_within, fetch_schema};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// The shortest time between two requests.
@@ -51,7 +51,7 @@ fn schema_fetcher(service: &Service) -> FetchSchema {
     let (runtime, registry, shutdown) = (Handle::current(), service.registry().clone(), service.shutdown().clone());
     Box::new(move |schemas, id| {
         let (registry, shutdown) = (registry.clone(), shutdown.clone());
-        runtime.spawn(async move { learn(&registry, &shutdown, &schemas, id).await });
+        runtime.spawn(async move { fetch_schema(&registry, &shutdown, &schemas, id).await });
     })
 }
 

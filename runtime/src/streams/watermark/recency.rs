@@ -18,7 +18,7 @@ impl Recency {
 
     /// Moves past an item that stems from a new source record.
     #[inline]
-    pub(super) fn pass(&mut self, offset: i64, has_advanced: bool) {
+    pub(super) fn advance(&mut self, offset: i64, has_advanced: bool) {
         self.active_until = offset + 1;
         if has_advanced {
             self.advanced_at = offset;

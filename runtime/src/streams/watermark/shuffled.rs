@@ -255,7 +255,7 @@ impl Shuffled {
             self.cursor.refilling.take_if(|refilling| *refilling == index);
             return;
         }
-        channel.received.pass(raw.offset, &kind);
+        channel.received.advance(raw.offset, &kind);
         let Progress { time, watermark, .. } = channel.received;
         self.newest = self.newest.max(time);
         let time = match kind {
@@ -265,7 +265,7 @@ impl Shuffled {
         if kind == Kind::Skipped {
             watermark::warn_unknown(self.topic, raw);
         }
-        let record = kind.is_record().then(|| Box::new(raw.to_given(crate::record::headers::STAMP)));
+        let record = kind.is_record().then(|| Box::new(raw.to_owned_record(crate::record::headers::STAMP)));
         let complete = if record.is_none() { watermark::complete_position(raw) } else { UNKNOWN };
         let queued = Queued { offset: raw.offset, time, watermark, kind, complete, record };
         let size = queued.size();

@@ -138,7 +138,7 @@ impl Tracker {
 
     /// Sets the targets for an item. `timestamp` is its event time if no sequencer has found one.
     #[inline]
-    pub(crate) fn aim(&mut self, raw: &RawRecord<'_>, timestamp: i64) {
+    pub(crate) fn set_item_targets(&mut self, raw: &RawRecord<'_>, timestamp: i64) {
         let timestamp = if raw.sequence.is_none() { self.admit(timestamp) } else { timestamp };
         let own = [Bound::at(timestamp)];
         let (time, bounds) = match raw.sequence {
@@ -159,7 +159,7 @@ impl Tracker {
     }
 
     /// Sets the targets for a task whose inputs are drained: their latest event time plus `elapsed` milliseconds.
-    pub(crate) fn aim_idle(&mut self, elapsed: i64) {
+    pub(crate) fn set_idle_targets(&mut self, elapsed: i64) {
         let floors = self.idle_floors.clone();
         // A task whose records were all ahead of the wall clock has results, but no event time.
         let has_timed_out = elapsed >= 0 && !self.horizon.is_unlimited();
@@ -173,7 +173,7 @@ impl Tracker {
     }
 
     /// Sets the targets to the watermarks that another task has reached. `of_store` has one for each store.
-    pub(crate) fn aim_at(&mut self, of_store: &[Option<i64>]) {
+    pub(crate) fn set_store_targets(&mut self, of_store: &[Option<i64>]) {
         let plan = Arc::clone(&self.plan);
         self.current = None;
         self.set_targets(|inputs, upstream, stage| {
@@ -320,7 +320,7 @@ impl Tracker {
         self.outputs.iter_mut().for_each(|output| output.stamp = output.next);
         if self.pacer.is_limited() {
             self.pacer.end_step();
-            self.settle(state, Pacer::keep);
+            self.settle(state, Pacer::commit);
         } else {
             self.settle(state, |_, store| store.keep());
         }
@@ -388,7 +388,7 @@ impl Tracker {
                 input.channels.push(Progress::new(task));
                 input.channels.len() - 1
             });
-            input.channels[index].pass(item.offset, &item.kind);
+            input.channels[index].advance(item.offset, &item.kind);
         }
     }
 

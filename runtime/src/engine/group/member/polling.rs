@@ -81,7 +81,7 @@ pub(crate) async fn run(
     };
     config::await_topics(service, topics.clone(), state).await?;
     start::position(service, &client, start, &sources).await?;
-    service.waits_quietly(Need::Group, &format!("joining group `{group}`"));
+    service.set_waiting_quietly(Need::Group, &format!("joining group `{group}`"));
     service.readiness().started();
     let (shutdown, is_static) = (service.shutdown().clone(), config.get("group.instance.id").is_some());
     let (ended, end) = oneshot::channel();

@@ -18,7 +18,7 @@ impl Member {
         if GroupMetadata::of(client).is_some_and(|metadata| metadata.has_joined()) {
             self.readiness.mark_met(Need::Group);
         } else {
-            self.readiness.waits(Need::Group, format!("joining group `{}`", self.group));
+            self.readiness.set_waiting(Need::Group, format!("joining group `{}`", self.group));
         }
     }
 

@@ -15,7 +15,7 @@ use super::{GlobalTable, Globals};
 use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::PartitionQueue;
 use crate::schema::registry::{Registry, RegistryError};
-use crate::schema::topic_schemas::{Reading, SideSchemas};
+use crate::schema::topic_schemas::{SchemaMapping, SideSchemas};
 use crate::service::backoff::Backoff;
 use crate::service::drops::DropReason;
 use crate::service::metrics::Metrics;
@@ -46,13 +46,13 @@ struct GlobalTableFollower {
     readiness: Arc<Readiness>,
     metrics: Arc<Metrics>,
     /// Dropped by each partition once it is read to its end.
-    reading: Option<mpsc::Sender<()>>,
+    mapping: Option<mpsc::Sender<()>>,
 }
 
 impl Globals {
     /// Returns when every table is read to its end, or when the service shuts down.
     pub(crate) async fn follow(self: &Arc<Self>, config: &ClientConfig, service: &Service) {
-        let (reading, mut read) = mpsc::channel(1);
+        let (mapping, mut read) = mpsc::channel(1);
         for (number, table) in self.0.iter().enumerate() {
             let mut follower = GlobalTableFollower {
                 globals: Arc::clone(self),
@@ -62,7 +62,7 @@ impl Globals {
                 shutdown: service.shutdown().clone(),
                 readiness: Arc::clone(service.readiness()),
                 metrics: Arc::clone(service.metrics()),
-                reading: Some(reading.clone()),
+                mapping: Some(mapping.clone()),
             };
             let (topic, mut backoff) = (table.schemas.topic, Backoff::startup());
             let started = loop {
@@ -70,16 +70,16 @@ impl Globals {
                     Ok(started) => break started,
                     Err(_) if service.shutdown().is_set() => return,
                     Err(error) => {
-                        service.waits(Need::State, &format!("waiting for the global table `{topic}`: {error}"))
+                        service.set_waiting(Need::State, &format!("waiting for the global table `{topic}`: {error}"))
                     }
                 }
                 service.pause(backoff.pause()).await;
             };
-            service.waits_quietly(Need::State, &format!("reading the global table `{topic}`"));
-            follower.reading = None;
+            service.set_waiting_quietly(Need::State, &format!("reading the global table `{topic}`"));
+            follower.mapping = None;
             tokio::spawn(follower.watch_partitions(started));
         }
-        drop(reading);
+        drop(mapping);
         tokio::select! {
             _ = read.recv() => {}
             () = service.shutdown().wait() => {}
@@ -145,7 +145,7 @@ impl GlobalTableFollower {
             for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
                 match record.error() {
                     None => self.put(&RawRecord::fetched(record)).await,
-                    Some(RDKafkaErrorCode::PartitionEOF) => self.reading = None,
+                    Some(RDKafkaErrorCode::PartitionEOF) => self.mapping = None,
                     Some(code) => tracing::warn!(topic = self.table().schemas.topic, "{code}"),
                 }
             }
@@ -162,10 +162,10 @@ impl GlobalTableFollower {
                 Ok(false) if self.table().writer().is_loaded => return self.dropped(raw, DropReason::OutdatedRow),
                 Ok(_) => return,
                 Err(Failure::UnknownSchema { schemas, id }) => {
-                    let mut learning = std::pin::pin!(learn(&self.registry, &self.shutdown, &schemas, id));
-                    if timeout(POLL_INTERVAL, &mut learning).await.is_err() {
+                    let mut fetching = std::pin::pin!(fetch_schema(&self.registry, &self.shutdown, &schemas, id));
+                    if timeout(POLL_INTERVAL, &mut fetching).await.is_err() {
                         let _stall = self.readiness.stall(format!("waiting for the registry to return schema id {id}"));
-                        learning.await;
+                        fetching.await;
                     }
                 }
                 Err(failure) => {
@@ -186,13 +186,13 @@ impl GlobalTableFollower {
 }
 
 /// Fetches the schema `id` from the registry, retrying until it responds or the service shuts down.
-pub(crate) async fn learn(registry: &Registry, shutdown: &Shutdown, schemas: &SideSchemas, id: u32) {
+pub(crate) async fn fetch_schema(registry: &Registry, shutdown: &Shutdown, schemas: &SideSchemas, id: u32) {
     let (started_at, mut backoff) = (Instant::now(), Backoff::startup());
     while !shutdown.is_set() {
         match registry.schema(id).await {
-            Ok(writer) => return schemas.learn(id, Reading::of(schemas, &writer)),
+            Ok(writer) => return schemas.cache_mapping(id, SchemaMapping::of(schemas, &writer)),
             Err(RegistryError::NotFound { .. }) if started_at.elapsed() > UNKNOWN_SCHEMA_TIMEOUT => {
-                return schemas.learn(id, Reading::unregistered());
+                return schemas.cache_mapping(id, SchemaMapping::unregistered());
             }
             Err(error) => tracing::warn!(id, "waiting for the registry to return a schema: {error}"),
         }

@@ -168,7 +168,7 @@ fn retractions_match_the_remaining_rows() {
                 .then(|| after.remove(rng(after.len() as i64) as usize));
             let change = Change { old, new: (is_growing || (step < 2500 && rng(3) == 0)).then(|| rng(300)), time: 1 };
             after.extend(change.new);
-            let updated = subject.store.update_by(key, 1, &change, |kept| kept.apply(&change));
+            let updated = subject.store.update_by(key, 1, &change, |stored| stored.apply(&change));
             updated.expect("the group exists").0.assert_is_of(&after);
             subject.store.previous().into_iter().for_each(|previous| previous.assert_is_of(&rows[group]));
             if subject.settle(&mut rng) {
@@ -187,16 +187,16 @@ fn a_retraction_removes_the_first_equal_value_of_a_list() {
             let (old, new, mut after) = ((rng(3) == 0).then(|| rng(40)), 40 + rng(2) - rng(40), list.clone());
             let old = old.and_then(|old| Some(after.remove(after.iter().position(|value| *value == old)?)));
             after.push(new);
-            let (kept, _) = subject.store.update("a", 1, |kept| {
-                old.into_iter().for_each(|old| kept.all.remove(old));
-                kept.all.add(new);
+            let (stored, _) = subject.store.update("a", 1, |stored| {
+                old.into_iter().for_each(|old| stored.all.remove(old));
+                stored.all.add(new);
             });
-            assert_eq!(kept.all.value(), after);
-            assert_eq!(subject.store.previous().map(|kept| kept.all.value()).unwrap_or_default(), list);
+            assert_eq!(stored.all.value(), after);
+            assert_eq!(subject.store.previous().map(|stored| stored.all.value()).unwrap_or_default(), list);
             if subject.settle(&mut rng) {
                 list = after;
             }
-            assert_eq!(subject.store.get("a").map(|kept| kept.all.value()).unwrap_or_default(), list);
+            assert_eq!(subject.store.get("a").map(|stored| stored.all.value()).unwrap_or_default(), list);
         }
     }
 }
@@ -218,7 +218,7 @@ fn hopping_windows_have_their_own_values_and_delete_them() {
             let (key, value) = (["a", "ab"][rng(2) as usize], rng(600));
             let windows: Vec<Window> = subject.store.of(time).collect();
             for window in &windows {
-                subject.store.update(key, *window, time, |kept| kept.add(value));
+                subject.store.update(key, *window, time, |stored| stored.add(value));
             }
             finals(&mut subject.store);
             if subject.settle(&mut rng) {
@@ -227,8 +227,8 @@ fn hopping_windows_have_their_own_values_and_delete_them() {
                     .for_each(|window| expected.entry((key.to_owned(), window.start.0)).or_default().push(value));
             }
         }
-        subject.store.values(b"a", &mut |window, kept, _| {
-            assert_eq!(kept.map(OfStream::result).as_ref(), expected.get(&("a".to_owned(), window.start.0)));
+        subject.store.values(b"a", &mut |window, stored, _| {
+            assert_eq!(stored.map(OfStream::result).as_ref(), expected.get(&("a".to_owned(), window.start.0)));
         });
         subject.store.pass(9000);
         finals(&mut subject.store);
@@ -248,9 +248,9 @@ fn merged_sessions_match_those_of_a_store_that_does_not_spill() {
             for time in bursts.collect::<Vec<_>>().into_iter().chain([50, 10, -5, 30, -8]) {
                 let (time, value) = (round * 1000 + time, rng(2000));
                 let window = subject.store.of("a", time, OfStream::merge).next().expect("it is not late");
-                let result = subject.store.update("a", window, time, |kept| kept.add(value)).0.result();
+                let result = subject.store.update("a", window, time, |stored| stored.add(value)).0.result();
                 assert_eq!(plain.of("a", time, OfStream::merge).next(), Some(window));
-                assert_eq!(result, plain.update("a", window, time, |kept| kept.add(value)).0.result());
+                assert_eq!(result, plain.update("a", window, time, |stored| stored.add(value)).0.result());
                 // Otherwise the sessions expire without a final result.
                 while let Some(closed) = (round % 2 == 0).then(|| subject.store.next_final()).flatten() {
                     assert_eq!(Some(closed.value.result()), plain.next_final().map(|closed| closed.value.result()));
@@ -274,8 +274,8 @@ fn sliding_windows_match_those_of_a_store_that_does_not_spill() {
             let windows: Vec<Window> = subject.store.of("a", time).collect();
             assert_eq!(Vec::from_iter(plain.of("a", time)), windows);
             for window in windows {
-                let result = subject.store.update("a", window, time, |kept| kept.add(value)).0.result();
-                assert_eq!(result, plain.update("a", window, time, |kept| kept.add(value)).0.result());
+                let result = subject.store.update("a", window, time, |stored| stored.add(value)).0.result();
+                assert_eq!(result, plain.update("a", window, time, |stored| stored.add(value)).0.result());
             }
             while let Some(closed) = plain.next_final() {
                 assert_eq!(subject.store.next_final().map(|own| own.value.result()), Some(closed.value.result()));
@@ -295,8 +295,8 @@ fn the_changelog_bytes_of_a_record_do_not_grow_with_its_key() {
     let mut stream = Incremental::new(Windows::<Utf8, OfStream>::new(1, windows)).emitting_final();
     let mut rows = Incremental::new(Table::<Utf8, OfRows>::new(1));
     for value in 0..10_000 {
-        stream.update("a", Window::new(0, 10), 1, |kept| kept.add(value));
-        rows.update("a", 1, |kept| kept.apply(&Change { old: None, new: Some(value), time: 1 }));
+        stream.update("a", Window::new(0, 10), 1, |stored| stored.add(value));
+        rows.update("a", 1, |stored| stored.apply(&Change { old: None, new: Some(value), time: 1 }));
         for store in [&mut stream as &mut dyn Store, &mut rows] {
             let mut bytes = 0;
             store.keep();
@@ -320,7 +320,7 @@ fn inline_state_of_a_release_spills_at_its_next_update() {
 
     let mut store = Incremental::new(Table::<Utf8, OfStream>::new(1));
     restore(&mut store, &log);
-    assert_eq!(store.update("a", 2, |kept| kept.add(7)).0.result(), Vec::from_iter((0..1000).chain([7])));
+    assert_eq!(store.update("a", 2, |stored| stored.add(7)).0.result(), Vec::from_iter((0..1000).chain([7])));
     store.keep();
     commit(&mut store, &mut log);
     let (key, value, time) = log.last().expect("the accumulator comes last");

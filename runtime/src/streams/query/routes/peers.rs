@@ -63,12 +63,12 @@ impl QueryServer {
         }
         let (_, own) = self.started()?;
         let mut reasons: BTreeMap<i32, (String, &str)> = BTreeMap::new();
-        for (note, owned) in self.owners(request.catalog, &wanted)? {
+        for (metadata, owned) in self.owners(request.catalog, &wanted)? {
             let owned = missing(&found, &mut owned.iter());
             if owned.is_empty() {
                 continue;
             }
-            let why = match self.query_owner(own, &note, &request.path) {
+            let why = match self.query_owner(own, &metadata, &request.path) {
                 Ok((peer_response, waiting)) => {
                     found.take(peer_response, &owned);
                     (if waiting.is_empty() { NO_OWNER.to_owned() } else { waiting.join("; ") }, RETRY_HELP)
@@ -104,9 +104,9 @@ impl QueryServer {
             .offset_metadata(&requested)
             .map_err(|error| HttpError::unavailable(format!("cannot look up the owners of the partitions: {error}")))?;
         let mut by_owner: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
-        for ((_, partition), note) in requested.iter().zip(owners) {
-            if let Some(note) = note {
-                by_owner.entry(ChangelogIds::split(&note).0.to_owned()).or_default().insert(*partition);
+        for ((_, partition), metadata) in requested.iter().zip(owners) {
+            if let Some(metadata) = metadata {
+                by_owner.entry(ChangelogIds::split(&metadata).0.to_owned()).or_default().insert(*partition);
             }
         }
         Ok(by_owner)
@@ -117,10 +117,10 @@ impl QueryServer {
     fn query_owner(
         &self,
         own: &InstanceAddress,
-        note: &str,
+        metadata: &str,
         path: &str,
     ) -> Result<(QueryResults, Vec<String>), (String, &'static str)> {
-        let owner: InstanceAddress = note.parse().map_err(|()| (NO_OWNER.to_owned(), RETRY_HELP))?;
+        let owner: InstanceAddress = metadata.parse().map_err(|()| (NO_OWNER.to_owned(), RETRY_HELP))?;
         if owner == *own {
             let reasons = self.readiness.report().reasons;
             return Err((if reasons.is_empty() { TASK_BUSY.to_owned() } else { reasons.join("; ") }, RETRY_HELP));

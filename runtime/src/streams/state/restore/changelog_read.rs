@@ -74,7 +74,9 @@ impl ChangelogRead {
             if reported.elapsed() > REPORT_INTERVAL {
                 reported = Instant::now();
                 let Self { topic, next, end, .. } = self;
-                task_context.readiness.waits(Need::State, format!("restoring `{topic}`: at offset {next} of {end}"));
+                task_context
+                    .readiness
+                    .set_waiting(Need::State, format!("restoring `{topic}`: at offset {next} of {end}"));
             }
             if let Search::Running(offset) = self.search
                 && self.next >= self.end

@@ -71,10 +71,10 @@ fn every_kind_of_store_is_restored() {
             table.replace(key, time, Some(time));
         },
     );
-    let pace = TimeWindows { size: 10, every: 5, grace: 5 };
+    let config = TimeWindows { size: 10, every: 5, grace: 5 };
     assert_round_trip(
         "windows",
-        || Windows::<Utf8, i64>::new(1, pace),
+        || Windows::<Utf8, i64>::new(1, config),
         |windows, time, key| {
             for window in windows.of(time) {
                 windows.update(key, window, time, |sum| *sum += time);

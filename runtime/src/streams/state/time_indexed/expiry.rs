@@ -41,10 +41,10 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             let mut all = backing.index.iter().enumerate();
             return all.find(|(seen, (_, full_key))| *seen == MAX_SEARCH || matches(full_key)).map(|(_, (due, _))| due);
         }
-        let value = |number: KeyId, sort_key: P| self.entries.get((number, sort_key))?.value.as_ref();
+        let value = |key_id: KeyId, sort_key: P| self.entries.get((key_id, sort_key))?.value.as_ref();
         let mut all = self.order.iter().enumerate();
-        let first = all.find(|(seen, (_, number, sort_key))| {
-            *seen == MAX_SEARCH || value(*number, *sort_key).is_some_and(is_wanted)
+        let first = all.find(|(seen, (_, key_id, sort_key))| {
+            *seen == MAX_SEARCH || value(*key_id, *sort_key).is_some_and(is_wanted)
         });
         first.map(|(_, (due, ..))| *due)
     }
@@ -68,10 +68,10 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 
     /// Adds a cached entry to the time index.
     #[inline]
-    pub(super) fn schedule(&mut self, due: i64, (number, sort_key): (KeyId, P)) {
+    pub(super) fn schedule(&mut self, due: i64, (key_id, sort_key): (KeyId, P)) {
         match &mut self.backing {
-            None => drop(self.order.insert((due, number, sort_key))),
-            Some(backing) => backing.schedule(due, self.interner.key(number), sort_key),
+            None => drop(self.order.insert((due, key_id, sort_key))),
+            Some(backing) => backing.schedule(due, self.interner.key(key_id), sort_key),
         }
     }
 
@@ -88,7 +88,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             } else {
                 self.order.first().filter(|(due, ..)| is_due(*due))?;
                 self.limit = self.limit.checked_sub(1)?;
-                self.order.pop_first().map(|(due, number, sort_key)| (due, Some((number, sort_key))))?
+                self.order.pop_first().map(|(due, key_id, sort_key)| (due, Some((key_id, sort_key))))?
             };
             let entry = id.and_then(|id| self.entries.get(id)).filter(|entry| entry.value.is_some());
             if let Some((id, entry)) = id.zip(entry) {
@@ -128,10 +128,10 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
                 let full_key = backing.index.key_of(item.1);
                 self.locate(&full_key)
             } else {
-                let (time, number) = self.position.unwrap_or((from, 0));
-                let (due, number, sort_key) = *self.order.range((time, number, i64::MIN)..).next()?;
-                self.position = Some((due, number + 1)).filter(|_| due < horizon).or(self.position);
-                (due < horizon).then_some(Some((number, sort_key)))?
+                let (time, key_id) = self.position.unwrap_or((from, 0));
+                let (due, key_id, sort_key) = *self.order.range((time, key_id, i64::MIN)..).next()?;
+                self.position = Some((due, key_id + 1)).filter(|_| due < horizon).or(self.position);
+                (due < horizon).then_some(Some((key_id, sort_key)))?
             };
             if let Some(id) = id.filter(|id| self.entries.get(*id).is_some_and(|entry| entry.value.is_some())) {
                 break id;
@@ -147,42 +147,42 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
     /// Schedules the version at `sort_key`, which has just been read, to expire at `due`.
     pub(crate) fn schedule_expiry(&mut self, key: &[u8], sort_key: i64, due: i64) {
-        if let Some(number) = self.interner.find(key) {
-            self.schedule(due, (number, sort_key));
+        if let Some(key_id) = self.interner.find(key) {
+            self.schedule(due, (key_id, sort_key));
         }
     }
 
     /// Removes the next version that was superseded by `horizon`, or that is the latest and not needed. Returns whether
     /// there was one.
     pub(crate) fn expire_version(&mut self, horizon: i64, is_needed: fn(&V) -> bool) -> bool {
-        while let Some((_, (number, sort_key), _)) = self.pop(|due| due <= horizon) {
-            let next = self.first_version(number, sort_key.saturating_add(1)..=i64::MAX);
-            let value = self.entries.get((number, sort_key)).and_then(|entry| entry.value.as_ref());
+        while let Some((_, (key_id, sort_key), _)) = self.pop(|due| due <= horizon) {
+            let next = self.first_version(key_id, sort_key.saturating_add(1)..=i64::MAX);
+            let value = self.entries.get((key_id, sort_key)).and_then(|entry| entry.value.as_ref());
             let expired = match next {
                 Some(next) if next > horizon => {
-                    self.schedule(next, (number, sort_key));
+                    self.schedule(next, (key_id, sort_key));
                     continue;
                 }
                 Some(_) => sort_key,
                 None if value.is_some_and(is_needed) => continue,
                 // A deletion must expire last, or the row before it would become the latest again.
-                None => self.first_version(number, i64::MIN..=sort_key).unwrap_or(sort_key),
+                None => self.first_version(key_id, i64::MIN..=sort_key).unwrap_or(sort_key),
             };
             if expired != sort_key {
-                self.schedule(sort_key, (number, sort_key));
+                self.schedule(sort_key, (key_id, sort_key));
             }
-            self.expire((number, expired));
+            self.expire((key_id, expired));
             return true;
         }
         false
     }
 
     /// The first version of a cached key in a range, which is then cached.
-    fn first_version(&mut self, number: KeyId, sort_keys: RangeInclusive<i64>) -> Option<i64> {
+    fn first_version(&mut self, key_id: KeyId, sort_keys: RangeInclusive<i64>) -> Option<i64> {
         if self.backing.is_some() {
-            let key = self.interner.key(number).to_vec();
+            let key = self.interner.key(key_id).to_vec();
             self.fetch(&key, sort_keys.clone(), Needed::First);
         }
-        self.entries.range(number, sort_keys).find(|(_, entry)| entry.value.is_some()).map(|(sort_key, _)| sort_key)
+        self.entries.range(key_id, sort_keys).find(|(_, entry)| entry.value.is_some()).map(|(sort_key, _)| sort_key)
     }
 }

@@ -69,8 +69,8 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 
     /// Visits the key, the sort key and the timestamp of every value.
     pub(crate) fn each(&self, mut visit: impl FnMut(&[u8], P, i64)) {
-        for (number, sort_key, entry) in self.entries.all().filter(|(.., entry)| entry.value.is_some()) {
-            visit(self.interner.key(number), sort_key, entry.time);
+        for (key_id, sort_key, entry) in self.entries.all().filter(|(.., entry)| entry.value.is_some()) {
+            visit(self.interner.key(key_id), sort_key, entry.time);
         }
         for (key, sort_key, record) in self.backing.iter().flat_map(|backing| backing.all()) {
             if self.cached(&key, sort_key).is_none()
@@ -90,8 +90,8 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         key: &[u8],
         sort_keys: RangeInclusive<P>,
     ) -> impl DoubleEndedIterator<Item = (P, &V, i64)> + use<'_, P, V> {
-        let range = self.interner.find(key).map(|number| {
-            let entries = self.entries.range(number, sort_keys);
+        let range = self.interner.find(key).map(|key_id| {
+            let entries = self.entries.range(key_id, sort_keys);
             entries.filter_map(|(sort_key, entry)| Some((sort_key, entry.value.as_ref()?, entry.time)))
         });
         range.into_iter().flatten()

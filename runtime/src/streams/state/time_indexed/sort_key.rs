@@ -47,8 +47,8 @@ impl SortKey for (i64, u32) {
     }
 
     fn split(key: &[u8]) -> Option<(&[u8], Self)> {
-        let (key, number) = key.split_last_chunk()?;
+        let (key, key_id) = key.split_last_chunk()?;
         let (key, time) = i64::split(key)?;
-        Some((key, (time, u32::from_be_bytes(*number))))
+        Some((key, (time, u32::from_be_bytes(*key_id))))
     }
 }

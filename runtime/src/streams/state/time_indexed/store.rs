@@ -29,7 +29,7 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
     fn keep(&mut self) {
         self.before.clear();
         self.changed_before = self.changed.len();
-        self.clock.keep();
+        self.clock.commit();
         self.rewind();
     }
 
@@ -45,7 +45,7 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
             self.changed.extend(entry.is_changed.then_some(id));
         }
         self.changed_before = self.changed.len();
-        self.clock.undo();
+        self.clock.rollback();
         self.rewind();
     }
 
@@ -84,11 +84,11 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
     }
 
     fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        for (number, sort_key) in self.before.iter().map(|before| before.id) {
-            let Some(entry) = self.entries.get((number, sort_key)) else { continue };
+        for (key_id, sort_key) in self.before.iter().map(|before| before.id) {
+            let Some(entry) = self.entries.get((key_id, sort_key)) else { continue };
             let Some(value) = &entry.value else { continue };
             self.key.clear();
-            self.key.extend_from_slice(self.interner.key(number));
+            self.key.extend_from_slice(self.interner.key(key_id));
             sort_key.write(&mut self.key);
             let now = self.clock.timestamp(entry.time);
             self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);
@@ -105,10 +105,10 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
             P::NOWHERE.write(&mut self.key);
             return sink(&self.key, None, self.clock.now());
         }
-        for (number, sort_key, entry) in self.entries.all() {
+        for (key_id, sort_key, entry) in self.entries.all() {
             let Some(value) = &entry.value else { continue };
             self.key.clear();
-            self.key.extend_from_slice(self.interner.key(number));
+            self.key.extend_from_slice(self.interner.key(key_id));
             sort_key.write(&mut self.key);
             let now = self.clock.timestamp(entry.time);
             self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);

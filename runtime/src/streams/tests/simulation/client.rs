@@ -72,7 +72,7 @@ impl Client {
 
     /// Yields to other threads before a request, which may be lost.
     fn request(&self) -> Result<(), TransactionError> {
-        self.process.scheduler.pass();
+        self.process.scheduler.yield_to_driver();
         if self.process.is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(failure("fenced", true, false));
         }
@@ -157,7 +157,7 @@ impl Transactor for Client {
     fn write(&self, record: &Outgoing<'_>) -> Result<(), RDKafkaErrorCode> {
         let Process { world, scheduler, topics, is_killed, lost, ends, .. } = &*self.process;
         if world.below(4) == 0 {
-            scheduler.pass();
+            scheduler.yield_to_driver();
         }
         if is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(RDKafkaErrorCode::Fatal);
@@ -190,7 +190,7 @@ impl Transactor for Client {
     }
 
     fn flush(&self, _: Duration) -> usize {
-        self.process.scheduler.pass();
+        self.process.scheduler.yield_to_driver();
         usize::from(self.process.world.fails(Fault::Congestion, 10))
     }
 
@@ -237,7 +237,7 @@ impl Transactor for Client {
 
     fn wait(&self, time: Duration) -> Duration {
         self.process.is_idle.store(time > Duration::from_mins(1), Ordering::Relaxed);
-        self.process.scheduler.pass();
+        self.process.scheduler.yield_to_driver();
         self.process.is_idle.store(false, Ordering::Relaxed);
         Duration::ZERO
     }

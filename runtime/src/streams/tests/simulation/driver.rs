@@ -191,7 +191,7 @@ impl Simulation {
                 self.instances[slot].poll_ends();
             }
             6 => {
-                self.world.pass_time(self.tick);
+                self.world.advance_time(self.tick);
                 self.world.broker().write_markers(self.world.below(3));
             }
             _ => {
@@ -328,7 +328,7 @@ impl Simulation {
                 (0..CHECK_INTERVAL).for_each(|_| all.iter_mut().for_each(Self::step));
                 busy_at = world.elapsed();
             } else if world.elapsed() < busy_at + settle_time {
-                world.pass_time(SETTLE_TICK);
+                world.advance_time(SETTLE_TICK);
                 all.iter_mut().for_each(Self::step_all);
             } else {
                 return;

@@ -18,7 +18,7 @@ use super::sales::{of_sales, read};
 use super::*;
 use engine::{DRAWN, EngineStage, IS_ON_DISK, PASSED, SHARED, drawn};
 use graph::{Flow, Kind, LATEST, Stage, UNIT, label, units};
-use reference::Plain;
+use reference::ReferenceStage;
 
 /// How many flows are simulated with faults, and how many are only compared with the reference.
 const FLOWS: u64 = 25;
@@ -56,7 +56,7 @@ fn passed<S: Stage>(flow: &Flow, input: &[OwnedRecord], new: fn(Kind) -> S) -> P
         let mut stages: Vec<S> = flow.0.iter().map(|(_, kind)| new(*kind)).collect();
         for record in input.iter().filter(|record| record.partition == partition) {
             let (mut passed, (time, key, value)) = (Vec::new(), read(record));
-            let outcome = flow.pass(&mut stages, (0, &Event { time, key, value }), &mut |stage, event, dropped| {
+            let outcome = flow.process(&mut stages, (0, &Event { time, key, value }), &mut |stage, event, dropped| {
                 passed.push((label(stage, event, dropped), (event.time, event.value)));
                 Ok(())
             });
@@ -82,7 +82,7 @@ fn stages_equal_their_reference() {
     with_seeds(COMPARED, |seed| {
         let rng = World::new(seed);
         let (flow, input) = (Flow::draw(&rng), input(&rng));
-        agree(&flow, &passed(&flow, &input, EngineStage::new), &passed(&flow, &input, Plain::new));
+        agree(&flow, &passed(&flow, &input, EngineStage::new), &passed(&flow, &input, ReferenceStage::new));
     });
 }
 
@@ -99,7 +99,7 @@ fn drop_counters_equal_the_losses_of_the_reference() {
             harness.send_at(time, &SALES, &key, &value);
         }
         let mut expected = BTreeMap::<String, usize>::new();
-        for (label, events) in passed(&flow, &input, Plain::new) {
+        for (label, events) in passed(&flow, &input, ReferenceStage::new) {
             if let [stage, reason, _] = label.split(' ').collect::<Vec<_>>()[..]
                 && reason != "emitted"
             {
@@ -127,7 +127,7 @@ fn check(seed: u64, world: World, service: fn() -> Processor) {
     for record in outputs(simulation.run(&[PASSED.name()])).take(&PASSED) {
         found.entry(record.key).or_default().push((record.timestamp.unwrap_or_default(), record.value));
     }
-    agree(&flow, &found, &passed(&flow, &input, Plain::new));
+    agree(&flow, &found, &passed(&flow, &input, ReferenceStage::new));
 }
 
 #[test]

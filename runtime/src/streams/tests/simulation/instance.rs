@@ -218,7 +218,7 @@ impl Instance {
                 shutdown: self.shutdown.clone(),
                 on_error: self.on_error,
                 failure_router: self.failure_router.clone(),
-                ..TaskContext::plain(context(super::INFO), Metrics::new().consumed(topic))
+                ..TaskContext::with_defaults(context(super::INFO), Metrics::new().consumed(topic))
             };
             let (records, partition_state) =
                 (MemoryPartition::retained(), Arc::new(PartitionState::new(topic_partition.1)));
@@ -343,7 +343,7 @@ impl Instance {
         let Self { process, commit_thread, .. } = { self };
         // The pending commits of a stateless task keep their own channel open, so a transaction has to time out.
         while process.scheduler.run(commit_thread.thread()) {
-            process.world.pass_time(15);
+            process.world.advance_time(15);
         }
         commit_thread.join().ok();
     }

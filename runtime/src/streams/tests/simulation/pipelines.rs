@@ -54,13 +54,13 @@ fn simulate(seed: u64, limits: Limits, edit: fn(&mut Pipeline)) -> Outcome {
     // A small buffer makes tasks drop the records of fast channels, and read them again.
     (world.partitions, world.buffer) = (rng.within(2..5) as i32, [0, 2000, usize::MAX][rng.below(3)]);
     let (input, world) = (Input::draw(&rng, &world, &pipeline), Arc::new(world));
-    let retries = if limits == Limits::Kept { Retries::InTime } else { Retries::Overdue };
+    let retries = if limits == Limits::Respected { Retries::InTime } else { Retries::Overdue };
     engine::install(&pipeline);
     let mut last = start(&world, &pipeline, 0);
     last.arrivals = Arrivals::draw(&rng, &world, input.records(), retries);
     if let Some(level) = pipeline.chain {
         // A processor that is killed or stalled exceeds the producer delay of its readers, unless they start after it.
-        let is_backlog = rng.below(3) == 0 || (limits == Limits::Kept && pipeline.chain_merges());
+        let is_backlog = rng.below(3) == 0 || (limits == Limits::Respected && pipeline.chain_merges());
         last = run_first_processor(last, (!is_backlog).then(|| start(&world, &pipeline, level)))
             .unwrap_or_else(|| start(&world, &pipeline, level));
         (0..world.partitions)
@@ -142,7 +142,7 @@ impl Outcome {
 #[test]
 fn any_pipeline_equals_its_batch_reference_under_any_schedule() {
     with_seeds(FLOWS, |seed| {
-        let outcome = simulate(seed, Limits::Kept, |_| {});
+        let outcome = simulate(seed, Limits::Respected, |_| {});
         for (stage, output) in &outcome.stages {
             assert_eq!(output.dropped, [], "stage {stage} of {:?} has dropped records", outcome.pipeline);
         }
@@ -169,7 +169,7 @@ fn any_pipeline_beyond_the_limits_counts_all_its_losses() {
 #[test]
 fn the_last_results_do_not_wait_for_a_repeated_marker() {
     for (seed, limits) in
-        [(3988, Limits::Kept), (4844, Limits::Kept), (2514, Limits::Exceeded), (3783, Limits::Exceeded)]
+        [(3988, Limits::Respected), (4844, Limits::Respected), (2514, Limits::Exceeded), (3783, Limits::Exceeded)]
     {
         simulate(seed, limits, |_| {}).assert_results();
     }
@@ -188,5 +188,5 @@ fn overdue_records_are_dropped() {
 fn without_watermarks_pipelines_drop_records_as_late() {
     let edit = |pipeline: &mut Pipeline| pipeline.has_watermarks = false;
     let is_late = |stage: &StageOutput| stage.dropped.iter().any(|(reason, _)| *reason == crate::DropReason::Late);
-    assert!((0..20).any(|seed| simulate(seed, Limits::Kept, edit).stages.values().any(is_late)));
+    assert!((0..20).any(|seed| simulate(seed, Limits::Respected, edit).stages.values().any(is_late)));
 }

@@ -153,7 +153,7 @@ fn a_failed_record_is_dead_lettered_once() {
         let mut committed = Simulation::new(seed, service, &[SALES.name()]).run(&[TOTALS.name(), DEAD_LETTERS]);
         let given_up = committed.remove(DEAD_LETTERS).unwrap_or_default();
         let origin = |record: &OwnedRecord| {
-            let raw = RawRecord::given(record);
+            let raw = RawRecord::from_owned(record);
             let (_, record) = restored(&raw).expect("it has the source headers");
             (record.partition, record.offset)
         };

@@ -25,7 +25,7 @@ impl Scheduler {
     }
 
     /// Yields to the driver, and waits to be resumed. Does nothing on the driver's thread.
-    pub(super) fn pass(&self) {
+    pub(super) fn yield_to_driver(&self) {
         if thread::current().id() != self.driver.id() {
             self.resume_driver();
             self.await_control();

@@ -99,7 +99,7 @@ impl World {
         self.now() - self.started_at
     }
 
-    pub(super) fn pass_time(&self, milliseconds: u64) {
+    pub(super) fn advance_time(&self, milliseconds: u64) {
         self.milliseconds.fetch_add(milliseconds, Ordering::Relaxed);
     }
 

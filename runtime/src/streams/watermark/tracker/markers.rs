@@ -23,7 +23,7 @@ pub(super) struct Sent {
 
 impl Tracker {
     /// Whether a marker has to be written although no item was processed.
-    pub(crate) fn owes_markers(&mut self) -> bool {
+    pub(crate) fn needs_markers(&mut self) -> bool {
         let Some(snapshot) = self.snapshots.borrow().clone() else { return false };
         self.outputs.iter_mut().zip(&self.plan.outputs).any(|(output, plan)| {
             let Some(sent) = &mut output.sent else { return !snapshot.is_fixed };
@@ -54,7 +54,7 @@ impl Tracker {
                 && output.sent.is_some_and(|sent| Marker { position, ..sent.marker } == marker);
             markers.push((marker, is_repeat));
         }
-        if is_unchanged && !self.owes_markers() {
+        if is_unchanged && !self.needs_markers() {
             return Vec::new();
         }
         self.has_source_progress.fill(false);

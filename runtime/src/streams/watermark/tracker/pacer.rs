@@ -63,7 +63,7 @@ impl Pacer {
     }
 
     /// Commits the changes of one store. An interrupted step expires nothing, because those entries may still have to be emitted.
-    pub(super) fn keep(&mut self, store: &mut dyn Store) {
+    pub(super) fn commit(&mut self, store: &mut dyn Store) {
         let limit = if self.was_interrupted { 0 } else { self.limit };
         store.limit(limit);
         store.keep();
@@ -104,19 +104,19 @@ impl Tracker {
     }
 
     /// Whether expired entries remain.
-    pub(crate) fn owes_expiry(&self) -> bool {
+    pub(crate) fn has_pending_expiry(&self) -> bool {
         self.pacer.backlog == Backlog::Expiry
     }
 
     /// Removes some of the expired entries that remain. Returns whether there were any, which interrupts the next item.
     #[inline]
     pub(crate) fn expire(&mut self, state: &mut AnyState) -> bool {
-        if !self.owes_expiry() {
+        if !self.has_pending_expiry() {
             return false;
         }
         let before = self.pacer.used;
         self.pacer.end_step();
-        self.settle(state, Pacer::keep);
+        self.settle(state, Pacer::commit);
         self.pacer.was_interrupted = self.pacer.used > before;
         self.pacer.was_interrupted
     }

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::sync::Mutex;
 
 use super::collections::Collections;
-use super::graph::{Emit, Flow, Kind, MAX_STAGES, Medium, Stage, Tombstones, free, label, late_or, row};
+use super::graph::{Emit, Flow, Kind, MAX_STAGES, Medium, Stage, Tombstones, label, late_or, row, stateless};
 use super::groups::Group;
 use crate::DropReason;
 use crate::streams::tests::simulation::event::{Event, mixed};
@@ -17,7 +17,7 @@ const NAMES: [&str; MAX_STAGES] = ["1", "2", "3", "4", "5"];
 
 /// A stage that is built from the engine's stores.
 pub(super) enum EngineStage {
-    Free(Kind),
+    Stateless(Kind),
     Sum(Table<Utf8, i64>),
     Dedupe(Deduplicate<Utf8>),
     Suppress(SuppressBuffer<Utf8, i64>),
@@ -38,11 +38,11 @@ impl EngineStage {
     pub(super) fn new(kind: Kind) -> Self {
         let table = |medium| if medium == Medium::Disk { Table::new(1).on_disk() } else { Table::new(1) };
         match kind {
-            Kind::Filter(_) | Kind::Spread | Kind::Refuse(_) => Self::Free(kind),
+            Kind::Filter(_) | Kind::Spread | Kind::Refuse(_) => Self::Stateless(kind),
             Kind::Sum(medium) => Self::Sum(table(medium)),
             Kind::Dedupe(within) => Self::Dedupe(Deduplicate::new(1, within)),
             Kind::Suppress(hold) => Self::Suppress(SuppressBuffer::new(1, hold)),
-            Kind::Windows(pace, emit) => Self::Windows(Windows::new(1, pace), emit),
+            Kind::Windows(config, emit) => Self::Windows(Windows::new(1, config), emit),
             Kind::Sessions(gap, emit) => Self::Sessions(Sessions::new(1, gap), emit),
             Kind::Sliding(reach, emit) => Self::Sliding(Sliding::new(1, reach), emit),
             Kind::Pairs(within, join) => Self::Pairs(Box::new(StreamJoin::new(1, within, join))),
@@ -55,13 +55,13 @@ impl EngineStage {
             Kind::Alarms(wait) => Self::Alarms(Timers::new(1), wait),
             Kind::Collections => Self::Collections(Box::new(Incremental::new(Table::new(1)))),
             Kind::Groups => Self::Groups(Box::new(Incremental::new(Table::new(1)))),
-            Kind::WindowedGroups(pace) => Self::WindowedGroups(Box::new(Incremental::new(Windows::new(1, pace)))),
+            Kind::WindowedGroups(config) => Self::WindowedGroups(Box::new(Incremental::new(Windows::new(1, config)))),
         }
     }
 
     fn store(&mut self) -> Option<&mut dyn Store> {
         Some(match self {
-            Self::Free(_) => return None,
+            Self::Stateless(_) => return None,
             Self::Sum(store) | Self::Lookup(store) => store,
             Self::Dedupe(store) => store,
             Self::Suppress(store) => store,
@@ -130,14 +130,14 @@ fn history(rows: &mut VersionedTable<Utf8, i64>, event: &Event, dropped: &mut Op
 }
 
 impl Stage for EngineStage {
-    fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError> {
+    fn process(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError> {
         let Event { time, key, value } = event;
         let (time, value) = (*time, *value);
         let emitted = |time, value| Event { time, key: key.clone(), value };
         let add = |sum: &mut i64| *sum = mixed(*sum, value);
         let mut passed = Vec::new();
         match self {
-            Self::Free(kind) => return free(*kind, event),
+            Self::Stateless(kind) => return stateless(*kind, event),
             Self::Sum(sums) => {
                 let (sum, time) = sums.update(key, time, add);
                 passed.push(emitted(time, *sum));
@@ -280,7 +280,7 @@ impl State for Stages {
 
 fn event(key: &str, value: &i64, Stages(flow, stages): &mut Stages, output: &mut Output) -> Result<(), HandlerError> {
     let event = Event { time: output.time(), key: key.to_owned(), value: *value };
-    flow.pass(stages, (0, &event), &mut |stage, event, dropped| {
+    flow.process(stages, (0, &event), &mut |stage, event, dropped| {
         if let Some(reason) = dropped {
             output.dropped(NAMES[stage - 1], reason);
         }

@@ -74,7 +74,7 @@ pub(super) struct Flow(pub(super) Vec<(Vec<usize>, Kind)>);
 pub(super) trait Stage {
     /// Processes an event, and returns its output. Sets `dropped` if the stage drops the event, or if its result may be
     /// incomplete.
-    fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError>;
+    fn process(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError>;
 
     /// Commits the changes of the record in flight.
     fn keep(&mut self);
@@ -123,7 +123,7 @@ impl Flow {
     }
 
     /// Passes an event to all readers of a stage, and reports the output of each.
-    pub(super) fn pass(
+    pub(super) fn process(
         &self,
         stages: &mut [impl Stage],
         (from, event): (usize, &Event),
@@ -131,7 +131,7 @@ impl Flow {
     ) -> Result<(), HandlerError> {
         for number in (1..=self.0.len()).filter(|number| self.0[number - 1].0.contains(&from)) {
             let mut dropped = None;
-            let mut passed = stages[number - 1].pass(event, &mut dropped)?;
+            let mut passed = stages[number - 1].process(event, &mut dropped)?;
             if dropped.is_some() {
                 observe(number, event, dropped)?;
             }
@@ -139,7 +139,7 @@ impl Flow {
             passed.sort();
             for event in passed {
                 observe(number, &event, None)?;
-                self.pass(stages, (number, &event), observe)?;
+                self.process(stages, (number, &event), observe)?;
             }
         }
         Ok(())
@@ -196,7 +196,7 @@ impl Kind {
 }
 
 /// The output of a stateless stage for an event.
-pub(super) fn free(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError> {
+pub(super) fn stateless(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError> {
     let can_be_divided = |by| event.value.rem_euclid(by) == 0;
     match kind {
         Kind::Filter(by) if can_be_divided(by) => Ok(vec![]),

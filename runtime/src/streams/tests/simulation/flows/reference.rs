@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use super::graph::{Emit, Kind, Stage, Tombstones, free, late_or, row};
+use super::graph::{Emit, Kind, Stage, Tombstones, late_or, row, stateless};
 use super::*;
 use crate::DropReason;
 use crate::streams::tests::simulation::event::mixed;
 
 /// A stage that stores everything.
-pub(super) struct Plain {
+pub(super) struct ReferenceStage {
     kind: Kind,
     /// The latest time that it has seen.
     now: i64,
@@ -37,7 +37,7 @@ struct Seen {
     is_done: bool,
 }
 
-impl Plain {
+impl ReferenceStage {
     pub(super) fn new(kind: Kind) -> Self {
         Self {
             kind,
@@ -96,15 +96,15 @@ fn emitted(emit: Emit, changed: Vec<Event>, over: Vec<Seen>) -> Vec<Event> {
     if is_final { over.collect() } else { changed }
 }
 
-impl Stage for Plain {
-    fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError> {
+impl Stage for ReferenceStage {
+    fn process(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError> {
         let Event { time, key, value } = event;
         let (time, value) = (*time, *value);
         let before = self.now;
         self.now = self.now.max(time);
         let now = self.now;
         let passed = match self.kind {
-            Kind::Filter(_) | Kind::Spread | Kind::Refuse(_) => free(self.kind, event)?,
+            Kind::Filter(_) | Kind::Spread | Kind::Refuse(_) => stateless(self.kind, event)?,
             Kind::Sum(_) => {
                 let mut sum = self.last(key).cloned().unwrap_or(Seen { value: 0, ..Seen::of(event) });
                 (sum.value, sum.last) = (mixed(sum.value, value), sum.last.max(time));
@@ -150,7 +150,7 @@ impl Stage for Plain {
                 self.dropped = (start + size + grace <= now).then_some(DropReason::Late);
                 if self.dropped.is_some() { vec![] } else { vec![plain_group(self, event, start)] }
             }
-            Kind::Windows(pace, emit) => plain_windows(self, event, pace, emit),
+            Kind::Windows(config, emit) => plain_windows(self, event, config, emit),
             Kind::Sessions(gap, emit) => plain_sessions(self, event, gap, emit),
             Kind::Sliding(reach, emit) => plain_sliding(self, (event, before), reach, emit),
             Kind::Pairs(within, join) => plain_pairs(self, event, within, join),
@@ -201,7 +201,7 @@ impl Stage for Plain {
 }
 
 /// The entries of a group are its records since it was last empty. `start` is the start of its window.
-fn plain_group(plain: &mut Plain, event: &Event, start: i64) -> Event {
+fn plain_group(plain: &mut ReferenceStage, event: &Event, start: i64) -> Event {
     plain.seen.push(Seen { first: start, ..Seen::of(event) });
     let is_own = |seen: &Seen| seen.key == event.key && seen.first == start;
     let own = plain.seen.iter().filter(|seen| is_own(seen));
@@ -222,7 +222,7 @@ fn version<'s>(versions: impl IntoIterator<Item = &'s Seen>, key: &str, time: i6
 }
 
 /// Applies a row or a tombstone to a versioned table. Emits the change if it is the latest of its key.
-fn plain_version(plain: &mut Plain, event: &Event, horizon: i64, tombstones: Tombstones) -> Vec<Event> {
+fn plain_version(plain: &mut ReferenceStage, event: &Event, horizon: i64, tombstones: Tombstones) -> Vec<Event> {
     let ((mut time, new), key) = (row(event), &event.key);
     let latest = version(&plain.seen, key, i64::MAX).cloned();
     if let Some(latest) = latest.as_ref().filter(|_| tombstones == Tombstones::Untimed) {
@@ -249,7 +249,7 @@ fn plain_version(plain: &mut Plain, event: &Event, horizon: i64, tombstones: Tom
     vec![Event { value: mixed(old, new.unwrap_or(-1)), ..event.clone() }]
 }
 
-fn plain_lookup(plain: &mut Plain, event: &Event, horizon: i64) -> Vec<Event> {
+fn plain_lookup(plain: &mut ReferenceStage, event: &Event, horizon: i64) -> Vec<Event> {
     let found = version(&plain.seen, &event.key, event.time);
     if found.is_none() {
         plain.dropped = (event.time < horizon).then_some(DropReason::ExpiredPartner);
@@ -260,12 +260,12 @@ fn plain_lookup(plain: &mut Plain, event: &Event, horizon: i64) -> Vec<Event> {
     vec![Event { value: mixed(event.value, row), ..event.clone() }]
 }
 
-fn plain_windows(plain: &mut Plain, event: &Event, pace: TimeWindows, emit: Emit) -> Vec<Event> {
+fn plain_windows(plain: &mut ReferenceStage, event: &Event, config: TimeWindows, emit: Emit) -> Vec<Event> {
     let (now, time) = (plain.now, event.time);
-    let is_over = |start: i64| start + pace.size + pace.grace <= now;
+    let is_over = |start: i64| start + config.size + config.grace <= now;
     let over = plain.take(|window| is_over(window.first));
     let mut changed = Vec::new();
-    let starts = (0..=time).step_by(pace.every as usize).filter(|start| start + pace.size > time);
+    let starts = (0..=time).step_by(config.every as usize).filter(|start| start + config.size > time);
     plain.dropped = late_or(starts.clone().all(is_over), starts.clone().any(is_over), DropReason::PartlyLate);
     for start in starts.filter(|start| !is_over(*start)) {
         let mut window = plain.take(|window| window.first == start && window.key == event.key).pop().unwrap_or(Seen {
@@ -281,7 +281,7 @@ fn plain_windows(plain: &mut Plain, event: &Event, pace: TimeWindows, emit: Emit
 }
 
 fn plain_sessions(
-    plain: &mut Plain,
+    plain: &mut ReferenceStage,
     event: &Event,
     SessionWindows { gap, grace }: SessionWindows,
     emit: Emit,
@@ -326,7 +326,12 @@ fn sliding(records: &[Seen], reach: i64, starts: std::ops::Range<i64>) -> BTreeM
     windows
 }
 
-fn plain_sliding(plain: &mut Plain, (event, before): (&Event, i64), reach: SlidingWindows, emit: Emit) -> Vec<Event> {
+fn plain_sliding(
+    plain: &mut ReferenceStage,
+    (event, before): (&Event, i64),
+    reach: SlidingWindows,
+    emit: Emit,
+) -> Vec<Event> {
     let SlidingWindows { reach, grace } = reach;
     let open = |now: i64| now.saturating_sub(grace).saturating_sub(reach);
     let over = sliding(&plain.seen, reach, open(before)..open(plain.now));
@@ -339,12 +344,12 @@ fn plain_sliding(plain: &mut Plain, (event, before): (&Event, i64), reach: Slidi
     let new = sliding(&plain.seen, reach, open(plain.now)..i64::MAX);
     let is_in = |start: i64| (start..=start + reach).contains(&event.time);
     let is_changed = |(key, start): &(String, i64)| *key == event.key && is_in(*start);
-    let changed = new.into_iter().filter(|(place, _)| is_changed(place) || !old.contains_key(place));
+    let changed = new.into_iter().filter(|(window_key, _)| is_changed(window_key) || !old.contains_key(window_key));
     let changed = changed.map(|((_, start), window)| window.clone().into_event(mixed(window.value, start))).collect();
     emitted(emit, changed, over.into_values().collect())
 }
 
-fn plain_pairs(plain: &mut Plain, event: &Event, within: JoinWindow, join: Join) -> Vec<Event> {
+fn plain_pairs(plain: &mut ReferenceStage, event: &Event, within: JoinWindow, join: Join) -> Vec<Event> {
     let JoinWindow { before, after, grace } = within;
     let (now, time, is_left) = (plain.now, event.time, event.value % 2 == 0);
     let is_left_one = |seen: &Seen| seen.value % 2 == 0;
@@ -375,7 +380,7 @@ fn plain_pairs(plain: &mut Plain, event: &Event, within: JoinWindow, join: Join)
 }
 
 /// The entry of a key holds its sum, and the time at which to emit it.
-fn plain_reminders(plain: &mut Plain, event: &Event, wait: i64) -> Vec<Event> {
+fn plain_reminders(plain: &mut ReferenceStage, event: &Event, wait: i64) -> Vec<Event> {
     let mut passed = Vec::new();
     while let Some(next) = plain.seen.iter().filter(|seen| seen.first <= plain.now).map(|seen| seen.first).min() {
         let due = plain.take(|seen| seen.first == next);

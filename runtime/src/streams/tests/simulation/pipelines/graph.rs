@@ -40,19 +40,20 @@ pub(super) enum Side {
 /// Whether the producers stay within `grace` and `max_producer_delay`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Limits {
-    Kept,
+    Respected,
     Exceeded,
 }
 
 impl Pipeline {
     pub(super) fn draw(rng: &World, limits: Limits) -> Self {
-        let disorder = if rng.below(if limits == Limits::Kept { 4 } else { 2 }) == 0 { rng.within(1..151) } else { 0 };
-        let grace = if limits == Limits::Kept { disorder } else { disorder / 4 };
+        let disorder =
+            if rng.below(if limits == Limits::Respected { 4 } else { 2 }) == 0 { rng.within(1..151) } else { 0 };
+        let grace = if limits == Limits::Respected { disorder } else { disorder / 4 };
         let levels = 2 + rng.below(2);
         let chain = (rng.below(4) == 0).then(|| 1 + rng.below(levels - 1));
         let mut new = Self { chain, disorder, grace, has_watermarks: true, ..Self::default() };
         // Whether events have distinct times and arrive in their order, which dedupe, timers and lookups need to be defined.
-        let mut is_ordered = disorder == 0 && limits == Limits::Kept;
+        let mut is_ordered = disorder == 0 && limits == Limits::Respected;
         for level in 0..levels {
             let count = if level == 0 { rng.below(3) } else { 1 + rng.below(2) };
             let mut stages = Vec::new();
