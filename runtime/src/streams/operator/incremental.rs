@@ -40,11 +40,11 @@ pub trait Aggregation: Readable {
 
     /// Removes the elements of the accumulators that are about to be deleted, while a record is in flight.
     #[doc(hidden)]
-    fn before_commit(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
+    fn before_keep(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
 
     /// Removes the elements of the accumulators that have been deleted.
     #[doc(hidden)]
-    fn after_commit(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
+    fn after_keep(&mut self, _spiller: &mut Spiller<Self::Kept>) {}
 }
 
 /// The traits that the stores require of an accumulator.
@@ -202,7 +202,7 @@ impl<K: Key, V: Stored> Aggregation for Windows<K, V> {
         self.fingerprint().0
     }
 
-    fn after_commit(&mut self, spiller: &mut Spiller<V>) {
+    fn after_keep(&mut self, spiller: &mut Spiller<V>) {
         spiller.sweep(self.first_start(), self);
     }
 }
@@ -212,7 +212,7 @@ impl<K: Key, V: Stored> Aggregation for Sliding<K, V> {
         self.fingerprint().0
     }
 
-    fn after_commit(&mut self, spiller: &mut Spiller<V>) {
+    fn after_keep(&mut self, spiller: &mut Spiller<V>) {
         spiller.sweep(self.first_start(), self);
     }
 }
@@ -222,7 +222,7 @@ impl<K: Key, V: Stored> Aggregation for Sessions<K, V> {
         self.fingerprint().0
     }
 
-    fn before_commit(&mut self, spiller: &mut Spiller<V>) {
+    fn before_keep(&mut self, spiller: &mut Spiller<V>) {
         while let Some(mut closed) = self.next_final() {
             let key = written::<K>(&mut spiller.key, closed.key.borrow());
             remove_elements(&mut closed.value, key, &mut spiller.elements);
@@ -283,9 +283,9 @@ impl<S: Aggregation<Kept: Stored>> Operator for Incremental<S> {
         if self.spiller.elements.is_unused() {
             return self.store.keep();
         }
-        self.store.before_commit(&mut self.spiller);
+        self.store.before_keep(&mut self.spiller);
         self.store.keep();
-        self.store.after_commit(&mut self.spiller);
+        self.store.after_keep(&mut self.spiller);
         self.spiller.elements.commit();
     }
 
