@@ -143,7 +143,6 @@ trait TestState: Any + Send + Sync {
 
     fn changelogs(&self) -> &[&'static str];
 
-    /// Stores a record of a changelog.
     fn store(&self, changelog: &'static str, record: OwnedRecord);
 
     /// The records of the changelogs, and those of the global tables.

@@ -125,7 +125,6 @@ impl<O: Operation> Driver<O> {
         })
     }
 
-    /// All partitions of these topics.
     pub(super) fn partitions(&self, topics: &[&'static str]) -> Result<Vec<(&'static str, i32)>, ServiceError> {
         let mut partitions = Vec::new();
         for &topic in topics {

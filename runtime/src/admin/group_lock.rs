@@ -12,7 +12,6 @@ use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// How long to wait for all partitions. Killed members stay in the group until their session times out.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
-/// The timeout of one poll.
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The only member of a group. Brokers reject commits made with `metadata` once its partitions are reassigned.

@@ -1,5 +1,4 @@
-//! Ensures that no instance runs while an operator replaces its state. The CLI makes this check itself before it sends
-//! a request.
+//! Ensures that no instance runs while an operator replaces its state. The CLI checks this itself before a request.
 
 use std::time::{Duration, Instant};
 

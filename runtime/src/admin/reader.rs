@@ -21,7 +21,6 @@ use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// The number of records taken from a partition at once.
 const BATCH_SIZE: usize = 1000;
-/// The timeout of one request to the cluster.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for records of a partition before polling again.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

@@ -104,8 +104,7 @@ impl Growth {
             return Err(error(message, "declare the new count, and run `topology apply` first; nothing was changed"));
         }
         let mut pending = blocking(|| recovery.placements(topics))?;
-        // A partition has no placement if its task has not committed since placements were introduced, but it may have
-        // state.
+        // A partition that has not committed since placements were introduced has none, but may have state.
         if let Some(oldest) = pending.values().min().copied() {
             (0..oldest.count).for_each(|partition| _ = pending.entry(partition).or_insert(oldest));
         }

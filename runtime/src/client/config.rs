@@ -29,7 +29,6 @@ const BATCH_BYTES: u32 = 1_000_000;
 pub(crate) const QUEUED_RECORDS: usize = 50_000;
 const QUEUED_KILOBYTES: u32 = 32 << 10;
 const NO_BROKER: &str = "no broker responded";
-/// The timeout of one metadata request.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The properties of a consumer that is a member of `group`.

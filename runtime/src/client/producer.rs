@@ -406,7 +406,6 @@ impl Producer {
         }
     }
 
-    /// The partition count of the topic with this index.
     pub(crate) fn partition_count(&self, topic: usize) -> u32 {
         self.shared.partition_counts[topic].load(Ordering::Relaxed).unsigned_abs()
     }

@@ -49,13 +49,11 @@ pub(crate) struct TaskResources {
 }
 
 impl TaskResources {
-    /// The settings that the flow sees.
     #[inline]
     pub(crate) fn settings(&self) -> &FlowSettings {
         &self.enrich_config.settings
     }
 
-    /// The output of a new task.
     pub(crate) fn output(&self) -> Output {
         let mut output = Output::new(self.producer.clone()).counting(StageCounts::new(self.stages, &self.metrics));
         output.enrichment = Enrichment::new(&self.enrich_config);
@@ -177,7 +175,6 @@ impl<R: Clone> Application<R> {
         self.factories.push(Box::new(factory));
     }
 
-    /// Writes to `topic`.
     pub(crate) fn sink<K: Format, V: Format>(&mut self, topic: Topic<K, V>) {
         self.sinks.push(TopicSchemas::of(topic));
     }

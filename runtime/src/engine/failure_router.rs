@@ -112,7 +112,6 @@ impl FailureRouter {
         Self { probes: false, ..self }
     }
 
-    /// Whether a topic is one of the failure topics.
     pub(crate) fn has(&self, topic: &str) -> bool {
         self.topics.names().any(|name| name == topic)
     }

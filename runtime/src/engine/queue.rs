@@ -142,8 +142,7 @@ impl RecordQueue {
         matches!(self, Self::Fetched(_))
     }
 
-    /// For a queue that is not fetched: `Some` if an empty queue means the end of the partition, with the end offset if
-    /// it is known.
+    /// For an unfetched queue: `Some` if an empty queue means the end of the partition, with the end offset if known.
     pub(crate) fn stored_end(&self) -> Option<Option<i64>> {
         match self {
             Self::Fetched(_) => None,

@@ -122,7 +122,6 @@ pub(crate) struct PendingReplies {
     refused: Option<Mutex<Vec<RefusedCommand>>>,
 }
 
-/// A command that was refused.
 #[derive(Clone, Debug)]
 pub(crate) struct RefusedCommand {
     pub(crate) key: Option<Vec<u8>>,
@@ -167,7 +166,6 @@ impl PendingReplies {
         Self { refused: Some(Mutex::default()), ..Self::default() }
     }
 
-    /// Records a refused command.
     pub(crate) fn record_rejection(&self, raw: &RawRecord<'_>, reply: &CommandReply) {
         let (Some(refused), Some(reason)) = (&self.refused, reply.reason()) else { return };
         let [key, value] = [raw.key, raw.value].map(|bytes| bytes.map(<[u8]>::to_vec));
@@ -182,12 +180,8 @@ impl PendingReplies {
     }
 
     /// The callback that delivers the reply, if a sender is waiting for this command.
-    pub(crate) fn on_commit_reply(
-        &self,
-        command_headers: CommandHeaders,
-        reply: CommandReply,
-    ) -> Option<CommitCallback> {
-        let caller = self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&command_headers.call?)?;
+    pub(crate) fn callback(&self, headers: CommandHeaders, reply: CommandReply) -> Option<CommitCallback> {
+        let caller = self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&headers.call?)?;
         // The sender may have stopped waiting.
         Some(Box::new(move || drop(caller.send(reply))))
     }

@@ -22,7 +22,6 @@ pub(crate) trait Task: Send + Sync + 'static {
     /// The state that a partition's task carries from record to record.
     type State: Send + Sync;
 
-    /// Creates the state of a new task.
     fn new_state(&self) -> Self::State;
 
     /// The topic and its schemas; the first topic, if several are co-partitioned.

@@ -45,8 +45,7 @@ pub(crate) struct Stamp {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Marker {
     pub(crate) stamp: Stamp,
-    /// The latest watermark that is safe while the task is idle. The task has delayed records that it emits after this
-    /// time.
+    /// The latest watermark that is safe while the task is idle. It emits its delayed records after this time.
     pub(crate) hold: i64,
     /// The sum of the source offsets that it has processed, directly or through other tasks.
     pub(crate) position: i64,

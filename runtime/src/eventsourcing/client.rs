@@ -34,7 +34,6 @@ use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause before a retry, which looks up the owner again.
 const RETRY_BACKOFF: Duration = Duration::from_millis(200);
-/// The timeout of one request to the cluster.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the partition count of a topic is cached.
 const METADATA_MAX_AGE: Duration = Duration::from_secs(5);

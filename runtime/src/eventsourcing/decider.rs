@@ -185,11 +185,11 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
 ) -> Vec<(u64, R::Event)> {
     let known = aggregates.get(id);
     let version = known.map_or(0, |known| known.version);
-    let command_headers = output.command_headers();
+    let headers = output.command_headers();
     // Older ids exist only once the aggregate's own list is full.
-    let oldest = known.zip(command_headers.id).and_then(|(known, _)| known.next_to_evict());
+    let oldest = known.zip(headers.id).and_then(|(known, _)| known.next_to_evict());
     let older = older.zip(oldest).map(|(older, oldest)| (older, key_fingerprint::<K>(id), oldest));
-    let repeated = known.zip(command_headers.id).and_then(|(known, command)| {
+    let repeated = known.zip(headers.id).and_then(|(known, command)| {
         known
             .version_after(command)
             .or_else(|| older.as_ref().and_then(|(older, key, _)| older.version((*key, command))))
@@ -198,7 +198,7 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
         output.reply(CommandReply::repeated(version));
         return Vec::new();
     }
-    if command_headers.version.is_some_and(|expected| expected != version) {
+    if headers.version.is_some_and(|expected| expected != version) {
         output.reply(CommandReply::outdated(version));
         return Vec::new();
     }
@@ -212,7 +212,7 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
     if !events.is_empty() {
         aggregates.update(id, output.time(), |aggregate| {
             events.iter().for_each(|event| aggregate.happen::<R>(event));
-            command_headers.id.into_iter().for_each(|command| aggregate.record_command(command));
+            headers.id.into_iter().for_each(|command| aggregate.record_command(command));
         });
         let (bytes, max_record_size) = (aggregates.bytes(id), output.max_record_size());
         if bytes > max_record_size {
@@ -250,14 +250,14 @@ pub fn apply<R: Decider, K: Key<Borrowed = R::Id>>(
     event: &R::Event,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    let (command_headers, known) = (output.command_headers(), aggregates.get(id));
+    let (headers, known) = (output.command_headers(), aggregates.get(id));
     let (version, has_own_events) = known.map_or((0, false), |known| (known.version, known.has_own_events));
-    if command_headers.event_version.is_none() && has_own_events {
+    if headers.event_version.is_none() && has_own_events {
         return Ok(());
     }
-    let begins = command_headers.event_version == Some(1) && !has_own_events;
+    let begins = headers.event_version == Some(1) && !has_own_events;
     let next = if begins { 1 } else { version + 1 };
-    if let Some(event_version) = command_headers.event_version.filter(|event_version| *event_version != next) {
+    if let Some(event_version) = headers.event_version.filter(|found| *found != next) {
         return Err(HandlerError::reject(match event_version - next.min(event_version) {
             0 => format!("event {event_version} of this aggregate is a duplicate: that version was already applied"),
             1 => format!("found event {event_version} of this aggregate, but event {next} is missing"),
@@ -271,9 +271,9 @@ pub fn apply<R: Decider, K: Key<Borrowed = R::Id>>(
         if begins {
             *aggregate = AggregateState::default();
         }
-        aggregate.has_own_events = command_headers.event_version.is_some();
+        aggregate.has_own_events = headers.event_version.is_some();
         aggregate.happen::<R>(event);
-        command_headers.id.into_iter().for_each(|command| aggregate.record_command(command));
+        headers.id.into_iter().for_each(|command| aggregate.record_command(command));
     });
     Ok(())
 }

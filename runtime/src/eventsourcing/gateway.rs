@@ -29,7 +29,6 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a waiting sender checks that the partition is still assigned to this instance.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The command topic and its formats.
 #[derive(Clone, Debug)]
 pub(crate) struct CommandTopic {
     pub(crate) schemas: TopicSchemas,

@@ -152,7 +152,6 @@ impl CommandServer {
     }
 }
 
-/// Parses the command in a request.
 fn request(gateway: &CommandGateway, parameters: &Parameters, kind: &str, body: &[u8]) -> Result<Command, HttpError> {
     let here = parameters.get(HERE).and_then(forward::key);
     let key = match (parameters.get("key"), &here) {

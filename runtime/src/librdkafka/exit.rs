@@ -1,7 +1,6 @@
 //! Terminates the process while client threads are still running.
 
-/// Exits at once. Unlike [`std::process::exit`], it runs no exit handlers, which would free memory that those threads
-/// use.
+/// Exits at once. Unlike [`std::process::exit`], it skips exit handlers, which would free memory of those threads.
 pub(crate) fn exit(code: u8) -> ! {
     // SAFETY: `_exit` takes an integer and does not return.
     unsafe { libc::_exit(code.into()) }

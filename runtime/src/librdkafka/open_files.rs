@@ -19,8 +19,7 @@ pub(crate) fn raise_open_files_limit() {
     }
 }
 
-/// Returns advice that names the limit, if a message reports `EMFILE`. Libraries pass on only the message of that
-/// error.
+/// Returns advice that names the limit, if a message reports `EMFILE`. Libraries pass on only that error's message.
 pub(crate) fn open_files_advice(message: &str) -> Option<String> {
     let emfile = io::Error::from_raw_os_error(libc::EMFILE).to_string();
     let limit = limits().filter(|_| emfile.split(" (").next().is_some_and(|text| message.contains(text)))?.rlim_cur;

@@ -29,7 +29,6 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
         Self { client, responses }
     }
 
-    /// Sends a request.
     pub(crate) fn request(&self, topics: &[&str]) {
         // Kafka does not allow a zero byte in a topic name.
         let names: Vec<CString> = topics.iter().filter_map(|topic| CString::new(*topic).ok()).collect();

@@ -23,7 +23,6 @@ use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
 use crate::record::error::SendError;
 use crate::service::{Service, ServiceError};
 
-/// The timeout of one request to the cluster.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Separates a mark from the name of its topic.

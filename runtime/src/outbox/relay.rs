@@ -26,7 +26,6 @@ use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
 use crate::service::signal::StopSignal;
 
-/// The timeout of one database operation.
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before the relay restarts, and between attempts to take over.
 const RESTART_DELAY: Duration = Duration::from_millis(500);
@@ -99,8 +98,7 @@ impl<D: Storage> Relay<D> {
         let mut written = if is_written { noted.ids } else { NO_IDS.to_owned() };
         let mut tries = Attempts::new();
         loop {
-            // Opening the journal fences any other relay, so it precedes the database check that this relay is still
-            // active.
+            // Opening the journal fences other relays, so it precedes the database check that this one is still active.
             if journal.needs_new_epoch() {
                 journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
             }

@@ -20,7 +20,6 @@ const MAX_BYTES: i64 = 8 << 20;
 /// An empty list of row ids.
 pub(super) const NO_IDS: &str = "[]";
 
-/// The connection options of a database.
 type Options<D> = <<D as Database>::Connection as Connection>::Options;
 
 /// The active relay of a service.

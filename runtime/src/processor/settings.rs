@@ -53,7 +53,6 @@ impl Processor {
         })
     }
 
-    /// Reads the settings from `config`.
     pub(crate) fn load_settings(&mut self, config: &Config) -> Result<(), Error> {
         let Some(read) = self.unread_settings() else { return Ok(()) };
         own_settings::from_config(config, read).map(|value| self.application.enrich_config.settings.set(value))

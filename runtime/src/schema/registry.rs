@@ -18,7 +18,6 @@ use ureq::typestate::AgentScope;
 
 use crate::record::secret::Secret;
 
-/// The timeout of one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of transitive schema references. More are treated as a cycle.
 const MAX_REFERENCES: usize = 1000;
@@ -49,7 +48,6 @@ pub(crate) struct WriterSchema {
     pub(crate) kind: String,
 }
 
-/// The error of a registry request.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RegistryError {
     #[error("TOPOLOGY_SCHEMA_REGISTRY_URL is not set, but a topic of this service uses a schema")]
@@ -271,8 +269,7 @@ impl std::fmt::Debug for Server {
     }
 }
 
-/// The request body of a schema lookup. A schema matches only with the references and versions that it was registered
-/// with.
+/// The request body of a schema lookup. A schema matches only with its registered references and their versions.
 fn lookup_body(
     format: SchemaFormat,
     text: &str,

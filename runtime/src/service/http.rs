@@ -15,7 +15,6 @@ use super::metrics::Metrics;
 use super::readiness::{Need, Readiness, Report, Stuck};
 use super::{HttpPort, Routes, Service, ServiceError};
 
-/// Binds the port, and returns it with its address.
 pub(super) async fn bind(address: &str) -> Result<(TcpListener, SocketAddr), ServiceError> {
     let refused = |cause| ServiceError::Listen { address: address.to_owned(), cause };
     let listener = TcpListener::bind(address).await.map_err(refused)?;

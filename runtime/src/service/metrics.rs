@@ -46,7 +46,6 @@ pub(crate) struct Metrics {
     purges_failed: AtomicU64,
 }
 
-/// The counters of a consumed topic.
 #[derive(Debug, Default)]
 pub(crate) struct ConsumedTopic {
     consumed: AtomicU64,

@@ -28,7 +28,6 @@ pub(crate) fn run(info: ServiceInfo, body: impl AsyncFnOnce(Service) -> Result<(
     run_with_routes(info, no_routes(), body)
 }
 
-/// Reads the settings of the process.
 pub(crate) type ReadSettings = fn() -> Result<Settings, SettingsError>;
 
 /// Reports a fatal error, and returns the exit code.

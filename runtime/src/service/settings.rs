@@ -112,7 +112,6 @@ impl SettingsError {
     }
 }
 
-/// A problem with one variable.
 #[derive(Debug, PartialEq, Eq)]
 struct Problem {
     variable: String,

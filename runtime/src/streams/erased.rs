@@ -34,7 +34,6 @@ impl StateType {
         }
     }
 
-    /// Creates the empty state.
     pub(crate) fn create(self) -> AnyState {
         (self.create)()
     }

@@ -40,8 +40,7 @@ pub trait State: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// The identities of its stores: what their content depends on. Default: none, so the state of any other flow is
-    /// accepted.
+    /// The identities of its stores. Default: none, so the state of any other flow is accepted.
     fn identities() -> Vec<StoreIdentity> {
         Vec::new()
     }

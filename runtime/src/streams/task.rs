@@ -54,7 +54,6 @@ pub(super) struct StreamTask {
     pub(super) replicas: Option<Arc<StandbyReplicas>>,
 }
 
-/// The state of the task of one partition.
 pub(crate) struct StreamTaskState {
     stores: Checkpointed,
     tracker: Tracker,
@@ -254,10 +253,7 @@ impl Task for StreamTask {
                 tracing::debug!(topic = self.topic(raw.input), offset = raw.offset, "rejected a command: {reason}");
             }
             calls.record_rejection(raw, &reply);
-            calls
-                .on_commit_reply(output.command_headers(), reply)
-                .into_iter()
-                .for_each(|on_commit_reply| acks.on_commit(on_commit_reply));
+            calls.callback(output.command_headers(), reply).into_iter().for_each(|callback| acks.on_commit(callback));
         }
         Ok(())
     }

@@ -10,7 +10,6 @@ const MAX_STEPS: u32 = 200;
 const MIN_STEP: Duration = Duration::from_secs(1);
 
 impl Harness {
-    /// Resets the idle time of a partition.
     pub(super) fn reset_idle_time(&mut self, topic: &'static str, partition: i32) {
         let route = self.route(topic);
         if route.advances_when_idle() {

@@ -6,7 +6,7 @@
 //! | input | meaning |
 //! |---|---|
 //! | `{"ids": {SUBJECT: ID}, "partitions": {TOPIC: COUNT}}` | schema ids, and partition counts other than 1; always first |
-//! | `{"durable_state": KEPT}` | the durable state that the previous process left |
+//! | `{"kept": KEPT}` | the durable state that the previous process left |
 //! | a record: `topic`, `partition`, `timestamp`, `key`, `value`, `headers` | the processor consumes the record |
 //! | `{"backlog": true}` | queue the following records without processing them |
 //! | `{"backlog": false}` | process the queued records, one whole partition after another |
@@ -18,7 +18,7 @@
 //! | a record | the processor produced the record |
 //! | `{"rejected": RECORD, "reason": REASON}` | an aggregate rejected a command |
 //! | `{"outcomes": [{"outcome": .., "reason": ..}]}` | the input line is complete; the outcome of each attempted record |
-//! | `{"durable_state": KEPT}` | the durable state at exit, which a cluster would have stored |
+//! | `{"kept": KEPT}` | the durable state at exit, which a cluster would have stored |
 
 use std::collections::BTreeMap;
 use std::io;
@@ -71,8 +71,8 @@ fn serve(processor: Processor, input: impl BufRead, mut output: impl Write) -> i
     let mut is_backlog = false;
     for line in lines {
         let line: Value = serde_json::from_str(&line?)?;
-        let outcomes = if let Some(durable_state) = line.get("kept") {
-            harness.resume(durable_state).ok_or_else(|| protocol_error(&line))?;
+        let outcomes = if let Some(exported) = line.get("kept") {
+            harness.resume(exported).ok_or_else(|| protocol_error(&line))?;
             continue;
         } else if let Some(time) = line["wait"].as_u64() {
             harness.advance(Duration::from_millis(time))
@@ -80,7 +80,7 @@ fn serve(processor: Processor, input: impl BufRead, mut output: impl Write) -> i
             is_backlog = begins;
             if begins { Vec::new() } else { vec![harness.drain(Outcome::Done)] }
         } else if line["crash"] == true {
-            return writeln!(output, "{}", json!({ "kept": harness.durable_state() }));
+            return writeln!(output, "{}", json!({ "kept": harness.exported() }));
         } else {
             let (topic, record) = harness.record(&line).ok_or_else(|| protocol_error(&line))?;
             if is_backlog {
@@ -115,8 +115,7 @@ fn protocol_error(line: &Value) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("invalid test protocol line: {line}"))
 }
 
-/// The JSON form of an outcome; `None` for skipped records. One outcome can stand for several of those, so they are
-/// reported by their reasons.
+/// The JSON form of an outcome; `None` for skipped records, which can share one and are reported by their reasons.
 fn outcome_json(outcome: &Outcome) -> Option<Value> {
     Some(match outcome {
         Outcome::Done => json!({ "outcome": "done" }),
@@ -129,7 +128,7 @@ fn outcome_json(outcome: &Outcome) -> Option<Value> {
 
 impl Harness {
     /// Exports the durable state: offsets, changelogs and scheduled retries.
-    fn durable_state(&self) -> Value {
+    fn exported(&self) -> Value {
         let later = self.later.iter().map(|(due, topic, record)| json!([millis(*due), document(topic, record)]));
         let documents = |records: Vec<(&str, OwnedRecord)>| -> Vec<Value> {
             records.iter().map(|(topic, record)| document(topic, record)).collect()
@@ -147,26 +146,26 @@ impl Harness {
     }
 
     /// Restores the durable state that another process exported.
-    fn resume(&mut self, durable_state: &Value) -> Option<()> {
-        self.now = Duration::from_millis(durable_state["now"].as_u64()?);
-        for (topic, end) in durable_state["ends"].as_object()? {
+    fn resume(&mut self, exported: &Value) -> Option<()> {
+        self.now = Duration::from_millis(exported["now"].as_u64()?);
+        for (topic, end) in exported["ends"].as_object()? {
             self.topics.ends.insert(self.read_topic(topic)?, end.as_i64()?);
         }
-        for committed in durable_state["committed"].as_array().into_iter().flatten() {
+        for committed in exported["committed"].as_array().into_iter().flatten() {
             let (topic, partition) = (committed[0][0].as_str()?, i32::try_from(committed[0][1].as_i64()?).ok()?);
             self.topics.commit(self.read_topic(topic)?, partition, committed[1].as_i64()?);
         }
-        for topic_partition in durable_state["heard"].as_array()? {
+        for topic_partition in exported["heard"].as_array()? {
             self.reset_idle_time(
                 self.read_topic(topic_partition[0].as_str()?)?,
                 i32::try_from(topic_partition[1].as_i64()?).ok()?,
             );
         }
-        for later in durable_state["later"].as_array()? {
+        for later in exported["later"].as_array()? {
             let (topic, record) = self.record(&later[1])?;
             self.later.push((Duration::from_millis(later[0].as_u64()?), topic, record));
         }
-        for change in durable_state["changes"].as_array()? {
+        for change in exported["changes"].as_array()? {
             let state = self.state.as_ref()?;
             let topic = state.changelogs().iter().find(|topic| change["topic"] == **topic)?;
             state.store(
@@ -174,7 +173,7 @@ impl Harness {
                 parse_record(change).filter(|record| record.key.is_some() && record.timestamp.is_some())?,
             );
         }
-        for row in durable_state["globals"].as_array()? {
+        for row in exported["globals"].as_array()? {
             let (topic, record) = self.record(row)?;
             self.enqueue(topic, vec![record]);
         }

@@ -89,7 +89,6 @@ impl Harness {
         &state.downcast_ref::<StreamState>().expect("there is no other state").shared
     }
 
-    /// The content of the changelogs.
     pub(crate) fn changelogs(&self) -> &crate::streams::state::changelog::MemoryChangelogs {
         &self.shared().memory_changelogs
     }

@@ -48,7 +48,6 @@ impl Topics {
         used.map(|(_, partition)| partition + 1).chain(self.counts.get(topic).copied()).max().unwrap_or(1)
     }
 
-    /// The end offsets of the partitions of a topic.
     pub(super) fn end_offsets(&self, topic: &'static str) -> Vec<Option<i64>> {
         let end = |partition: i32| {
             let last = self.uncommitted(topic, partition).last().map(|record| record.offset + 1);

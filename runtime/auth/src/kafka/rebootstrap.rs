@@ -44,7 +44,6 @@ struct WatchedClient {
 // SAFETY: librdkafka locks the broker list of a client.
 unsafe impl Send for WatchedClient {}
 
-/// Starts to watch a client.
 pub(super) fn watch(client: &NativeClient, bootstrap_servers: &str) -> io::Result<Watch> {
     let mut clients = locked(&CLIENTS);
     if clients.is_none() {

@@ -247,7 +247,6 @@ impl Difference {
         *count += 1;
     }
 
-    /// The number of differing rows.
     pub(super) fn differing_rows(self) -> u64 {
         self.changed + self.added + self.removed + self.moving
     }

@@ -126,7 +126,6 @@ impl Flow {
         self.runnable.extend(self.tasks.keys());
     }
 
-    /// Queues a record.
     pub(super) fn push(&mut self, topic: &'static str, record: OwnedRecord) {
         if let Some(log) = self.log(topic, record.partition) {
             log.push(record);

@@ -59,7 +59,6 @@ impl TransactionWriter {
         with_retries(|| self.writer().commit(CALL_TIMEOUT))
     }
 
-    /// Aborts the transaction.
     pub(crate) fn abort(&self) -> Result<(), TransactionError> {
         self.unless_torn(with_retries(|| self.writer().abort(CALL_TIMEOUT)))?;
         self.producer.shared.client.lost().take();

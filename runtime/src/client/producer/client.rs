@@ -43,7 +43,6 @@ const REFUSED_BATCH: [RDKafkaErrorCode; 4] = [
     RDKafkaErrorCode::InvalidTimestamp,
 ];
 
-/// The producer client of one service.
 pub(crate) struct ProducerClient {
     writer: PolledWriter,
     state: Arc<ClientState>,

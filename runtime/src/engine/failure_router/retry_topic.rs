@@ -24,7 +24,6 @@ struct RetryTask {
     routes: Arc<Routes>,
 }
 
-/// Creates a route for each retry topic.
 pub(super) fn routes(topics: &'static [(&'static str, Duration)], routes: &[Arc<dyn Route>]) -> Vec<Arc<dyn Route>> {
     let by_topic: Routes = routes.iter().map(|route| (route.schemas().topic, Arc::clone(route))).collect();
     let by_topic = Arc::new(by_topic);

@@ -77,7 +77,6 @@ impl Assignment {
         self.0.entry(topic).or_default().insert(partition, owned);
     }
 
-    /// Removes the listed partitions.
     pub(crate) fn remove(&mut self, list: &TopicPartitionList) -> Vec<(&'static str, i32, AssignedPartition)> {
         let listed = list.elements();
         let mut removed = Vec::new();

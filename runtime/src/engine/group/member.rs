@@ -77,7 +77,6 @@ pub(crate) struct GroupHooks {
     pub(crate) has_callers: bool,
 }
 
-/// The consumer client of a member.
 pub(crate) type Client = BaseConsumer<Member>;
 
 /// A partition of the member's client.

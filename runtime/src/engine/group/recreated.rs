@@ -106,8 +106,7 @@ impl TopicIdentity {
         }
     }
 
-    /// Requests the topic id unless it was reported within `max_age`. A request without a response is not repeated for
-    /// a whole lease.
+    /// Requests the topic id unless it was reported within `max_age`. An unanswered request is repeated after a lease.
     pub(crate) fn confirm(&self, max_age: Duration, request: impl FnOnce() -> Option<TopicId>) {
         let now = time::now();
         if now.saturating_sub(self.checked.load(Ordering::Relaxed)) > time::milliseconds(max_age) {
@@ -118,8 +117,7 @@ impl TopicIdentity {
         }
     }
 
-    /// Records the response to a request that was sent at `requested_at`. The process may have been paused before it
-    /// read the response.
+    /// Records the response to a request sent at `requested_at`. The process may have paused before reading it.
     pub(crate) fn observe_as_of(&self, id: TopicId, requested_at: i64) {
         self.observe(id);
         self.checked.fetch_max(requested_at, Ordering::Relaxed);

@@ -20,7 +20,6 @@ use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
 use crate::service::{Service, ServiceError};
 
-/// The timeout of one request.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Verifies the checkpoints of a stateful processor. With `Start::Latest`, also commits the end offsets of every topic

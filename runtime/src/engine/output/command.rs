@@ -21,7 +21,6 @@ impl Output {
         self.command.headers = Some(CommandHeaders::of(raw));
     }
 
-    /// The headers of the current command.
     pub(crate) fn command_headers(&self) -> CommandHeaders {
         self.command.headers.unwrap_or_default()
     }
@@ -48,7 +47,6 @@ impl Output {
         self.command.reply = Some(CommandReply::rejected(version, format!("its effects cannot be written: {error}")));
     }
 
-    /// Takes the reply for the command's sender.
     pub(crate) fn take_reply(&mut self) -> Option<CommandReply> {
         self.command.reply.take()
     }

@@ -1,11 +1,9 @@
-//! Tracks the records that stages drop while they process the record in flight. The drops are counted only if that
-//! record succeeds.
+//! Tracks the records that stages drop for the record in flight. The drops count only if that record succeeds.
 
 use super::Output;
 use crate::service::drops::{DropCounter, DropReason};
 use crate::service::metrics::Metrics;
 
-/// The drops of one task.
 #[derive(Default)]
 pub(super) struct Drops {
     /// The stage, the reason and the event time of each drop that is not counted yet.

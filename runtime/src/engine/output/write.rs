@@ -48,8 +48,7 @@ impl Output {
                 headers,
                 earlier: staged.earlier,
             };
-            // A partial aggregate has the latest timestamp of its records, so combining this record would make a sink
-            // refuse all of them.
+            // A partial aggregate has its records' latest timestamp, so adding this one would make a sink refuse all.
             if let Compaction::Combine(_) = record.earlier
                 && record.timestamp
                     > Some(*latest_joined.get_or_insert_with(|| crate::record::time::now() + MAX_COMBINED_SKEW_MS))

@@ -33,7 +33,6 @@ pub(crate) trait PartitionClient: Send + Sync {
     /// Makes the client fetch from an offset, and discards its prefetched records.
     fn seek(&self, offset: Offset) -> KafkaResult<()>;
 
-    /// The current id of the topic.
     fn topic_id(&self) -> Option<TopicId>;
 }
 

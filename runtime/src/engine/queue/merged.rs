@@ -134,8 +134,7 @@ impl Kind {
 }
 
 impl Item {
-    /// Whether the item shows that a source has a new record with an event time. For the records of a shuffle, their
-    /// marker shows it.
+    /// Whether the item shows a new source record with an event time. For records of a shuffle, their marker does.
     #[inline]
     pub(crate) fn is_source_progress(&self) -> bool {
         match self.kind {

@@ -46,7 +46,6 @@ impl RecentRecords {
         Self { older: Vec::new(), newer: Vec::new(), rotated: Instant::now(), added: None }
     }
 
-    /// Adds the records of one batch.
     pub(super) fn add<'a>(&mut self, records: impl Iterator<Item = Fetched<'a>>) {
         let now = Instant::now();
         if now - self.rotated > RETENTION {

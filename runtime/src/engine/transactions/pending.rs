@@ -18,8 +18,7 @@ pub(crate) struct ProcessedOffset {
     pub(crate) topic: &'static str,
     /// The offset after the last record.
     pub(crate) end: i64,
-    /// Whether the offset is known to differ from the previous one. If the group has this offset, the commit has then
-    /// succeeded.
+    /// Whether the offset is known to differ from the previous one. If the group then has it, the commit succeeded.
     pub(crate) has_moved: bool,
 }
 

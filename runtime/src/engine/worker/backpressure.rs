@@ -1,5 +1,4 @@
-//! Limits the records that a task has in flight, so that its memory stays bounded while the brokers are slow or many
-//! results are due.
+//! Limits a task's records in flight, which bounds its memory while the brokers are slow or many results are due.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -69,8 +68,7 @@ impl<H: EngineTask> Worker<H> {
         Ok(())
     }
 
-    /// Commits the due results that precede a record in several parts, each with the offset of that record, and then
-    /// processes the record.
+    /// Commits the due results that precede a record in parts, each with that record's offset, then processes it.
     pub(super) async fn resume(
         &mut self,
         raw: &RawRecord<'_>,
@@ -93,8 +91,7 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Makes the service unready if the oldest batch in flight is overdue. Otherwise returns the time at which it
-    /// becomes overdue.
+    /// Makes the service unready if the oldest batch in flight is overdue. Otherwise returns when it will be.
     pub(super) fn report_overdue(&mut self) -> Option<Instant> {
         let overdue = self.in_flight.front().filter(|_| self.unacknowledged.is_none())?.sent + ACK_OVERDUE;
         if overdue > Instant::now() {

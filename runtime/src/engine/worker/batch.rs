@@ -48,7 +48,6 @@ impl PendingBatch {
         }
     }
 
-    /// Adds the next record.
     pub(super) fn add(&mut self, raw: &RawRecord<'_>) {
         self.count += 1;
         self.counts[raw.input] += u64::from(raw.is_record());

@@ -56,8 +56,7 @@ impl TaskContext {
         acks: &mut AckTracker,
     ) -> Result<(), ServiceError> {
         if let Err(error) = failure_router.put(destination, raw, (topic, tries, failure), acks).await {
-            // A source topic accepts any value that compresses well enough, so the value may be too large for the
-            // dead-letter topic.
+            // A source topic accepts any value that compresses well, so it may be too large for the dead-letter topic.
             let may_omit_value = matches!(error, SendError::Refused { .. }) && self.on_error.then == Then::DeadLetter;
             if !may_omit_value || failure_router.put_oversized(raw, (topic, tries, failure), acks).await.is_err() {
                 return Err(self.stop_error(topic, raw, &error.into()));

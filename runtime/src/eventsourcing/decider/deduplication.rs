@@ -72,8 +72,7 @@ impl OlderCommands {
         self.versions.get(&key).copied()
     }
 
-    /// Advances the clock to the timestamp of a command, but not beyond the wall clock: a future timestamp must not
-    /// expire every id.
+    /// Advances the clock to a command's timestamp, capped at the wall clock: a future time must not expire every id.
     pub(super) fn observe(&mut self, timestamp: i64) {
         if timestamp > self.clock {
             self.clock = timestamp.min(time::now()).max(self.clock);

@@ -22,8 +22,7 @@ fn lookups_include_the_schema_type_and_reference_versions() {
     assert_eq!(look_up, expected);
 }
 
-/// Looks up a schema in a mock registry that records the requests, and responds to each with the next number as id and
-/// version.
+/// Looks up a schema in a mock registry that records the requests, and returns consecutive ids and versions.
 async fn look_up(contract: &'static Contract) -> (u32, Vec<(String, Value)>) {
     let questions: Arc<Mutex<Vec<(String, Value)>>> = Arc::default();
     let keep = Arc::clone(&questions);

@@ -40,7 +40,6 @@ pub(super) enum Step {
     Record(Record),
 }
 
-/// The fields of a record.
 #[derive(Debug)]
 pub(super) struct Record {
     /// The writer's fields in order, each with the index of its reader field.

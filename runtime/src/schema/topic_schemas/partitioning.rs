@@ -82,7 +82,6 @@ impl Partitioning {
         key.filter(|_| count > 0).map(|key| self.partition_among(key, count))
     }
 
-    /// The partition of a key among `count` partitions.
     pub(crate) fn partition_among(&self, key: &[u8], count: i32) -> i32 {
         let pins = self.pins.read().unwrap_or_else(PoisonError::into_inner);
         let pinned = pins.iter().find_map(|pin| Some([&pin.hashed, key.strip_prefix(&*pin.written)?].concat()));

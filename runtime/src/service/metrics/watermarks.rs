@@ -67,7 +67,6 @@ pub(crate) struct Holder {
     pub(crate) partition: i32,
 }
 
-/// The watermark of one stage in one partition.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct StageWatermark {
     pub(crate) stage: &'static str,

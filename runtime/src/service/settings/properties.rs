@@ -6,7 +6,6 @@
 use rdkafka::config::ClientConfig;
 use rdkafka::error::KafkaError;
 
-/// The canonical name of a property.
 pub(crate) fn canonical(property: &str) -> &str {
     match property {
         "metadata.broker.list" => "bootstrap.servers",

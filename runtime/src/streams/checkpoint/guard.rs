@@ -62,8 +62,7 @@ impl CheckpointGuard {
         Ok(None)
     }
 
-    /// Awaits `connecting`, but fails if it is waiting for a deleted changelog: creating the topic would not restore
-    /// its state.
+    /// Awaits `connecting`, but fails if it waits for a deleted changelog: creating it would not restore the state.
     pub(crate) async fn unless_changelog_deleted<T>(
         recovery: Option<&Arc<Recovery>>,
         service: &Service,

@@ -37,8 +37,7 @@ pub(crate) struct StateTopics {
     is_ordered: bool,
 }
 
-/// The partition that holds the state for a source record, if the producer placed the record by an earlier partition
-/// count.
+/// The partition that holds the state for a source record, if its producer used an earlier partition count.
 #[inline]
 pub(crate) fn moved_state(placement: Placement, raw: &RawRecord<'_>) -> Option<i32> {
     let (original, partition) = (placement.original?, partition_of(raw.key?, placement.count));

@@ -139,23 +139,22 @@ impl Recovery {
 
     /// Looks up checkpoints for the offsets that the processor has not committed itself.
     pub(super) fn find(&self, offsets: &[GroupOffset]) -> KafkaResult<Vec<Recovered>> {
-        let topic_partition = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
+        let tp = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
         let is_foreign = |index: &usize| !offsets[*index].has_checkpoint();
         let foreign: Vec<usize> = (0..offsets.len()).filter(is_foreign).collect();
-        let ends =
-            self.probe.offsets(&foreign.iter().copied().map(topic_partition).collect::<Vec<_>>(), Offset::End)?;
+        let ends = self.probe.offsets(&foreign.iter().copied().map(tp).collect::<Vec<_>>(), Offset::End)?;
         let wanted: Vec<(usize, i64)> = foreign.into_iter().zip(ends).filter(|(_, end)| *end > 0).collect();
         if wanted.is_empty() {
             return Ok(Vec::new());
         }
-        let topic_partitions: Vec<_> = wanted.iter().map(|(index, _)| topic_partition(*index)).collect();
+        let topic_partitions: Vec<_> = wanted.iter().map(|(index, _)| tp(*index)).collect();
         let numbers: BTreeSet<i32> = topic_partitions.iter().map(|(_, partition)| *partition).chain([0]).collect();
         let checkpoints = self.read(|partition| numbers.contains(&partition))?.checkpoints();
         let topics: Vec<&str> =
             topic_partitions.iter().map(|(topic, _)| *topic).collect::<BTreeSet<_>>().into_iter().collect();
         let (ids, starts) = (self.probe.ids(&topics)?, self.probe.offsets(&topic_partitions, Offset::Beginning)?);
         let recovered = wanted.into_iter().zip(starts).filter_map(|((index, end), start)| {
-            let (topic, partition) = topic_partition(index);
+            let (topic, partition) = tp(index);
             let id = topics.binary_search(&topic).ok().map(|position| ids[position]);
             let offset_in = |checkpoint: &OffsetCheckpoint| {
                 let input = checkpoint.inputs.iter().find(|input| input.topic == topic && input.partition == partition);
@@ -189,7 +188,6 @@ impl Recovery {
         Ok(scan.placements())
     }
 
-    /// The current ids of the changelogs.
     pub(super) fn changelog_ids(&self) -> KafkaResult<ChangelogIds> {
         let changelogs = &self.layout.changelogs;
         Ok(ChangelogIds::of(changelogs.iter().copied().zip(self.probe.ids(changelogs)?)))

@@ -20,7 +20,6 @@ pub(crate) struct Rewrite<'r> {
     logs: Vec<((&'static str, i32), LogIdentity)>,
 }
 
-/// A record to write.
 #[derive(Debug)]
 pub(crate) struct CheckpointRecord {
     pub(crate) changelog: &'static str,
@@ -48,11 +47,8 @@ impl<'r> Rewrite<'r> {
             return Ok(true);
         }
         let scan = self.recovery.read(|_| true)?;
-        let summary = |topic_partition| scan.get(topic_partition, STORE_KEY).and_then(|checkpoint| checkpoint.store);
-        Ok(self
-            .logs
-            .iter()
-            .any(|(topic_partition, log)| loss(summary(*topic_partition), *log, topic_partition.1).is_some()))
+        let summary = |tp| scan.get(tp, STORE_KEY).and_then(|checkpoint| checkpoint.store);
+        Ok(self.logs.iter().any(|(tp, log)| loss(summary(*tp), *log, tp.1).is_some()))
     }
 
     /// The records for state that reflects its inputs up to these offsets.
@@ -66,17 +62,16 @@ impl<'r> Rewrite<'r> {
             let input = InputOffset { topic: topic.to_owned(), id, partition, offset };
             self.flow.input_record(input, (first, partitions.unwrap_or_default()))
         });
-        let stores =
-            self.logs.iter().map(|(topic_partition, log)| self.store_record(*topic_partition, *log, &Vec::new()));
+        let stores = self.logs.iter().map(|(tp, log)| self.store_record(*tp, *log, &Vec::new()));
         Ok(stores.chain(inputs).filter_map(CheckpointRecord::of).collect())
     }
 
     /// The records for state that reflects its inputs up to the offsets in the last checkpoints, if there are any.
     pub(crate) fn in_place(&self) -> KafkaResult<Vec<CheckpointRecord>> {
         let scan = self.recovery.read(|_| true)?;
-        let stores = self.logs.iter().map(|(topic_partition, log)| {
-            let inputs = scan.get(*topic_partition, STORE_KEY).map(|checkpoint| checkpoint.inputs);
-            self.store_record(*topic_partition, *log, &inputs.unwrap_or_default())
+        let stores = self.logs.iter().map(|(tp, log)| {
+            let inputs = scan.get(*tp, STORE_KEY).map(|checkpoint| checkpoint.inputs);
+            self.store_record(*tp, *log, &inputs.unwrap_or_default())
         });
         Ok(stores.filter_map(CheckpointRecord::of).collect())
     }
@@ -91,17 +86,8 @@ impl<'r> Rewrite<'r> {
         Ok(metadata.text())
     }
 
-    fn store_record(
-        &self,
-        topic_partition: (&'static str, i32),
-        log: LogIdentity,
-        inputs: &Vec<InputOffset>,
-    ) -> Broadcast {
-        store_record(
-            topic_partition.0,
-            topic_partition.1,
-            self.flow.checkpoint(Some(StoreSummary { log, keys: None }), inputs),
-        )
+    fn store_record(&self, tp: (&'static str, i32), log: LogIdentity, inputs: &Vec<InputOffset>) -> Broadcast {
+        store_record(tp.0, tp.1, self.flow.checkpoint(Some(StoreSummary { log, keys: None }), inputs))
     }
 }
 

@@ -23,7 +23,6 @@ const MAX_CONCURRENT_PARTITIONS: usize = 8;
 const BATCH_SIZE: usize = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// A changelog and one of its partitions.
 type ChangelogPartition = (&'static str, i32);
 
 /// The progress and the results of a scan. No record is read twice.
@@ -73,7 +72,6 @@ impl Scan {
         all
     }
 
-    /// The value of one key.
     pub(super) fn get(&self, partition: ChangelogPartition, key: &[u8]) -> Option<OffsetCheckpoint> {
         OffsetCheckpoint::read(self.checkpoints.get(&(partition, key.to_vec()))?).ok()
     }
@@ -90,15 +88,11 @@ impl Scan {
     ) -> KafkaResult<()> {
         let client = Arc::new(QuietContext::consumer(config)?);
         let (mut assigned, mut unread) = (TopicPartitionList::new(), Vec::new());
-        for &(topic_partition @ (topic, partition), end) in ends {
-            let from = self.next.get(&topic_partition).map_or(Offset::Beginning, |next| Offset::Offset(*next));
+        for &(tp @ (topic, partition), end) in ends {
+            let from = self.next.get(&tp).map_or(Offset::Beginning, |next| Offset::Offset(*next));
             assigned.add_partition_offset(topic, partition, from)?;
             let queue = PartitionQueue::open(&client, topic, partition);
-            unread.push((
-                topic_partition,
-                end,
-                queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?,
-            ));
+            unread.push((tp, end, queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?));
         }
         client.assign(&assigned)?;
         while !unread.is_empty() {
@@ -107,15 +101,15 @@ impl Scan {
             }
             client.poll(Duration::ZERO);
             let mut taken = 0;
-            for (topic_partition, _, queue) in &unread {
-                let (batch, mut next) = (queue.take(BATCH_SIZE), self.next(*topic_partition));
+            for (tp, _, queue) in &unread {
+                let (batch, mut next) = (queue.take(BATCH_SIZE), self.next(*tp));
                 for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
-                    next = next.max(self.add(*topic_partition, fetched)?);
+                    next = next.max(self.add(*tp, fetched)?);
                 }
-                self.next.insert(*topic_partition, next);
+                self.next.insert(*tp, next);
                 taken += batch.len();
             }
-            unread.retain(|(topic_partition, end, _)| self.next(*topic_partition) < *end);
+            unread.retain(|(tp, end, _)| self.next(*tp) < *end);
             if taken == 0 {
                 thread::sleep(POLL_INTERVAL);
             }
@@ -124,7 +118,7 @@ impl Scan {
     }
 
     /// Returns the offset that the scan of the partition has reached.
-    fn add(&mut self, topic_partition: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
+    fn add(&mut self, tp: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
         match fetched.error() {
             Some(RDKafkaErrorCode::PartitionEOF) => return Ok(fetched.offset()),
             Some(code) => return Err(KafkaError::MessageConsumption(code)),
@@ -132,9 +126,9 @@ impl Scan {
         }
         let key = fetched.key().unwrap_or_default();
         if key == placement::KEY {
-            self.placements.extend(fetched.value().and_then(|value| Some((topic_partition, Placement::read(value)?))));
+            self.placements.extend(fetched.value().and_then(|value| Some((tp, Placement::read(value)?))));
         } else if is_reserved(key) {
-            self.checkpoints.insert((topic_partition, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
+            self.checkpoints.insert((tp, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
         } else {
             self.has_state |= key != watermark::checkpoint::KEY && !is_schema_key(key);
         }

@@ -36,7 +36,6 @@ type Row = Arc<dyn Any + Send + Sync>;
 /// Decodes a record into its key, in state-store encoding, and its value; `None` for a tombstone.
 type Read = Box<dyn Fn(&RawRecord<'_>) -> Result<(Vec<u8>, Option<Row>), Failure> + Send + Sync>;
 
-/// All global tables of a service.
 #[derive(Debug, Default)]
 pub(crate) struct Globals(pub(crate) Vec<GlobalTable>);
 

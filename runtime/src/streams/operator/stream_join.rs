@@ -192,8 +192,7 @@ where
         self.was_late
     }
 
-    /// Whether records that match a record with this event time may have expired. Expired keys are not retained, so
-    /// there may have been none.
+    /// Whether the join partners of a record with this event time may have expired. There may have been none.
     pub fn has_expired(&self, time: i64) -> bool {
         time < self.left.now().saturating_sub(self.within.grace)
     }

@@ -62,7 +62,6 @@ impl HttpError {
         Self { status, error: error.into(), help: help.into() }
     }
 
-    /// 400 Bad Request.
     pub(crate) fn bad_request(error: impl Into<String>, help: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, error, help)
     }
@@ -105,9 +104,9 @@ async fn rows(
     respond(move || server.check(&headers).and_then(|()| server.rows(&stage, &uri))).await
 }
 
-/// Runs `result` on a blocking thread, because it waits for tasks and other instances.
-async fn respond(result: impl FnOnce() -> Result<String, HttpError> + Send + 'static) -> Response {
-    let result = tokio::task::spawn_blocking(result).await.unwrap_or_else(|error| {
+/// Runs `handler` on a blocking thread, because it waits for tasks and other instances.
+async fn respond(handler: impl FnOnce() -> Result<String, HttpError> + Send + 'static) -> Response {
+    let result = tokio::task::spawn_blocking(handler).await.unwrap_or_else(|error| {
         Err(HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string(), "see the log of the service"))
     });
     let (status, body) = match result {

@@ -55,7 +55,6 @@ pub(crate) trait ChangelogStream: Send + Sync {
     fn filled(&self) -> BoxFuture<'_, ()>;
 }
 
-/// The changelogs of a Kafka cluster.
 pub(crate) struct KafkaChangelogs {
     pub(crate) config: ClientConfig,
 }

@@ -58,8 +58,7 @@ impl ElementStore {
         key.strip_prefix(ELEMENT_KEY)
     }
 
-    /// The key of the accumulator that owns the element with this changelog key. In the element name, it follows the
-    /// origin.
+    /// The key of the accumulator that owns the element with this changelog key. It follows the origin in the name.
     pub(crate) fn record_key(key: &[u8]) -> Option<&[u8]> {
         Cursor::new(Self::name_of(key)?.get(size_of::<i64>()..)?).byte_slice().ok()
     }

@@ -233,8 +233,7 @@ impl Checkpointed {
             || self.catalogs.iter().flatten().any(|one| one.changelog() == changelog && one.has_lost_fields())
     }
 
-    /// An empty state for a second restore, which reuses the schemas and identities that this state found in
-    /// `changelog`.
+    /// An empty state for a second restore, with the schemas and identities that this state found in `changelog`.
     pub(crate) fn restarted(&self, changelog: &str) -> Self {
         let mut state = Self::new(self.state_type);
         for (catalog, known) in state.catalogs.iter_mut().flatten().zip(self.catalogs.iter().flatten()) {
@@ -252,8 +251,7 @@ impl Checkpointed {
     }
 }
 
-/// Warns about short secrets: the digest that lets the service detect a changed secret also lets a reader of the
-/// changelog test guesses.
+/// Warns about short secrets: the digest that detects a changed secret also lets a changelog reader test guesses.
 fn warn_of_short_secrets(short: &[String], identity: &StateIdentity) {
     static WARNING: Once = Once::new();
     let recorded = || identity.dependencies.values().flat_map(|dependency| dependency.properties.keys());

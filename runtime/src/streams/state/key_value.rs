@@ -16,7 +16,6 @@ type SlotIndex = u32;
 /// The number of regions in which a bulk load fills the index.
 const REGIONS: usize = 256;
 
-/// Values by the bytes of their keys.
 pub(crate) struct KeyValueStore<V> {
     slots: Vec<Slot<V>>,
     free: Vec<SlotIndex>,

@@ -140,7 +140,6 @@ impl Checkpointed {
     }
 }
 
-/// The position of one changelog.
 pub(crate) fn position_of(positions: &RestorePositions, changelog: &str) -> Option<ChangelogPosition> {
     positions.iter().find(|(topic, _)| *topic == changelog).map(|(_, position)| *position)
 }

@@ -45,7 +45,6 @@ use changelog_read::{ChangelogRead, Search};
 const MAX_CONCURRENT_PARTITIONS: usize = 4;
 /// How many records of a snapshot are loaded in one batch.
 const BATCH_SIZE: usize = 1000;
-/// The timeout of one request to the cluster.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The offset up to which a state contains each changelog. A changelog whose position is unknown has no entry.
@@ -282,7 +281,6 @@ impl ConsumerContext for QuietContext {}
 pub(crate) type StandaloneConsumer = Authenticated<BaseConsumer<QuietContext>>;
 
 impl QuietContext {
-    /// Creates a consumer with this context.
     pub(crate) fn consumer(config: &ClientConfig) -> Result<StandaloneConsumer, KafkaError> {
         config.create_with_context(Self)
     }

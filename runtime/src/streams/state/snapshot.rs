@@ -45,7 +45,7 @@ pub(crate) struct ChangelogPosition {
 }
 
 impl Snapshots {
-    /// Uses the directory `directory`, which is created on the first write.
+    /// Uses `directory`, which is created on the first write.
     pub(crate) fn of(directory: PathBuf) -> Self {
         Self { directory, writing: Mutex::default() }
     }

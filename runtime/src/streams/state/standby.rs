@@ -193,7 +193,6 @@ impl ReplicaSlots {
         }
     }
 
-    /// Drops all replicas.
     fn drop_replicas(&mut self) {
         self.of.retain(|_, slot| matches!(slot, ReplicaSlot::Active(_)));
         self.generation += 1;

@@ -77,8 +77,7 @@ pub trait Store: Send + Sync + fmt::Debug {
         Ok(())
     }
 
-    /// Writes the metadata that [`attach`](Self::attach) needs to its disk. The store must have emitted all its
-    /// changes.
+    /// Writes the metadata that [`attach`](Self::attach) needs to disk. The store must have emitted all changes.
     #[doc(hidden)]
     fn checkpoint(&mut self) {}
 
@@ -94,8 +93,7 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
-    /// If the record in flight has advanced the store's own clock beyond `limit`, advances the clock only to `time`
-    /// instead.
+    /// If the record in flight has advanced the store's own clock beyond `limit`, advances it only to `time`.
     #[doc(hidden)]
     fn hold_clock(&mut self, _limit: i64, _time: i64) {}
 
@@ -113,8 +111,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn reset_clock(&mut self, _watermark: i64) {}
 
-    /// A lower bound for the watermark at which the store next emits. Emitting the entries that are due moves it
-    /// forward.
+    /// A lower bound for the watermark at which the store next emits. Emitting due entries moves it forward.
     #[doc(hidden)]
     fn due(&self) -> Option<i64> {
         None
@@ -143,8 +140,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn len(&self) -> usize;
 
-    /// How many keys of its changelog have a value. A changelog that has lost records is still complete if it has all
-    /// of these.
+    /// How many changelog keys have a value. A changelog that has lost records is still complete if it has all these.
     #[doc(hidden)]
     fn logged_len(&self) -> usize {
         self.len()
@@ -160,8 +156,7 @@ pub trait Store: Send + Sync + fmt::Debug {
 /// The initial [limit](Store::limit) of a store.
 pub(crate) const UNLIMITED: usize = usize::MAX;
 
-/// The prefix of the changelog keys that are not record keys: checkpoints, schemas, command ids and the elements of
-/// collections.
+/// The prefix of changelog keys that are not record keys: checkpoints, schemas, command ids and collection elements.
 pub(crate) const RESERVED_PREFIX: &[u8] = b"\xff\xfftopology-";
 
 /// A store that supports interactive queries. Only the stores of this crate implement it.

@@ -40,7 +40,7 @@ impl Requests for StreamTask {
 
     fn reply_failure(&self, raw: &RawRecord<'_>, failure: &Failure, acks: &mut AckTracker) {
         let Some(calls) = &self.resources.calls else { return };
-        let on_commit_reply = calls.on_commit_reply(CommandHeaders::of(raw), CommandReply::failed(failure.to_string()));
-        on_commit_reply.into_iter().for_each(|on_commit_reply| acks.on_commit(on_commit_reply));
+        let callback = calls.callback(CommandHeaders::of(raw), CommandReply::failed(failure.to_string()));
+        callback.into_iter().for_each(|callback| acks.on_commit(callback));
     }
 }

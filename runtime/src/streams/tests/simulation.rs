@@ -53,8 +53,7 @@ fn partitions() -> impl Iterator<Item = i32> {
     (0..PARTITIONS).map(|number| i32::try_from(number).unwrap_or_default())
 }
 
-/// Calls `check` with `count` seeds, or with the seeds in `TOPOLOGY_SIMULATION`: a single one such as `7`, or a range
-/// such as `0..5000`.
+/// Calls `check` with `count` seeds, or with those in `TOPOLOGY_SIMULATION`: one (`7`) or a range (`0..5000`).
 fn with_seeds(count: u64, check: impl Fn(u64) + RefUnwindSafe) {
     let seeds = std::env::var("TOPOLOGY_SIMULATION").ok().map(|seeds| {
         let (first, end) = seeds.split_once("..").unwrap_or((&seeds, ""));

@@ -98,7 +98,6 @@ pub(super) struct Channel {
 /// The task that writes a channel.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct UpstreamTask {
-    /// The topic that it reads.
     pub(super) topic: &'static str,
     /// Whether its position is a sum of offsets of partitions that can still grow.
     pub(super) is_summing: bool,
@@ -124,8 +123,7 @@ impl Channel {
     /// Registers a new snapshot. `end` is the end offset of its task's input.
     pub(super) fn observe(&mut self, upstream: UpstreamTask, settled: &Arc<Settled>, end: Option<i64>) {
         self.upstream = Some(upstream);
-        // Each term of a sum that was known before the snapshot is at most its end offset. So if the sums are equal,
-        // all terms are.
+        // Each term of a sum known before the snapshot is at most its end offset, so equal sums have equal terms.
         let before = self.observed.replace(self.released.position);
         self.complete = end.filter(|_| before == end).unwrap_or(self.complete);
         self.catch_up.observe(settled, end);

@@ -37,7 +37,6 @@ pub(crate) struct Checkpoint {
     pub(super) markers: Vec<(String, (Vec<u8>, i64))>,
 }
 
-/// The processing progress of one input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct InputProgress {
     /// The latest event time.
@@ -90,8 +89,7 @@ impl Checkpoint {
         self
     }
 
-    /// Adapts the checkpoint for a new partition, which takes over some of the keys and starts at the beginning of its
-    /// inputs.
+    /// Adapts the checkpoint for a new partition, which takes over some keys and reads its inputs from the start.
     pub(crate) fn for_added_partition(self) -> Self {
         let mut checkpoint = self.without_offsets();
         checkpoint.inputs.iter_mut().for_each(|(_, input)| input.position = 0);
@@ -147,7 +145,6 @@ pub(crate) struct Checkpointed {
 }
 
 impl Checkpointed {
-    /// Creates the empty state.
     pub(crate) fn new(state_type: StateType) -> Self {
         let (mut state, schemas, mut catalogs) = (state_type.create(), state_type.schemas(), Vec::new());
         let (declared, mut identities) = (state_type.identities(), Vec::new());
@@ -168,7 +165,6 @@ impl Checkpointed {
         }
     }
 
-    /// Whether the store of a changelog has schemas.
     pub(crate) fn has_schemas(&self, changelog: &str) -> bool {
         self.catalogs.iter().flatten().any(|catalog| catalog.changelog() == changelog)
     }

@@ -121,8 +121,7 @@ impl Direct {
         }
     }
 
-    /// The time of the next item. While the input [needs records](Self::needs_records), a later record can still lower
-    /// this time.
+    /// The time of the next item. While the input [needs records](Self::needs_records), a later one can lower it.
     #[inline]
     pub(super) fn next_time(&self) -> Option<i64> {
         self.head().or_else(|| self.deferred.front().map(|(first, _)| *first)).map(|head| head.time)

@@ -23,7 +23,6 @@ pub(crate) struct Forwarding {
     resources: StreamResources,
 }
 
-/// The state of its task.
 pub(crate) struct ForwardingState {
     output: Output,
     /// `None` for a record that is replayed from the DLQ, outside the order of its partition.

@@ -116,10 +116,8 @@ impl PeerReader {
         }
         let is_over = self.is_over();
         let Some(round) = self.round.take_if(|_| is_over) else { return Ok(()) };
-        for (topic_partition, end) in
-            round.ends.into_iter().filter(|(topic_partition, end)| self.read.get(topic_partition) != Some(end))
-        {
-            let tail = self.tails.entry(topic_partition).or_insert(TAIL);
+        for (tp, end) in round.ends.into_iter().filter(|(tp, end)| self.read.get(tp) != Some(end)) {
+            let tail = self.tails.entry(tp).or_insert(TAIL);
             *tail = tail.saturating_mul(TAIL_GROWTH).min(end.max(TAIL));
         }
         client.unassign()
@@ -134,20 +132,20 @@ impl PeerReader {
     fn receive(&mut self, message: &BorrowedMessage<'_>) -> bool {
         let Some(round) = &mut self.round else { return false };
         let Some((topic, (plan, input))) = round.sources.get_key_value(message.topic()) else { return false };
-        let topic_partition = (*topic, message.partition());
-        let Some(end) = round.ends.get(&topic_partition).copied() else { return false };
+        let tp = (*topic, message.partition());
+        let Some(end) = round.ends.get(&tp).copied() else { return false };
         let time = match plan.inputs[*input].event_time(&RawRecord::from_owned(&owned(message))) {
             // The partition is read again in the next round.
             Err(Failure::UnknownSchema { schemas, id }) => {
                 if self.requested.insert((topic, id)) {
                     (self.fetch_schema)(schemas, id);
                 }
-                self.read.remove(&topic_partition);
-                return round.ends.remove(&topic_partition).is_some();
+                self.read.remove(&tp);
+                return round.ends.remove(&tp).is_some();
             }
             time => time.ok().flatten().filter(|_| message.offset() < end),
         };
-        self.read.insert(topic_partition, end);
+        self.read.insert(tp, end);
         if let Some(time) = time.filter(|time| *time > round.limit) {
             self.ahead.entry(topic).or_insert(time);
         } else if let Some(time) = time {
@@ -155,9 +153,9 @@ impl PeerReader {
             advance(&mut self.times, topic, time);
         }
         if message.offset() + 1 == end {
-            self.tails.remove(&topic_partition);
+            self.tails.remove(&tp);
         }
-        message.offset() + 1 >= end && round.ends.remove(&topic_partition).is_some()
+        message.offset() + 1 >= end && round.ends.remove(&tp).is_some()
     }
 }
 

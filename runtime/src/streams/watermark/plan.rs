@@ -30,8 +30,7 @@ pub struct Watermark<S> {
     pub changelog: Option<&'static str>,
     /// The topics of its sub-topology whose records reach it. Its watermark is the minimum over them.
     pub inputs: &'static [&'static str],
-    /// The longest time by which upstream stages delay a record, in milliseconds. The watermark trails the inputs by
-    /// this delay.
+    /// The longest delay of a record in upstream stages, in milliseconds. The watermark trails the inputs by this.
     pub delay: i64,
     /// The upstream stages of its sub-topology that delay records.
     pub after: &'static [&'static str],
@@ -206,7 +205,6 @@ pub(super) struct InputPlan {
 }
 
 impl InputPlan {
-    /// The event time of a record, if it has one.
     #[inline]
     pub(super) fn event_time(&self, raw: &RawRecord<'_>) -> Result<Option<i64>, Failure> {
         let timestamp = raw.timestamp.unwrap_or_else(time::now);

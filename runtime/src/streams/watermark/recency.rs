@@ -1,5 +1,4 @@
-//! The last activity of a partition or a channel, as offsets. Snapshots of end offsets show how long ago those were
-//! written.
+//! The last activity of a partition or a channel, as offsets. Snapshots of end offsets show how long ago it was.
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Recency {

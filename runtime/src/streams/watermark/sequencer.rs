@@ -84,8 +84,7 @@ struct Offsets {
 }
 
 impl Sequencer {
-    /// Continues from the restored position of `tracker`. A task with a memory budget buffers less, and reads more
-    /// records twice.
+    /// Continues from the restored `tracker`. A task with a memory budget buffers less, and reads more records twice.
     pub(crate) fn new(record_queues: Vec<RecordQueue>, tracker: &Tracker, has_budget: bool) -> Self {
         let (plan, ends) = (Arc::clone(&tracker.plan), Arc::clone(&tracker.ends));
         let buffer = if has_budget { ends.buffer.min(MAX_BUFFER_WITH_BUDGET) } else { ends.buffer };

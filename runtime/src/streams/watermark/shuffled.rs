@@ -201,8 +201,7 @@ impl Shuffled {
         self.seek_again();
     }
 
-    /// Repeats the pending seek. The client can lose a seek during a rebalance, so a seek counts only once its record
-    /// has arrived.
+    /// Repeats the pending seek. A rebalance can make the client lose a seek, so it counts once its record arrives.
     fn seek_again(&mut self) {
         let Some((offset, _)) = self.cursor.seeking else { return };
         self.cursor.sought_at = Some(Instant::now());
@@ -417,8 +416,7 @@ impl Shuffled {
         oldest(channels.map(|channel| channel.catch_up.reached()))
     }
 
-    /// The upstream task that an item of this event time waits for. A task with unread input is preferred, because that
-    /// wait has no limit.
+    /// The upstream task that an item of this time waits for. Prefers one with unread input: that wait has no limit.
     pub(super) fn awaited(&self, time: i64) -> Option<Cause> {
         let behind = self.channels.iter().filter(|channel| channel.queue.is_empty() && channel.released.time <= time);
         let channel = behind

@@ -91,8 +91,7 @@ impl SkewGuard {
 mod tests {
     use super::*;
 
-    /// The times that a guard with a limit of 10 admits for these records, each given as its event time and its write
-    /// time.
+    /// The times that a guard with a limit of 10 admits for these pairs of event time and write time.
     fn admitted<const N: usize>(records: [(i64, i64); N], needs_time: bool) -> [i64; N] {
         let count = Arc::default();
         let mut guard = SkewGuard { topic: "t", partition: 0, limit: 10, now: 0, needs_time, run: None, count };

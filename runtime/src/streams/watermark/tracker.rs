@@ -122,7 +122,6 @@ impl Tracker {
         if self.horizon.is_unlimited() { i64::MAX } else { self.ends.declared.limits.clock_skew }
     }
 
-    /// A new guard for an input.
     pub(super) fn skew_guard(&self, input: usize) -> SkewGuard {
         SkewGuard::new((&self.plan, input), self.partition, self.max_clock_skew(), &self.metrics)
     }

@@ -50,10 +50,9 @@ impl State for Counts {
     }
 }
 
-/// Counts words.
 fn count(key: &str, _: &str, counts: &mut Counts, output: &mut Output) -> Result<(), HandlerError> {
-    let (durable_state, _) = counts.0.update(key, output.time(), |durable_state| durable_state.0.add());
-    let count: i64 = durable_state.0.value();
+    let (exported, _) = counts.0.update(key, output.time(), |exported| exported.0.add());
+    let count: i64 = exported.0.value();
     output.send(&COUNTS, key, &count.to_string())
 }
 
@@ -77,7 +76,7 @@ fn responses(processor: Processor, lines: &[Value]) -> Vec<Value> {
     responses.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
 }
 
-fn word_record(text: &str) -> Value {
+fn word(text: &str) -> Value {
     json!({ "topic": "words", "partition": 0, "timestamp": 5, "key": BASE64.encode("k"), "value": BASE64.encode(text) })
 }
 
@@ -92,19 +91,16 @@ fn texts(responses: &[Value], topic: &str) -> Vec<String> {
 
 #[test]
 fn a_process_resumes_only_from_exported_state() {
-    let crashed = responses(
-        counter(),
-        &[word_record("a"), word_record("b"), json!({ "crash": true }), word_record("never read")],
-    );
+    let crashed = responses(counter(), &[word("a"), word("b"), json!({ "crash": true }), word("never read")]);
     assert_eq!(texts(&crashed, "counts"), ["1", "2"]);
-    let durable_state = crashed.last().expect("the process exports its state");
-    assert_eq!(texts(&responses(counter(), &[durable_state.clone(), word_record("c")]), "counts"), ["3"]);
-    assert_eq!(texts(&responses(counter(), &[word_record("c")]), "counts"), ["1"]);
+    let exported = crashed.last().expect("the process exports its state");
+    assert_eq!(texts(&responses(counter(), &[exported.clone(), word("c")]), "counts"), ["3"]);
+    assert_eq!(texts(&responses(counter(), &[word("c")]), "counts"), ["1"]);
 }
 
 #[test]
 fn a_record_is_retried_after_a_crash_and_then_dead_lettered() {
-    let crashed = responses(busy(), &[word_record("a"), json!({ "wait": 30_000 }), json!({ "crash": true })]);
+    let crashed = responses(busy(), &[word("a"), json!({ "wait": 30_000 }), json!({ "crash": true })]);
     assert_eq!(crashed[0], json!({ "outcomes": [{ "outcome": "later" }] }));
     assert_eq!(crashed[1], json!({ "outcomes": [] }));
     let next = responses(busy(), &[crashed[2].clone(), json!({ "wait": 29_999 }), json!({ "wait": 1 })]);
@@ -120,11 +116,9 @@ fn every_skipped_record_has_its_reason() {
         processor.global(COUNTS).flow(WORDS, |_, word, _| Err(HandlerError::reject(format!("no {word}"))))
     };
     let skipped = |reason: &str| json!({ "outcome": "skipped", "reason": reason });
-    assert_eq!(responses(failing(), &[word_record("a")]), [json!({ "outcomes": [skipped("no a")] })]);
-    let backlog = responses(
-        failing(),
-        &[json!({ "backlog": true }), word_record("a"), word_record("b"), json!({ "backlog": false })],
-    );
+    assert_eq!(responses(failing(), &[word("a")]), [json!({ "outcomes": [skipped("no a")] })]);
+    let backlog =
+        responses(failing(), &[json!({ "backlog": true }), word("a"), word("b"), json!({ "backlog": false })]);
     assert_eq!(backlog.last(), Some(&json!({ "outcomes": [skipped("no a"), skipped("no b")] })));
     let row = json!({ "topic": "counts", "partition": 0, "key": BASE64.encode("k"), "value": BASE64.encode([0xff]) });
     let outcome = &responses(failing(), &[row])[0]["outcomes"][0];

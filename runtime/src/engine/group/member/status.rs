@@ -1,5 +1,4 @@
-//! Reports the conditions that no client callback covers: an empty assignment, stuck handlers, and the lag of suspended
-//! partitions.
+//! Reports what no client callback covers: an empty assignment, stuck handlers, and the lag of suspended partitions.
 
 use rdkafka::consumer::Consumer as _;
 use rdkafka::topic_partition_list::Offset;

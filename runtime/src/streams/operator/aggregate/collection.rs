@@ -94,7 +94,6 @@ pub(super) fn read_spilled<T: Decode>(cursor: &mut Cursor<'_>) -> Result<Option<
     <(i64, T)>::decode(cursor).map(|(_, summary)| Some(summary))
 }
 
-/// Decodes the value of an element.
 pub(super) fn read_element<T: Decode>(bytes: &[u8]) -> T {
     T::decode(&mut Cursor::new(bytes)).expect("a restore converts elements to the type of their accumulator")
 }

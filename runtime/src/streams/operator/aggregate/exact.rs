@@ -54,7 +54,6 @@ impl ExactSum {
         self.negative += other.negative;
     }
 
-    /// Whether all values are finite.
     pub(super) fn has_only_finite_values(&self) -> bool {
         [self.nans, self.positive, self.negative].iter().all(|count| *count <= 0)
     }

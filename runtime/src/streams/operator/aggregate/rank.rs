@@ -107,7 +107,6 @@ macro_rules! tuples {
 
 tuples!((A 0, B 1)(A 0, B 1, C 2)(A 0, B 1, C 2, D 3));
 
-/// The bytes of a rank.
 pub(super) fn bytes(rank: &impl Rank) -> Vec<u8> {
     let mut out = Vec::new();
     rank.write_rank(&mut out);

@@ -20,7 +20,6 @@ pub(super) struct Candidate<R> {
 pub(super) struct Candidates<R>(Box<[Candidate<R>]>);
 
 impl<R> Candidates<R> {
-    /// The row of the key.
     pub(super) fn row(&self) -> Option<&R> {
         self.0.first()?.row.as_ref()
     }

@@ -25,7 +25,6 @@ use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// How many records are read in one batch.
 const BATCH_SIZE: usize = 1000;
-/// The timeout of one request to the cluster.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the lookup of an unknown schema id is retried: a new schema reaches the followers of a registry after its
 /// leader.
@@ -35,7 +34,6 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the partition count is refreshed.
 const METADATA_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Follows one table.
 #[derive(Clone)]
 struct GlobalTableFollower {
     globals: Arc<Globals>,
@@ -200,7 +198,6 @@ pub(crate) async fn fetch_schema(registry: &Registry, shutdown: &Shutdown, schem
     }
 }
 
-/// The partition count of a topic.
 pub(crate) fn count(client: &StandaloneConsumer, topic: &str) -> Result<i32, KafkaError> {
     count_within(client, topic, REQUEST_TIMEOUT)
 }

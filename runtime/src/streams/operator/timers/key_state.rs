@@ -8,7 +8,6 @@ pub(crate) const UNNAMED: &str = "";
 /// Precedes the named timers of a [`KeyState`]. An entry without any ends after its value, as all entries of format 1 do.
 const FORMAT: i32 = 2;
 
-/// The timers of one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct KeyTimers {
     unnamed: Option<i64>,

@@ -31,8 +31,7 @@ impl TimerQueue {
         self.order.pop_first()
     }
 
-    /// The name of the timer that fires for a removed entry. The entry is queued again if another timer of the key has
-    /// the same time.
+    /// The name of the timer that fires for a removed entry. Requeues the entry if another timer has the same time.
     pub(super) fn select<'t>(&mut self, (time, key): (i64, &Arc<[u8]>), timers: &'t KeyTimers) -> Option<&'t str> {
         let is_deferred = |name: &str| self.deferred.contains(&(time, Arc::clone(key), name.to_owned()));
         let mut due = timers.iter().filter(|(name, own)| *own == time && !is_deferred(name));

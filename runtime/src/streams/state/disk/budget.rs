@@ -25,8 +25,7 @@ pub(crate) struct Budget {
     pub(super) files: Arc<DescriptorTable>,
     /// Held during a compaction, so that only one compaction holds buffers at a time.
     pub(super) compaction: Mutex<()>,
-    /// Counts finished flushes and compactions. While it grows, a tree that waits for the compaction lock does not
-    /// count as stalled.
+    /// Counts finished flushes and compactions. While it grows, a tree that waits to compact is not stalled.
     pub(super) progress: AtomicU64,
     /// A tree that waits for a flush or compaction counts as stalled if none finishes within this time.
     pub(super) stall_timeout: Duration,

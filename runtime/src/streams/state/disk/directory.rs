@@ -77,8 +77,7 @@ impl Lease {
             Err(TryLockError::WouldBlock) => return Ok(None),
             Err(TryLockError::Error(error)) => return Err(error),
         }
-        // The previous holder may have deleted the file after it was opened here, and a lock on a deleted file has no
-        // effect.
+        // The previous holder may have deleted the file since it was opened here. Locking it would have no effect.
         let inode = lock.metadata()?.ino();
         let is_current = fs::metadata(&lock_path).is_ok_and(|current| current.ino() == inode);
         Ok(is_current.then(|| Self { path: path.to_owned(), is_discarded: AtomicBool::new(false), _lock: lock }))

@@ -23,8 +23,7 @@ use crate::service::panics;
 
 /// The sequence number of all reads. There are no snapshots, so compaction may drop every value that a later one replaces.
 const LATEST: SeqNo = SeqNo::MAX;
-/// The minimum and maximum size of the files that compaction writes. Within those limits, a tree aims for `FILES`
-/// files.
+/// The size limits of the files that compaction writes. Within those limits, a tree aims for `FILES` files.
 const MIN_FILE_SIZE: u64 = 512 << 10;
 const MAX_FILE_SIZE: u64 = 16 << 20;
 const FILES: u64 = 128;
@@ -35,7 +34,6 @@ const ENTRY_OVERHEAD: usize = 128;
 /// The error number of a failed device, which has no [`ErrorKind`].
 const EIO: i32 = libc::EIO;
 
-/// An open tree.
 pub(super) struct Tree {
     lsm: AnyTree,
     sequence: SequenceNumberCounter,

@@ -20,7 +20,6 @@ pub(super) fn is_created(directory: &Path) -> bool {
     directory.join("current").exists()
 }
 
-/// Verifies the tree in a directory.
 pub(super) fn tree(directory: &Path) -> io::Result<()> {
     let mut current = File::open(directory.join("current"))?;
     let (version, expected) = (u64::from_le_bytes(next(&mut current)?), u128::from_le_bytes(next(&mut current)?));

@@ -23,8 +23,7 @@ pub(super) type Measure = fn(&[u8]) -> Option<usize>;
 /// Where the values are in the encoding of a function.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Encoding {
-    /// The accumulator is copied unchanged. `measure` returns the length of the accumulator at the start of a byte
-    /// slice.
+    /// The accumulator is copied unchanged. `measure` returns its length at the start of a byte slice.
     Fixed {
         value_type: &'static str,
         measure: fn(&[u8]) -> Option<usize>,

@@ -2,8 +2,7 @@
 
 /// Orders the values of one key.
 pub trait SortKey: Copy + Ord + Send + Sync + 'static {
-    /// A sentinel for the tombstones that only carry the stream time. It holds no value unless its key has other
-    /// values.
+    /// A sentinel for tombstones that only carry the stream time. It holds no value unless its key has others.
     const NOWHERE: Self;
 
     /// Appends it to a changelog key.

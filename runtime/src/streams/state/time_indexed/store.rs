@@ -16,8 +16,7 @@ impl<V: Encode> Encode for Dated<'_, V> {
     }
 }
 
-/// Splits a changelog value into the parts that do not depend on when it was written: its fingerprint, and the time and
-/// bytes of its value.
+/// The parts of a changelog value that do not depend on its write time: its fingerprint, event time and bytes.
 pub(crate) fn undated(record: &[u8], timestamp: i64) -> Option<(&[u8], i64, &[u8])> {
     let (fingerprint, dated) = record.split_at_checked(size_of::<StateFingerprint>())?;
     let mut cursor = Cursor::new(dated);
@@ -55,8 +54,7 @@ impl<P: SortKey, V: Encode + Decode + Clone + Send + Sync> Store for TimeIndexed
         for id in std::mem::take(&mut self.changed) {
             let entry = self.entries.get_mut(id).expect("a changed entry stays until it is written to the changelog");
             entry.is_changed = false;
-            // An entry that was added and removed since then gets a tombstone only if no other record carries the
-            // stream time.
+            // An entry added and removed since then gets a tombstone only if no other record carries the stream time.
             if entry.value.is_some() || entry.is_logged || self.clock.now() > self.logged {
                 self.key.clear();
                 self.key.extend_from_slice(self.interner.key(id.0));
@@ -210,8 +208,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 }
 
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
-    /// Emits the stream time if the last changes did not carry it: a record can advance the clock without changing any
-    /// value.
+    /// Emits the stream time if the last changes did not carry it: a record can advance it without changing a value.
     pub(crate) fn emit_clock(&mut self, sink: ChangeSink<'_>) {
         let now = self.clock.now();
         if now > self.logged {

@@ -9,8 +9,7 @@ use crate::record::owned::OwnedRecord;
 /// The `max_producer_delay` of every simulated processor.
 pub(super) const PRODUCER_DELAY: Duration = Duration::from_millis(DELAY as u64);
 const DELAY: usize = 500;
-/// How far the event time of an aborted record is ahead of the others. If it were processed, it would close their
-/// windows.
+/// How far an aborted record's event time is ahead of the others. Processing it would close their windows.
 const ABORTED_LEAD: i64 = 50_000;
 
 /// The requests of the producers, in the order of their arrival.

@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::record::owned::OwnedRecord;
 
-/// A partition of a topic.
 pub(super) type TopicPartition = (&'static str, i32);
 
 #[derive(Debug, Default)]
 pub(super) struct Broker {
     logs: BTreeMap<TopicPartition, Log>,
-    transaction_states: Vec<TransactionState>,
+    states: Vec<TxnState>,
     /// The transactions without markers, each with the partitions that it has written.
     unmarked: BTreeMap<usize, BTreeSet<TopicPartition>>,
     /// The producers by transactional id.
@@ -63,7 +62,7 @@ struct Entry {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum TransactionState {
+enum TxnState {
     Open,
     /// The commit is acknowledged to the client, but the markers are not written yet.
     Ending,
@@ -88,20 +87,15 @@ pub(super) struct Fenced;
 pub(super) struct NoMember;
 
 impl Entry {
-    fn transaction_state(&self, transaction_states: &[TransactionState]) -> TransactionState {
-        self.transaction.map_or(TransactionState::Committed, |number| transaction_states[number])
+    fn state(&self, states: &[TxnState]) -> TxnState {
+        self.transaction.map_or(TxnState::Committed, |number| states[number])
     }
 }
 
 impl Log {
-    fn push(&mut self, entry: Entry, transaction_states: &[TransactionState]) {
+    fn push(&mut self, entry: Entry, states: &[TxnState]) {
         self.entries.push(entry);
-        let is_stable = |entry: &&Entry| {
-            matches!(
-                entry.transaction_state(transaction_states),
-                TransactionState::Committed | TransactionState::Aborted
-            )
-        };
+        let is_stable = |entry: &&Entry| matches!(entry.state(states), TxnState::Committed | TxnState::Aborted);
         self.stable += self.entries[self.stable..].iter().take_while(is_stable).count();
     }
 }
@@ -118,7 +112,7 @@ impl Broker {
         let producer = self.producers.entry(id.to_owned()).or_default();
         producer.epoch += 1;
         if let Some(open) = producer.open.take() {
-            self.end(open, TransactionState::Aborted);
+            self.end(open, TxnState::Aborted);
         }
     }
 
@@ -128,38 +122,33 @@ impl Broker {
         if let Some(open) = producer.open {
             return Ok(open);
         }
-        producer.open = Some(self.transaction_states.len());
-        producer.last.take().into_iter().for_each(|last| self.end(last, TransactionState::Committed));
+        producer.open = Some(self.states.len());
+        producer.last.take().into_iter().for_each(|last| self.end(last, TxnState::Committed));
         Ok(self.begin())
     }
 
     /// Begins a transaction. Returns its number.
     pub(super) fn begin(&mut self) -> usize {
-        self.unmarked.insert(self.transaction_states.len(), BTreeSet::new());
-        self.transaction_states.push(TransactionState::Open);
-        self.transaction_states.len() - 1
+        self.unmarked.insert(self.states.len(), BTreeSet::new());
+        self.states.push(TxnState::Open);
+        self.states.len() - 1
     }
 
     /// Commits an open transaction. Its markers are written later.
     pub(super) fn commit(&mut self, transaction: usize) {
-        self.transaction_states[transaction] = TransactionState::Ending;
+        self.states[transaction] = TxnState::Ending;
     }
 
-    /// Aborts an open transaction.
     pub(super) fn abort(&mut self, transaction: usize) {
-        self.end(transaction, TransactionState::Aborted);
+        self.end(transaction, TxnState::Aborted);
     }
 
     /// Writes the markers of one committed transaction that has none yet, if there is one.
     pub(super) fn write_markers(&mut self, chosen: usize) {
-        let committed_numbers: Vec<usize> = self
-            .unmarked
-            .keys()
-            .copied()
-            .filter(|number| self.transaction_states[*number] == TransactionState::Ending)
-            .collect();
+        let committed_numbers: Vec<usize> =
+            self.unmarked.keys().copied().filter(|number| self.states[*number] == TxnState::Ending).collect();
         if let Some(number) = committed_numbers.get(chosen % committed_numbers.len().max(1)) {
-            self.end(*number, TransactionState::Committed);
+            self.end(*number, TxnState::Committed);
         }
     }
 
@@ -170,14 +159,10 @@ impl Broker {
 
     /// Ends all transactions, because no producer will continue them.
     pub(super) fn end_all(&mut self) {
-        for number in 0..self.transaction_states.len() {
+        for number in 0..self.states.len() {
             self.end(
                 number,
-                if self.transaction_states[number] == TransactionState::Ending {
-                    TransactionState::Committed
-                } else {
-                    TransactionState::Aborted
-                },
+                if self.states[number] == TxnState::Ending { TxnState::Committed } else { TxnState::Aborted },
             );
         }
     }
@@ -190,18 +175,18 @@ impl Broker {
         topic: &'static str,
         record: OwnedRecord,
     ) -> Result<i64, Fenced> {
-        let (transaction, topic_partition) = (Some(self.transaction(id, epoch)?), (topic, record.partition));
+        let (transaction, tp) = (Some(self.transaction(id, epoch)?), (topic, record.partition));
         self.append(topic, record, transaction);
-        Ok(self.end_of(topic_partition))
+        Ok(self.end_of(tp))
     }
 
     pub(super) fn append(&mut self, topic: &'static str, record: OwnedRecord, transaction: Option<usize>) {
-        let topic_partition = (topic, record.partition);
+        let tp = (topic, record.partition);
         if let Some(written) = transaction.and_then(|number| self.unmarked.get_mut(&number)) {
-            written.insert(topic_partition);
+            written.insert(tp);
         }
-        let record = Some(OwnedRecord { offset: self.end_of(topic_partition), ..record });
-        self.logs.entry(topic_partition).or_default().push(Entry { record, transaction }, &self.transaction_states);
+        let record = Some(OwnedRecord { offset: self.end_of(tp), ..record });
+        self.logs.entry(tp).or_default().push(Entry { record, transaction }, &self.states);
     }
 
     /// Adds offsets to a transaction. The outer error is the producer's, the inner one the group's.
@@ -217,11 +202,7 @@ impl Broker {
         }
         self.sequence += 1;
         let sequence = self.sequence;
-        self.pending.extend(
-            positions
-                .iter()
-                .map(|(topic_partition, end)| (transaction, *topic_partition, Position { sequence, end: *end })),
-        );
+        self.pending.extend(positions.iter().map(|(tp, end)| (transaction, *tp, Position { sequence, end: *end })));
         Ok(Ok(()))
     }
 
@@ -264,20 +245,17 @@ impl Broker {
         }
     }
 
-    fn end(&mut self, transaction: usize, transaction_state: TransactionState) {
+    fn end(&mut self, transaction: usize, state: TxnState) {
         let Some(written) = self.unmarked.remove(&transaction) else { return };
-        self.transaction_states[transaction] = transaction_state;
-        for (_, topic_partition, position) in self.pending.extract_if(.., |(of, ..)| *of == transaction) {
-            let known = self.positions.get(&topic_partition).is_some_and(|known| known.sequence > position.sequence);
-            if transaction_state == TransactionState::Committed && !known {
-                self.positions.insert(topic_partition, position);
+        self.states[transaction] = state;
+        for (_, tp, position) in self.pending.extract_if(.., |(of, ..)| *of == transaction) {
+            let known = self.positions.get(&tp).is_some_and(|known| known.sequence > position.sequence);
+            if state == TxnState::Committed && !known {
+                self.positions.insert(tp, position);
             }
         }
-        for topic_partition in written {
-            self.logs
-                .entry(topic_partition)
-                .or_default()
-                .push(Entry { record: None, transaction: None }, &self.transaction_states);
+        for tp in written {
+            self.logs.entry(tp).or_default().push(Entry { record: None, transaction: None }, &self.states);
         }
     }
 
@@ -285,15 +263,13 @@ impl Broker {
     pub(super) fn compact(&mut self, chosen: usize) {
         let changelogs = self.logs.keys().filter(|(topic, _)| topic.ends_with("-changelog"));
         let changelogs: Vec<TopicPartition> = changelogs.copied().collect();
-        let topic_partition = changelogs.get(chosen % changelogs.len().max(1));
-        let Some(Log { entries, stable }) =
-            topic_partition.and_then(|topic_partition| self.logs.get_mut(topic_partition))
-        else {
+        let tp = changelogs.get(chosen % changelogs.len().max(1));
+        let Some(Log { entries, stable }) = tp.and_then(|tp| self.logs.get_mut(tp)) else {
             return;
         };
         let mut known = BTreeSet::new();
         for entry in entries[..*stable].iter_mut().rev() {
-            let is_committed = entry.transaction_state(&self.transaction_states) == TransactionState::Committed;
+            let is_committed = entry.state(&self.states) == TxnState::Committed;
             entry.record.take_if(|record| !is_committed || !known.insert(record.key.clone()));
         }
     }
@@ -311,34 +287,27 @@ impl Broker {
     }
 
     /// The committed offset. The outer option is `None` while a transaction may still change it.
-    pub(super) fn position(&self, topic_partition: TopicPartition) -> Option<Option<i64>> {
-        let is_pending = self.pending.iter().any(|(_, of, _)| *of == topic_partition);
-        (!is_pending).then(|| self.positions.get(&topic_partition).map(|position| position.end))
+    pub(super) fn position(&self, tp: TopicPartition) -> Option<Option<i64>> {
+        let is_pending = self.pending.iter().any(|(_, of, _)| *of == tp);
+        (!is_pending).then(|| self.positions.get(&tp).map(|position| position.end))
     }
 
     /// The log end offset of a partition.
-    pub(super) fn end_of(&self, topic_partition: TopicPartition) -> i64 {
-        i64::try_from(self.logs.get(&topic_partition).map_or(0, |log| log.entries.len())).unwrap_or(i64::MAX)
+    pub(super) fn end_of(&self, tp: TopicPartition) -> i64 {
+        i64::try_from(self.logs.get(&tp).map_or(0, |log| log.entries.len())).unwrap_or(i64::MAX)
     }
 
     /// The last stable offset of a partition.
-    pub(super) fn stable_end_of(&self, topic_partition: TopicPartition) -> i64 {
-        i64::try_from(self.logs.get(&topic_partition).map_or(0, |log| log.stable)).unwrap_or(i64::MAX)
+    pub(super) fn stable_end_of(&self, tp: TopicPartition) -> i64 {
+        i64::try_from(self.logs.get(&tp).map_or(0, |log| log.stable)).unwrap_or(i64::MAX)
     }
 
     /// The committed records between two offsets.
-    pub(super) fn committed(
-        &self,
-        topic_partition: TopicPartition,
-        from: i64,
-        to: i64,
-    ) -> impl Iterator<Item = &OwnedRecord> {
+    pub(super) fn committed(&self, tp: TopicPartition, from: i64, to: i64) -> impl Iterator<Item = &OwnedRecord> {
         let [from, to] = [from, to].map(|offset| usize::try_from(offset).unwrap_or(0));
-        let entries = self.logs.get(&topic_partition).and_then(|log| log.entries.get(from..to.min(log.stable)));
-        let committed = entries
-            .unwrap_or_default()
-            .iter()
-            .filter(|entry| entry.transaction_state(&self.transaction_states) == TransactionState::Committed);
+        let entries = self.logs.get(&tp).and_then(|log| log.entries.get(from..to.min(log.stable)));
+        let committed =
+            entries.unwrap_or_default().iter().filter(|entry| entry.state(&self.states) == TxnState::Committed);
         committed.filter_map(|entry| entry.record.as_ref())
     }
 }

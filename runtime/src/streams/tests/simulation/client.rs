@@ -180,9 +180,9 @@ impl Transactor for Client {
         };
         let (id, epoch) = self.own();
         // The client still accepts the record, and reports the failure when the transaction ends.
-        let topic_partition = (topic, record.partition);
+        let tp = (topic, record.partition);
         match world.broker().write(id, epoch, topic, record) {
-            Ok(end) => drop(lock(ends).insert(topic_partition, end)),
+            Ok(end) => drop(lock(ends).insert(tp, end)),
             Err(Fenced) => drop(self.fenced()),
         }
         self.maybe_deliver_late();
@@ -203,10 +203,10 @@ impl Transactor for Client {
     ) -> Result<(), TransactionError> {
         self.request()?;
         let topics = &self.process.topics;
-        let topic_partition = |(topic, partition, end): &(&str, i32, i64)| -> Option<(TopicPartition, i64)> {
+        let tp = |(topic, partition, end): &(&str, i32, i64)| -> Option<(TopicPartition, i64)> {
             Some(((topics.iter().copied().find(|known| known == topic)?, *partition), *end))
         };
-        let positions: Vec<_> = offsets.iter().filter_map(topic_partition).collect();
+        let positions: Vec<_> = offsets.iter().filter_map(tp).collect();
         let world = &self.process.world;
         let added = world.broker().add_positions(self.own(), &group.member(), &positions);
         added.map_err(|Fenced| self.fenced())?.map_err(|_| failure("another generation of the group", false, false))?;

@@ -55,8 +55,7 @@ pub(super) struct Simulation {
     pub(super) tick: u64,
     /// How long a run continues after all input is processed, because an idle partition can still follow its peers.
     pub(super) settle_time: Duration,
-    /// The error of an instance that rejected its state, or detected the effect of a [`Fault::Duplicate`]. It ends the
-    /// run.
+    /// The error of an instance that rejected its state or detected a [`Fault::Duplicate`]. It ends the run.
     pub(super) stopped: Option<String>,
 }
 
@@ -92,7 +91,7 @@ impl Simulation {
             new.instances.push(instance);
         }
         let tasks = new.partitions().filter(|(topic, _)| new.instances[0].together(topic)[0] == *topic);
-        new.assignment = tasks.map(|topic_partition| (topic_partition, None)).collect();
+        new.assignment = tasks.map(|tp| (tp, None)).collect();
         new.regroup();
         new
     }
@@ -103,7 +102,6 @@ impl Simulation {
         Self { input, fault_steps, settle_time, ..Self::of(Arc::clone(world), service, topics) }
     }
 
-    /// The partitions of the topics that are read.
     fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
         self.topics.iter().flat_map(|topic| (0..self.world.partitions).map(|partition| (*topic, partition)))
     }
@@ -120,11 +118,11 @@ impl Simulation {
         self.world
             .broker()
             .regroup(self.instances[0].group, members.map(|instance| instance.membership.member.clone()));
-        for (topic_partition, owner) in self.assignment.iter_mut().filter(|(_, owner)| owner.is_none()) {
+        for (tp, owner) in self.assignment.iter_mut().filter(|(_, owner)| owner.is_none()) {
             let slot = self.world.below(self.instances.len());
             if !self.instances[slot].is_evicted {
                 *owner = Some(slot);
-                self.instances[slot].take(*topic_partition, self.runtime.handle());
+                self.instances[slot].take(*tp, self.runtime.handle());
             }
         }
     }
@@ -202,17 +200,14 @@ impl Simulation {
         }
         let assignment: Vec<TopicPartition> = self.instances[slot].assignment.keys().copied().collect();
         let stalled = self.stalled.filter(|_| !self.world.is_fault_free.load(Ordering::Relaxed));
-        if let Some(topic_partition) = assignment
-            .get(self.world.below(assignment.len()))
-            .filter(|topic_partition| Some(**topic_partition) != stalled)
-        {
-            self.instances[slot].step(*topic_partition);
+        if let Some(tp) = assignment.get(self.world.below(assignment.len())).filter(|tp| Some(**tp) != stalled) {
+            self.instances[slot].step(*tp);
         }
         for slot in 0..INSTANCES {
             let left = self.instances[slot].leave();
-            let own = left.into_iter().filter(|topic_partition| self.assignment[topic_partition] == Some(slot));
+            let own = left.into_iter().filter(|tp| self.assignment[tp] == Some(slot));
             let own: Vec<TopicPartition> = own.collect();
-            self.assignment.extend(own.into_iter().map(|topic_partition| (topic_partition, None)));
+            self.assignment.extend(own.into_iter().map(|tp| (tp, None)));
             if let Some(error) = self.instances[slot].shutdown.error() {
                 let text = error.to_string();
                 let is_torn =
@@ -232,8 +227,7 @@ impl Simulation {
         self.fail(slot);
     }
 
-    /// Runs every task and thread once. This needs far fewer steps than random scheduling to confirm that a finished
-    /// service stays idle.
+    /// Runs every task and thread once, which confirms in far fewer steps that a finished service stays idle.
     fn step_all(&mut self) {
         self.world.broker().write_all_markers();
         for slot in 0..INSTANCES {
@@ -242,7 +236,7 @@ impl Simulation {
             instance.poll_ends();
             // A task can have two inputs.
             let assignment = Vec::from_iter(instance.assignment.keys().copied()).repeat(2);
-            assignment.into_iter().for_each(|topic_partition| instance.step(topic_partition));
+            assignment.into_iter().for_each(|tp| instance.step(tp));
         }
         self.work();
         self.instances.iter().for_each(Instance::commit);
@@ -259,14 +253,10 @@ impl Simulation {
             self.unassign(slot);
             self.regroup();
         } else if self.world.fails(Fault::Revocation, 100) {
-            let own: Vec<TopicPartition> = self
-                .assignment
-                .iter()
-                .filter(|(_, of)| **of == Some(slot))
-                .map(|(topic_partition, _)| *topic_partition)
-                .collect();
-            if let Some(topic_partition) = own.first() {
-                self.instances[slot].halt(*topic_partition);
+            let own: Vec<TopicPartition> =
+                self.assignment.iter().filter(|(_, of)| **of == Some(slot)).map(|(tp, _)| *tp).collect();
+            if let Some(tp) = own.first() {
+                self.instances[slot].halt(*tp);
             }
         } else if self.world.fails(Fault::Damage, 20) {
             self.files.tear(&self.world);
@@ -289,11 +279,11 @@ impl Simulation {
         self.input.is_empty()
             && self.arrivals.is_empty()
             && self.instances.iter().all(Instance::is_idle)
-            && self.partitions().all(|topic_partition| {
-                let end = broker.end_of(topic_partition);
-                broker.stable_end_of(topic_partition) == end
-                    && broker.position(topic_partition).is_some_and(|position| {
-                        broker.committed(topic_partition, position.unwrap_or_default(), end).next().is_none()
+            && self.partitions().all(|tp| {
+                let end = broker.end_of(tp);
+                broker.stable_end_of(tp) == end
+                    && broker.position(tp).is_some_and(|position| {
+                        broker.committed(tp, position.unwrap_or_default(), end).next().is_none()
                     })
             })
     }
@@ -301,13 +291,9 @@ impl Simulation {
     fn describe(&self) -> String {
         let broker = self.world.broker();
         let assignment = self.assignment.iter().map(|((topic, partition), owner)| {
-            let topic_partition = (*topic, *partition);
-            let (position, end, stable) = (
-                broker.position(topic_partition),
-                broker.end_of(topic_partition),
-                broker.stable_end_of(topic_partition),
-            );
-            let at = owner.and_then(|slot| self.instances[slot].assignment.get(&topic_partition));
+            let tp = (*topic, *partition);
+            let (position, end, stable) = (broker.position(tp), broker.end_of(tp), broker.stable_end_of(tp));
+            let at = owner.and_then(|slot| self.instances[slot].assignment.get(&tp));
             format!("{topic}[{partition}] is at {position:?} of {end}, stable until {stable}, with {owner:?}: {at:?}")
         });
         assignment.collect::<Vec<_>>().join("; ")

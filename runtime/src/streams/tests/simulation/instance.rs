@@ -43,7 +43,6 @@ pub(super) struct Instance {
     pub(super) shutdown: Shutdown,
     pub(super) assignment: BTreeMap<TopicPartition, Partition>,
     pub(super) membership: Arc<Membership>,
-    /// Whether the group has evicted it.
     pub(super) is_evicted: bool,
     /// The end offsets that its tasks see.
     ends: (Arc<Ends>, History),
@@ -89,7 +88,7 @@ impl GroupOffsets for Arc<Membership> {
 
     fn committed(&self, partitions: &[(&'static str, i32)]) -> Option<Vec<Option<i64>>> {
         let broker = self.world.broker();
-        partitions.iter().map(|topic_partition| broker.position(*topic_partition)).collect()
+        partitions.iter().map(|tp| broker.position(*tp)).collect()
     }
 }
 
@@ -210,9 +209,9 @@ impl Instance {
     }
 
     /// Starts the task of a partition.
-    pub(super) fn take(&mut self, topic_partition: TopicPartition, runtime: &Handle) {
+    pub(super) fn take(&mut self, tp: TopicPartition, runtime: &Handle) {
         let (mut inputs, mut task) = (Vec::new(), None);
-        for topic in self.together(topic_partition.0) {
+        for topic in self.together(tp.0) {
             let task_context = TaskContext {
                 transactions: Some(Arc::clone(&self.transactions)),
                 shutdown: self.shutdown.clone(),
@@ -220,8 +219,7 @@ impl Instance {
                 failure_router: self.failure_router.clone(),
                 ..TaskContext::with_defaults(context(super::INFO), Metrics::new().consumed(topic))
             };
-            let (records, partition_state) =
-                (MemoryPartition::retained(), Arc::new(PartitionState::new(topic_partition.1)));
+            let (records, partition_state) = (MemoryPartition::retained(), Arc::new(PartitionState::new(tp.1)));
             let record_queue = RecordQueue::Stored(records.clone());
             task = Some(Arc::clone(self.route(topic)).spawn(
                 Arc::clone(&partition_state),
@@ -231,38 +229,36 @@ impl Instance {
             ));
             inputs.push(Fetch { topic, partition_state, records, next: None });
         }
-        self.assignment
-            .insert(topic_partition, Partition { inputs, task: task.expect("the last input starts the task") });
+        self.assignment.insert(tp, Partition { inputs, task: task.expect("the last input starts the task") });
     }
 
     /// Advances one input of a partition by a step: looks up its start offset, or fetches its next records.
-    pub(super) fn step(&mut self, topic_partition: TopicPartition) {
+    pub(super) fn step(&mut self, tp: TopicPartition) {
         let Self { assignment, process, transactions, .. } = self;
-        let (world, Some(Partition { inputs, .. })) = (&process.world, assignment.get_mut(&topic_partition)) else {
+        let (world, Some(Partition { inputs, .. })) = (&process.world, assignment.get_mut(&tp)) else {
             return;
         };
         let chosen = if inputs.len() > 1 { world.below(inputs.len()) } else { 0 };
         let input = &mut inputs[chosen];
-        let topic_partition = (input.topic, topic_partition.1);
+        let tp = (input.topic, tp.1);
         if world.fails(Fault::Renewal, 40)
             && input.partition_state.is_idle()
             && let Some(end) = input.partition_state.next()
         {
             transactions.renew(ProcessedOffset {
                 partition_state: Arc::clone(&input.partition_state),
-                topic: topic_partition.0,
+                topic: tp.0,
                 end,
                 has_moved: false,
             });
         }
         let Some(next) = input.next else {
-            input.next = world.broker().position(topic_partition).map(Option::unwrap_or_default);
+            input.next = world.broker().position(tp).map(Option::unwrap_or_default);
             return;
         };
         let broker = world.broker();
-        let (to, end) =
-            (next + i64::try_from(1 + world.below(12)).unwrap_or_default(), broker.stable_end_of(topic_partition));
-        broker.committed(topic_partition, next, to).for_each(|record| input.records.push(record.clone()));
+        let (to, end) = (next + i64::try_from(1 + world.below(12)).unwrap_or_default(), broker.stable_end_of(tp));
+        broker.committed(tp, next, to).for_each(|record| input.records.push(record.clone()));
         input.next = Some(to.min(end).max(next));
         if to >= end {
             input.records.set_end(Some(end));
@@ -291,9 +287,9 @@ impl Instance {
     }
 
     /// Tells the task of a partition to stop after its last commit.
-    pub(super) fn halt(&mut self, topic_partition: TopicPartition) {
+    pub(super) fn halt(&mut self, tp: TopicPartition) {
         self.assignment
-            .get(&topic_partition)
+            .get(&tp)
             .into_iter()
             .flat_map(|partition| &partition.inputs)
             .for_each(|input| input.partition_state.halt());
@@ -302,10 +298,9 @@ impl Instance {
     /// Releases the partitions whose tasks have ended, and returns them.
     pub(super) fn leave(&mut self) -> Vec<TopicPartition> {
         let ended = self.assignment.iter().filter(|(_, partition)| partition.task.is_finished());
-        let left: Vec<TopicPartition> = ended.map(|(topic_partition, _)| *topic_partition).collect();
-        // As in a real group member, no task waits for an offset renewal, which would overwrite the next owner's
-        // commit.
-        let removed = left.iter().filter_map(|topic_partition| self.assignment.remove(topic_partition));
+        let left: Vec<TopicPartition> = ended.map(|(tp, _)| *tp).collect();
+        // As in a real member, no task waits for an offset renewal, which would overwrite the next owner's commit.
+        let removed = left.iter().filter_map(|tp| self.assignment.remove(tp));
         removed.flat_map(|partition| partition.inputs).for_each(|input| input.partition_state.lose());
         left
     }
@@ -328,7 +323,6 @@ impl Instance {
         self.world().broker().expire(&writer_slot.transactional_id(&self.process.transactional_id));
     }
 
-    /// Kills the process.
     pub(super) fn kill(&mut self) {
         self.process.is_killed.store(true, Ordering::Relaxed);
         self.shutdown.fail(crate::service::ServiceError::Fatal { reason: "killed".to_owned() });
@@ -338,8 +332,7 @@ impl Instance {
 
     /// Joins the commit thread of a killed process.
     pub(super) fn join(self) {
-        // The thread exits at its next request, or when its channel closes. The channel is dropped with the other
-        // fields.
+        // The thread exits at its next request, or when its channel is dropped with the other fields.
         let Self { process, commit_thread, .. } = { self };
         // The pending commits of a stateless task keep their own channel open, so a transaction has to time out.
         while process.scheduler.run(commit_thread.thread()) {

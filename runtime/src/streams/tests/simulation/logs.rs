@@ -30,7 +30,7 @@ impl ChangelogSource for Logs {
         partition: i32,
     ) -> BoxFuture<'_, Result<Vec<Box<dyn ChangelogStream>>, KafkaError>> {
         let log = |(topic, next)| -> Box<dyn ChangelogStream> {
-            Box::new(Log { world: Arc::clone(&self.0), topic_partition: (topic, partition), next })
+            Box::new(Log { world: Arc::clone(&self.0), tp: (topic, partition), next })
         };
         Box::pin(ready(Ok(from.into_iter().map(log).collect())))
     }
@@ -38,18 +38,18 @@ impl ChangelogSource for Logs {
 
 struct Log {
     world: Arc<World>,
-    topic_partition: TopicPartition,
+    tp: TopicPartition,
     next: i64,
 }
 
 impl ChangelogStream for Log {
     fn take(&mut self, visit: ChangeSink<'_>) -> Option<i64> {
         let broker = self.world.broker();
-        let end = broker.stable_end_of(self.topic_partition);
+        let end = broker.stable_end_of(self.tp);
         if end <= self.next {
             return None;
         }
-        for record in broker.committed(self.topic_partition, self.next, end) {
+        for record in broker.committed(self.tp, self.next, end) {
             visit(
                 record.key.as_deref().unwrap_or_default(),
                 record.value.as_deref(),

@@ -182,8 +182,7 @@ fn overdue_records_are_dropped() {
     assert!((0..40).any(|seed| simulate(seed, Limits::Exceeded, in_order).has_drops()));
 }
 
-/// Checks that the schedules are adversarial enough: the engine of `d97618be`, which has no watermarks, drops records
-/// under them.
+/// Checks that the schedules are adversarial: the engine of `d97618be`, without watermarks, drops records in them.
 #[test]
 fn without_watermarks_pipelines_drop_records_as_late() {
     let edit = |pipeline: &mut Pipeline| pipeline.has_watermarks = false;

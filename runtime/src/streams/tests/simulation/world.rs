@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use super::broker::Broker;
 use crate::service::metrics::Metrics;
 
-/// An injected fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
     /// A process is killed.
@@ -50,7 +49,6 @@ pub(super) struct World {
     pub(super) partitions: i32,
     /// How many bytes a task buffers for each partition of a shuffle.
     pub(super) buffer: usize,
-    /// The faults that have occurred.
     pub(super) injected: Mutex<Vec<Fault>>,
     /// The metrics of every process that has been started.
     pub(super) metrics: Mutex<Vec<Arc<Metrics>>>,
@@ -82,7 +80,6 @@ impl World {
         Self { only: Some(faults), ..self }
     }
 
-    /// The partition of a key.
     pub(super) fn partition_of(&self, key: Option<&[u8]>) -> i32 {
         (BuildHasherDefault::<DefaultHasher>::new().hash_one(key) % self.partitions as u64) as i32
     }
@@ -103,7 +100,6 @@ impl World {
         self.milliseconds.fetch_add(milliseconds, Ordering::Relaxed);
     }
 
-    /// A number below `limit`.
     pub(super) fn below(&self, limit: usize) -> usize {
         // SplitMix64.
         let mut state = self.chance.lock().unwrap_or_else(PoisonError::into_inner);
@@ -113,7 +109,6 @@ impl World {
         usize::try_from((mixed ^ (mixed >> 31)) % limit.max(1) as u64).unwrap_or_default()
     }
 
-    /// A number in a range.
     pub(super) fn within(&self, range: Range<i64>) -> i64 {
         range.start + self.below((range.end - range.start) as usize) as i64
     }

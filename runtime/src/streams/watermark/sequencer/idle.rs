@@ -47,8 +47,7 @@ impl Sequencer {
     /// Records how far a batch advances the watermarks. To an empty batch, adds an item that advances them to the
     /// latest event time.
     ///
-    /// Watermarks move only with items, and the last item of a shuffle can be bounded by channels that become idle
-    /// after it.
+    /// Watermarks move only with items, and a shuffle's last item can be bounded by channels that become idle later.
     pub(super) fn advance_when_idle(&mut self, batch: &mut MergedBatch) {
         if let Some(last) = batch.items.last() {
             let bounds = batch.bounds[batch.bounds.len() - self.inputs.len()..].iter().zip(&self.plan.inputs);

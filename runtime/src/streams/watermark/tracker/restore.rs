@@ -58,8 +58,7 @@ impl Tracker {
 
     /// Replaces the checkpoints with the current progress.
     pub(crate) fn checkpoint(&mut self, checkpoints: &mut [Option<Checkpoint>]) {
-        // A replay starts without a checkpoint. Using the wall clock keeps its sequence numbers above those of earlier
-        // checkpoints.
+        // A replay starts without a checkpoint. The wall clock keeps its sequence numbers above the earlier ones.
         self.sequence = time::now().max(self.sequence + 1);
         let inputs = self.plan.inputs.iter().map(|input| input.schemas.topic.to_owned()).zip(self.inputs.clone());
         let markers = self.outputs.iter().zip(&self.plan.outputs).filter_map(|(output, plan)| {

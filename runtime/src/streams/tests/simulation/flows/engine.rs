@@ -252,8 +252,8 @@ pub(super) static SHARED: Mutex<Option<Arc<Flow>>> = Mutex::new(None);
 
 thread_local! {
     /// The flow that is simulated on this thread, because `State::new` takes no arguments.
-    pub(super) static DRAWN: RefCell<Arc<Flow>> = RefCell::new(SHARED.lock().expect("the lock is not poisoned").clone().unwrap_or_default());
-    /// Whether all its stores are on disk.
+    pub(super) static DRAWN: RefCell<Arc<Flow>> =
+        RefCell::new(SHARED.lock().expect("the lock is not poisoned").clone().unwrap_or_default());
     pub(super) static IS_ON_DISK: Cell<bool> = const { Cell::new(false) };
 }
 

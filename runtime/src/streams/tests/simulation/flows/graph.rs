@@ -72,8 +72,7 @@ pub(super) struct Flow(pub(super) Vec<(Vec<usize>, Kind)>);
 
 /// A running stage.
 pub(super) trait Stage {
-    /// Processes an event, and returns its output. Sets `dropped` if the stage drops the event, or if its result may be
-    /// incomplete.
+    /// Processes an event, and returns its output. Sets `dropped` if it drops the event or may give a partial result.
     fn process(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError>;
 
     /// Commits the changes of the record in flight.
@@ -176,8 +175,7 @@ impl Kind {
             }
             6 => Self::Windows(TimeWindows { size, every: (size / 3).max(1), grace }, emit),
             7 => Self::Sessions(SessionWindows { gap: size / 2, grace }, emit),
-            // With a shorter grace period, windows that a later record starts would miss some late records, as they do
-            // in Kafka Streams.
+            // With less grace, windows that a later record starts would miss some late records, as in Kafka Streams.
             8 => Self::Sliding(SlidingWindows { reach: size, grace: LATEST }, emit),
             9 => {
                 let join = [Join::Inner, Join::Left, Join::Outer][rng.below(3)];

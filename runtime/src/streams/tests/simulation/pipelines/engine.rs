@@ -27,7 +27,6 @@ const CHANGELOGS: [[&str; 2]; 3] =
 thread_local! {
     /// The pipeline that is simulated on this thread.
     static PIPELINE: RefCell<Arc<Pipeline>> = RefCell::default();
-    /// Whether its stores are on disk.
     pub(super) static IS_ON_DISK: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 

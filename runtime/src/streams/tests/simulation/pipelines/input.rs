@@ -69,7 +69,6 @@ impl Input {
         Self(records)
     }
 
-    /// The events of a topic.
     pub(super) fn events(&self, topic: &str) -> Vec<Event> {
         let own = self.0.iter().filter(|(of, _, event)| *of == topic && !is_closing(&event.key));
         own.map(|(.., event)| event.clone()).collect()

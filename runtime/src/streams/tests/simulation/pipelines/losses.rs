@@ -9,7 +9,6 @@ use crate::DropReason;
 use crate::streams::tests::simulation::batch::{Operator, evaluate};
 use crate::streams::tests::simulation::event::Event;
 
-/// The committed output of one stage.
 #[derive(Debug, Default)]
 pub(super) struct StageOutput {
     pub(super) emitted: Vec<Event>,
