@@ -117,7 +117,6 @@ pub struct Harness {
     written: Written,
     dead_letters: Vec<DeadLetter>,
     retries: u64,
-    /// The reason for each skipped record.
     skip_reasons: Vec<String>,
     /// The tasks with new records, each identified by the first topic of its sub-topology and its partition.
     runnable: VecDeque<(&'static str, i32)>,

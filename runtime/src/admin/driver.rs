@@ -33,7 +33,6 @@ use crate::streams::state::restore::for_bulk_reads;
 
 /// The number of records that [`Scan::next_batch`] reads.
 pub(super) const RECORDS_PER_BATCH: usize = 1000;
-/// The interval between progress reports.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The connection of operation `O` to the cluster and to the CLI.
@@ -42,7 +41,6 @@ pub(super) struct Driver<O> {
     pub(super) group: &'static str,
     /// The configuration of consumers.
     pub(super) config: ClientConfig,
-    /// The partition count of each topic on the cluster.
     pub(super) partition_counts: HashMap<String, i32>,
     /// Whether the CLI accepts progress reports.
     pub(super) reports_progress: bool,
@@ -243,7 +241,6 @@ pub(super) fn blocking<T>(request: impl FnOnce() -> KafkaResult<T>) -> Result<T,
     })
 }
 
-/// An error with its remedy.
 pub(super) fn error(message: impl Display, help: &str) -> ServiceError {
     ServiceError::Record { record: message.to_string(), help: help.to_owned() }
 }

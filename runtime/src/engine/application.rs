@@ -44,7 +44,6 @@ pub(crate) struct TaskResources {
     pub(crate) stages: &'static [&'static str],
     /// The `enrich` calls, header access and settings of a flow.
     pub(crate) enrich_config: Arc<EnrichConfig>,
-    /// The global tables of a stream processor.
     pub(crate) global_tables: Option<Arc<dyn Any + Send + Sync>>,
 }
 

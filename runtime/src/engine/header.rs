@@ -18,7 +18,6 @@ pub fn header(name: &str) -> Option<String> {
     CURRENT_HEADERS.with_borrow(|headers| headers.get_str(name).map(str::to_owned))
 }
 
-/// Makes this record the current record of the thread.
 pub(crate) fn set_current(raw: &RawRecord<'_>) {
     CURRENT_HEADERS.set(raw.decoded_headers());
 }

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use crate::service::metrics::ConsumedTopic;
 
-/// The maximum number of attempts in one sample.
 const MAX_SAMPLE_ATTEMPTS: u32 = 32;
 /// Attempts that take longer are timed individually.
 const FAST_ATTEMPT: Duration = Duration::from_micros(20);

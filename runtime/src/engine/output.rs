@@ -129,7 +129,6 @@ impl Output {
         self.stages.count(stage);
     }
 
-    /// Publishes the stage counts to `/metrics`.
     pub(crate) fn publish_counts(&mut self) {
         self.stages.publish();
     }

@@ -79,7 +79,6 @@ pub(crate) struct Worker<H: EngineTask> {
     sent: Vec<Option<i64>>,
     /// The context that all inputs share. Only their metrics differ.
     task_context: Arc<TaskContext>,
-    /// The context of each input.
     topics: Vec<Arc<TaskContext>>,
     context: Context,
     /// Notified when all output of a batch is acknowledged or has failed.

@@ -5,7 +5,6 @@ use std::ptr::NonNull;
 
 use rdkafka::bindings::{self, rd_kafka_topic_partition_list_t};
 
-/// An owned topic partition list.
 pub(super) struct Offsets(NonNull<rd_kafka_topic_partition_list_t>);
 
 impl Offsets {

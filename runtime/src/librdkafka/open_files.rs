@@ -8,7 +8,6 @@ use std::io;
 /// macOS reports no hard limit, but refuses a soft limit above a system setting. It always accepts the last of these.
 const FALLBACKS: [libc::rlim_t; 3] = [1 << 20, 61_440, 10_240];
 
-/// Raises the soft limit to the hard limit.
 pub(crate) fn raise_open_files_limit() {
     let Some(current) = limits() else { return };
     for soft in [current.rlim_max].into_iter().chain(FALLBACKS).filter(|soft| *soft > current.rlim_cur) {

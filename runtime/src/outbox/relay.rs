@@ -45,7 +45,6 @@ const TAKEN_OVER: &str = "another instance has taken over the outbox relay";
 
 type RelayOptions<D> = <<D as Database>::Connection as Connection>::Options;
 
-/// The relay of one process.
 pub(super) struct Relay<D: Storage> {
     service: Arc<Service>,
     shared: Arc<Shared>,

@@ -10,7 +10,6 @@ use super::embed::{Config, Error};
 use super::settings::{Secret, Settings, SettingsError, duration};
 use crate::service;
 
-/// The prefix of the variables.
 pub(crate) const PREFIX: &str = "TOPOLOGY_SETTING_";
 
 /// The unread settings, and the problems found so far.
@@ -93,7 +92,6 @@ impl OwnSettings {
         })
     }
 
-    /// Returns all problems, including unknown settings.
     fn into_problems(mut self) -> SettingsError {
         for name in self.variables.into_keys() {
             self.problems.add(&format!("{PREFIX}{name}"), "the service has no such setting");

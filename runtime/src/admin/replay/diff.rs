@@ -131,7 +131,6 @@ impl StateDiff {
         self.add(topic, record.partition, key, Row { rebuilt: Some(rebuilt), stored: None });
     }
 
-    /// Adds a record that is stored on the cluster.
     pub(super) fn add_stored(&mut self, topic: &'static str, raw: &RawRecord<'_>) {
         if self.is_changelog(topic) {
             if raw.key.is_some_and(is_reserved) {
@@ -198,7 +197,6 @@ impl StateDiff {
         self.round += 1;
     }
 
-    /// The differences in each topic.
     pub(super) fn differences(&mut self) -> io::Result<Vec<(&'static str, Difference)>> {
         let mut differences: Vec<_> = self.topics().map(|topic| (topic, Difference::default())).collect();
         let round = self.round;

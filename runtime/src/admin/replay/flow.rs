@@ -24,7 +24,6 @@ const BATCH_SIZE: usize = 256;
 /// Identifies a task by the first topic of its sub-topology and its partition.
 type TaskKey = (&'static str, i32);
 
-/// The tasks of a flow.
 pub(super) struct Flow {
     inputs: HashMap<&'static str, Input>,
     tasks: BTreeMap<TaskKey, ReplayTask>,

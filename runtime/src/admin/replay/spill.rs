@@ -24,7 +24,6 @@ pub(super) trait Entry: Encode + Decode {
     fn add(&mut self, later: Self);
 }
 
-/// A map of entries that spills to disk.
 pub(super) struct SpillMap<E> {
     path: PathBuf,
     buffer: HashMap<Vec<u8>, E>,

@@ -42,7 +42,6 @@ impl GroupOffsets for GroupHandle {
 }
 
 impl GroupHandle {
-    /// The partition count of a topic.
     pub(crate) fn partitions(&self, topic: &str) -> Result<i32, KafkaError> {
         let client = self.0.upgrade().ok_or(KafkaError::Canceled)?;
         let metadata = client.fetch_metadata(Some(topic), QUERY_TIMEOUT)?;
@@ -50,7 +49,6 @@ impl GroupHandle {
         Ok(i32::try_from(count).unwrap_or(i32::MAX))
     }
 
-    /// The metadata of the committed offsets of these partitions.
     pub(crate) fn offset_metadata(
         &self,
         partitions: &[(&'static str, i32)],

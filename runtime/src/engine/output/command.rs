@@ -25,7 +25,6 @@ impl Output {
         self.command.headers.unwrap_or_default()
     }
 
-    /// Sets the reply to the current command.
     pub(crate) fn reply(&mut self, reply: CommandReply) {
         self.command.reply = Some(reply);
     }

@@ -36,7 +36,6 @@ pub(crate) trait PartitionClient: Send + Sync {
     fn topic_id(&self) -> Option<TopicId>;
 }
 
-/// An assigned partition.
 pub(crate) struct Assigned {
     pub(crate) client: Box<dyn PartitionClient>,
     pub(crate) partition_state: Arc<PartitionState>,

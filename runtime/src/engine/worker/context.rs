@@ -67,7 +67,6 @@ impl TaskContext {
         }
     }
 
-    /// Reports a consumer error for a partition.
     pub(in crate::engine) fn report(&self, topic: &str, code: RDKafkaErrorCode) {
         if code == RDKafkaErrorCode::PartitionEOF {
             return;

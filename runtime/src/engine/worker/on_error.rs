@@ -170,7 +170,6 @@ impl TaskContext {
 /// The input records of a batch whose output is in a transaction.
 #[derive(Debug)]
 pub(crate) struct Origins {
-    /// The topic of each input.
     topics: Vec<&'static str>,
     records: Arc<Records>,
     task_context: Arc<TaskContext>,

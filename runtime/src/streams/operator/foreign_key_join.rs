@@ -232,7 +232,6 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         self.key.extend_from_slice(&self.value);
     }
 
-    /// Updates `order` for the keys that have changed.
     fn update_order(&mut self) {
         for key in self.touched.drain(..) {
             if self.slots.get(&key).is_some() {

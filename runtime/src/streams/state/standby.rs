@@ -38,7 +38,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How often the partition count is refreshed.
 const METADATA_INTERVAL: Duration = Duration::from_secs(30);
 
-/// The standby replicas of a sub-topology.
 pub(crate) struct StandbyReplicas {
     state_type: StateType,
     cluster: Arc<ClusterChangelogs>,
@@ -204,7 +203,6 @@ impl ReplicaSlots {
 struct StandbyFollower {
     client: Arc<StandaloneConsumer>,
     logs: Vec<FollowedLog>,
-    /// The partition count.
     count: i32,
     /// The generation of the slots that it was created for.
     generation: u64,

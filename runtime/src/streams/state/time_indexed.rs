@@ -180,7 +180,6 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         (value, entry.time)
     }
 
-    /// Replaces or removes a value.
     pub(crate) fn replace(&mut self, key: &[u8], sort_key: P, time: i64, value: Option<V>) {
         self.fetch_one(key, sort_key);
         if value.is_none() && self.get(key, sort_key).is_none() {

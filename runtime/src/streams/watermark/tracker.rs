@@ -325,7 +325,6 @@ impl Tracker {
         }
     }
 
-    /// Rolls back the item in flight.
     pub(crate) fn roll_back(&mut self, state: &mut AnyState) {
         (self.current, self.pacer.interruption) = (None, None);
         self.stages.iter_mut().for_each(|stage| stage.next = stage.watermark);

@@ -67,7 +67,6 @@ fn busy() -> Processor {
     processor.flow(WORDS, |_, _, _| Err(HandlerError::retry("busy")))
 }
 
-/// The responses of a new process to these lines.
 fn responses(processor: Processor, lines: &[Value]) -> Vec<Value> {
     let lines: String = [json!({ "ids": {} })].iter().chain(lines).map(|line| format!("{line}\n")).collect();
     let mut output = Vec::new();
@@ -80,7 +79,6 @@ fn word(text: &str) -> Value {
     json!({ "topic": "words", "partition": 0, "timestamp": 5, "key": BASE64.encode("k"), "value": BASE64.encode(text) })
 }
 
-/// The texts that were written to a topic.
 fn texts(responses: &[Value], topic: &str) -> Vec<String> {
     let here = responses.iter().filter(|response| response["topic"] == topic);
     let text = |response: &Value| {

@@ -37,7 +37,6 @@ impl QueryServer {
         self.partitions_of(catalog.topics.first().copied().unwrap_or_default())
     }
 
-    /// The partition count of a topic.
     pub(crate) fn partitions_of(&self, topic: &'static str) -> Result<i32, HttpError> {
         let count = self.queries.partitions(self.members()?, topic);
         count.map_err(|error| HttpError::unavailable(format!("cannot fetch the partition count of `{topic}`: {error}")))

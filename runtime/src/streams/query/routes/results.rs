@@ -14,7 +14,6 @@ use crate::streams::query::{QueryableStage, Row, Rows};
 #[derive(Debug, Default)]
 pub(super) struct QueryResults {
     pub(super) lines: Vec<ResultLine>,
-    /// The partitions that have answered.
     pub(super) partitions: BTreeSet<i32>,
 }
 

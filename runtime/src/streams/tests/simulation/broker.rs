@@ -152,7 +152,6 @@ impl Broker {
         }
     }
 
-    /// Writes the markers of all committed transactions.
     pub(super) fn write_all_markers(&mut self) {
         (0..self.unmarked.len()).for_each(|_| self.write_markers(0));
     }
@@ -281,7 +280,6 @@ impl Broker {
         group.members = members.into_iter().collect();
     }
 
-    /// The current generation of the group that has this member.
     pub(super) fn generation(&self, member: &str) -> Option<i32> {
         self.groups.values().find(|group| group.members.contains(member)).map(|group| group.generation)
     }

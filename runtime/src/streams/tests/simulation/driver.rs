@@ -19,7 +19,6 @@ use crate::processor::Processor;
 use crate::record::owned::OwnedRecord;
 use crate::service::ServiceError;
 
-/// How many instances there are.
 const INSTANCES: usize = 3;
 /// The number of steps with faults, and the maximum number of fault-free steps after them.
 pub(super) const FAULT_STEPS: usize = 3000;
@@ -41,7 +40,6 @@ pub(super) struct Simulation {
     pub(super) instances: Vec<Instance>,
     /// How many processes there have been.
     pub(super) processes: usize,
-    /// The topics that are read.
     pub(super) topics: Vec<&'static str>,
     /// The input that was not written yet.
     pub(super) input: Vec<(&'static str, OwnedRecord)>,
@@ -127,7 +125,6 @@ impl Simulation {
         }
     }
 
-    /// Unassigns the partitions of an instance.
     fn unassign(&mut self, slot: usize) {
         self.assignment.values_mut().filter(|owner| **owner == Some(slot)).for_each(|owner| *owner = None);
     }

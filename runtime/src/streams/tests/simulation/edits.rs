@@ -22,7 +22,6 @@ use crate::record::owned::OwnedRecord;
 use engine::{BY_GROUP, Medium, RESULTS, SOURCE, version};
 use flow::{Edit, Flow, Kind, Record, Results, reference};
 
-/// How many edits are simulated.
 const EDITS: u64 = 40;
 /// How many steps each phase takes with faults, at most.
 const FAULT_STEPS: usize = 600;

@@ -29,7 +29,6 @@ use graph::{Limits, NAMES, Pipeline, Side, rekeyed};
 use input::{Input, closing_record};
 use losses::{StageOutput, unexplained};
 
-/// How many flows are simulated.
 const FLOWS: u64 = 40;
 
 /// A finished simulation.

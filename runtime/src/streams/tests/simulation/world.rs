@@ -75,7 +75,6 @@ impl World {
         }
     }
 
-    /// Restricts the simulation to these faults.
     pub(super) fn with_only(self, faults: &'static [Fault]) -> Self {
         Self { only: Some(faults), ..self }
     }

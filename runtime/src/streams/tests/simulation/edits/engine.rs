@@ -198,7 +198,6 @@ fn aggregate<const V: usize>(
     }
 }
 
-/// The processor of version `V`.
 pub(super) fn version<const V: usize>() -> Processor {
     let kind = installed(V).flow.kind;
     let mut processor = Processor::new(INFO, "edited").repartition(BY_GROUP).sink(RESULTS);

@@ -193,7 +193,6 @@ impl Kind {
     }
 }
 
-/// The output of a stateless stage for an event.
 pub(super) fn stateless(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError> {
     let can_be_divided = |by| event.value.rem_euclid(by) == 0;
     match kind {

@@ -69,7 +69,6 @@ impl ReferenceStage {
         assert!(lost.is_none() || self.dropped.is_some(), "{event:?} misses {lost:?} uncounted in {:?}", self.kind);
     }
 
-    /// The last entry of a key.
     fn last(&self, key: &str) -> Option<&Seen> {
         self.seen.iter().rfind(|seen| seen.key == key)
     }

@@ -127,7 +127,6 @@ fn matched(
 }
 
 impl Stage {
-    /// Processes an event of its main input.
     fn process(&mut self, event: &Event) -> Result<Processed, HandlerError> {
         let (time, key, add) = (event.time, event.key.as_str(), |sum: &mut i64| *sum = sum.wrapping_add(event.value));
         let (windows, has_closed) = match self {

@@ -139,7 +139,6 @@ impl Pipeline {
     }
 }
 
-/// Applies a `key_by` to an event.
 pub(super) fn rekeyed(event: &Event) -> Event {
     Event { key: format!("k{}", event.value.rem_euclid(7) % 5), ..event.clone() }
 }
