@@ -1,4 +1,4 @@
-//! What every service has around its work: settings, logs, metrics, readiness, HTTP routes and shutdown.
+//! The infrastructure of every service: settings, logs, metrics, readiness, HTTP routes and shutdown.
 //!
 //! * [`process`] runs a service as a whole process; [`embed`] runs it inside an application.
 //! * [`settings`], [`own_settings`]: environment variables. [`context`]: the process context passed to handlers.
@@ -98,7 +98,7 @@ impl Shutdown {
 pub(crate) struct Service {
     settings: Settings,
     context: Context,
-    ending: Shutdown,
+    shutdown: Shutdown,
     readiness: Arc<Readiness>,
     metrics: Arc<Metrics>,
     registry: Registry,
@@ -118,16 +118,16 @@ impl Service {
         let registry = Registry::new(settings.registry());
         registry.check_certificates()?;
         settings.security().credentials.certificate()?;
-        let (ending, readiness) = (Shutdown::new(), Arc::new(Readiness::new()));
+        let (shutdown, readiness) = (Shutdown::new(), Arc::new(Readiness::new()));
         let watch = watch::handle().map_err(ServiceError::Threads)?;
-        watch.spawn(watch::report_stopping(ending.clone(), Arc::clone(&readiness)));
-        let context = Context::new(info, settings.instance().to_owned(), ending.stop_signal.clone());
+        watch.spawn(watch::report_stopping(shutdown.clone(), Arc::clone(&readiness)));
+        let context = Context::new(info, settings.instance().to_owned(), shutdown.stop_signal.clone());
         let metrics = Metrics::new();
         metrics.service.get_or_init(|| (info, Arc::clone(&readiness)));
         Ok(Self {
             settings,
             context,
-            ending,
+            shutdown,
             readiness,
             metrics,
             registry,
@@ -147,8 +147,8 @@ impl Service {
         self.context.clone()
     }
 
-    pub(crate) fn ending(&self) -> &Shutdown {
-        &self.ending
+    pub(crate) fn shutdown(&self) -> &Shutdown {
+        &self.shutdown
     }
 
     pub(crate) fn readiness(&self) -> &Arc<Readiness> {
@@ -173,23 +173,23 @@ impl Service {
     }
 
     /// Reports a reason in `/ready`, and logs it if it has changed.
-    pub(crate) fn waits(&self, need: Need, reason: &str) {
-        if self.readiness.waits(need, reason) {
+    pub(crate) fn set_waiting(&self, need: Need, reason: &str) {
+        if self.readiness.set_waiting(need, reason) {
             tracing::warn!("{reason}");
         }
     }
 
     /// Reports a reason in `/ready` without logging it, for the normal phases of startup.
-    pub(crate) fn waits_quietly(&self, need: Need, reason: &str) {
-        self.readiness.waits(need, reason);
+    pub(crate) fn set_waiting_quietly(&self, need: Need, reason: &str) {
+        self.readiness.set_waiting(need, reason);
     }
 
     /// Sleeps until the pause elapses or shutdown starts.
     pub(crate) async fn pause(&self, pause: Duration) {
-        tokio::select! { () = self.sleep(pause) => {}, _ = self.ending.wait() => {} }
+        tokio::select! { () = self.sleep(pause) => {}, _ = self.shutdown.wait() => {} }
     }
 
-    /// A timer of the watch thread. One of an application's runtime would panic when that shuts down.
+    /// A timer on the watch thread. A timer on an application's runtime would panic when that runtime shuts down.
     pub(crate) fn sleep(&self, duration: Duration) -> tokio::time::Sleep {
         let _entered = self.watch.enter();
         tokio::time::sleep(duration)
@@ -199,7 +199,7 @@ impl Service {
 /// The properties of the HTTP port that additional routes need.
 pub(crate) struct HttpPort {
     pub(crate) bound: SocketAddr,
-    /// Who may read state through it.
+    /// Which clients may query state through the port.
     pub(crate) access: StateAccess,
     pub(crate) tokens: HttpTokens,
     pub(crate) readiness: Arc<Readiness>,

@@ -117,13 +117,12 @@ pub struct Harness {
     written: Written,
     dead_letters: Vec<DeadLetter>,
     retries: u64,
-    /// Why each record was skipped.
     skip_reasons: Vec<String>,
     /// The tasks with new records, each identified by the first topic of its sub-topology and its partition.
     runnable: VecDeque<(&'static str, i32)>,
     now: Duration,
     /// When each task with an idle timeout last received a record.
-    heard: BTreeMap<(&'static str, i32), Duration>,
+    last_record_at: BTreeMap<(&'static str, i32), Duration>,
     /// The scheduled retries: due time, retry topic and record.
     later: Vec<(Duration, &'static str, OwnedRecord)>,
     /// `None` for a consumer, and without the feature `streams`.
@@ -143,7 +142,6 @@ trait TestState: Any + Send + Sync {
 
     fn changelogs(&self) -> &[&'static str];
 
-    /// Stores a record of a changelog.
     fn store(&self, changelog: &'static str, record: OwnedRecord);
 
     /// The records of the changelogs, and those of the global tables.
@@ -207,7 +205,7 @@ impl Harness {
             skip_reasons: Vec::new(),
             runnable: VecDeque::new(),
             now: Duration::ZERO,
-            heard: BTreeMap::new(),
+            last_record_at: BTreeMap::new(),
             later: Vec::new(),
             state,
         }
@@ -312,7 +310,7 @@ impl Harness {
     /// Advances time, runs the retries that become due, and returns their outcomes. With `idle`, windows also close and
     /// timers fire; any resulting failures are among the outcomes.
     pub fn advance(&mut self, time: Duration) -> Vec<Outcome> {
-        let mut outcomes = self.pass(time);
+        let mut outcomes = self.advance_idle_time(time);
         while let Some(next) = self.later.iter().position(|(due, ..)| *due <= self.now) {
             let (_, topic, record) = self.later.remove(next);
             outcomes.push(self.handle(topic, vec![record]));

@@ -1,4 +1,4 @@
-//! Ensures that no instance runs while an operator replaces its state. The CLI does this itself before it asks.
+//! Ensures that no instance runs while an operator replaces its state. The CLI checks this itself before a request.
 
 use std::time::{Duration, Instant};
 

@@ -21,7 +21,6 @@ use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// The number of records taken from a partition at once.
 const BATCH_SIZE: usize = 1000;
-/// The timeout of one request to the cluster.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for records of a partition before polling again.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -183,7 +182,7 @@ impl MergingReader {
 
     /// Waits until every unfinished partition has a record, and returns the index of the one furthest behind. Returns
     /// `None` at the end, and on shutdown.
-    pub(super) async fn next(&mut self, ending: &Shutdown) -> Option<usize> {
+    pub(super) async fn next(&mut self, shutdown: &Shutdown) -> Option<usize> {
         loop {
             let (mut oldest, mut waiting): (Option<(i64, usize)>, _) = (None, None);
             for (index, cursor) in self.cursors.iter_mut().enumerate() {
@@ -196,9 +195,9 @@ impl MergingReader {
             let Some(index) = waiting else { return oldest.map(|(_, index)| index) };
             if let Some(PartitionCursor { topic, .. }) = self.cursors.iter().find(|cursor| cursor.is_denied) {
                 let help = "grant the principal `Read` on the topic, or use other credentials; nothing was changed";
-                ending.fail(error(format!("not authorized to read topic `{topic}`"), help));
+                shutdown.fail(error(format!("not authorized to read topic `{topic}`"), help));
             }
-            if ending.is_set() {
+            if shutdown.is_set() {
                 return None;
             }
             self.client.poll(Duration::ZERO);

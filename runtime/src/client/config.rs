@@ -28,8 +28,7 @@ const BATCH_BYTES: u32 = 1_000_000;
 /// The capacity of a producer's queue, in records and in KiB. librdkafka's defaults are 100,000 records and 1 GiB.
 pub(crate) const QUEUED_RECORDS: usize = 50_000;
 const QUEUED_KILOBYTES: u32 = 32 << 10;
-const NO_BROKER: &str = "no broker answers";
-/// The timeout of one metadata request.
+const NO_BROKER: &str = "no broker responded";
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The properties of a consumer that is a member of `group`.
@@ -81,7 +80,7 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
 
 /// Adjusts the properties for a consumer of co-partitioned topics. A table rarely has new records, so a fetch for the
 /// table alone blocks for `fetch.wait.max.ms`. The other topics need enough prefetched records to cover that wait.
-pub(crate) fn reading_together(mut config: ClientConfig, service: &Service) -> ClientConfig {
+pub(crate) fn for_group_member(mut config: ClientConfig, service: &Service) -> ClientConfig {
     config.set("queued.min.messages", "6000");
     overridden(config, service.settings())
 }
@@ -131,7 +130,7 @@ pub(crate) fn processor_config(service: &Service, topics: &[TopicSchemas]) -> Cl
     let mut config = producer_config(service, topics);
     config
         .set("message.timeout.ms", "0")
-        // The input records of these records are held in memory too.
+        // The input records that produced the queued records are held in memory too.
         .set("queue.buffering.max.messages", "20000");
     overridden(config, service.settings())
 }
@@ -139,7 +138,7 @@ pub(crate) fn processor_config(service: &Service, topics: &[TopicSchemas]) -> Cl
 /// The properties of a producer of commands whose sender waits for the reply.
 pub(crate) fn caller_config(service: &Service, topics: &[TopicSchemas]) -> ClientConfig {
     let mut config = producer_config(service, topics);
-    // The sender has timed out by then.
+    // The sender of a command has timed out after 10 s.
     config.set("linger.ms", "0").set("message.timeout.ms", "10000").set("max.in.flight.requests.per.connection", "5");
     overridden(config, service.settings())
 }
@@ -258,21 +257,21 @@ pub(crate) async fn await_topics<F>(service: &Service, topics: Vec<&'static str>
 where
     F: Fn(&str) -> TopicState + Clone + Send + 'static,
 {
-    service.waits_quietly(Need::Topics, "fetching topic metadata from the cluster");
+    service.set_waiting_quietly(Need::Topics, "fetching topic metadata from the cluster");
     for topic in topics {
         let mut backoff = Backoff::startup();
-        while !service.ending().is_set() {
+        while !service.shutdown().is_set() {
             let state = state.clone();
             let result = tokio::task::spawn_blocking(move || state(topic)).await.map_err(ServiceError::client)?;
             let TopicState::Unknown(reason) = result else { break };
             // The request only times out; the reason for a failed login arrives as a client error.
             let login = service.readiness().login_failure().filter(|_| reason.starts_with(NO_BROKER));
             let login = login.map(|failure| service.settings().security().credentials.explain(&failure));
-            service.waits(Need::Topics, &login.unwrap_or(reason));
+            service.set_waiting(Need::Topics, &login.unwrap_or(reason));
             service.pause(backoff.pause()).await;
         }
     }
-    service.readiness().met(Need::Topics);
+    service.readiness().mark_met(Need::Topics);
     Ok(())
 }
 
@@ -288,7 +287,7 @@ pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
     }
     if brokers.any(|broker| broker.state == "UP" && (broker.waitresp_cnt == 0 || broker.rxidle < UNRESPONSIVE_MICROS)) {
         readiness.note_connection();
-        if readiness.met(Need::Brokers) {
+        if readiness.mark_met(Need::Brokers) {
             tracing::info!("connected to the cluster again");
         }
     } else if !readiness.was_connected(STATISTICS_INTERVAL * 3 / 2) {
@@ -333,8 +332,8 @@ fn note_login_failure(reason: &str, readiness: &Readiness) {
 }
 
 fn note_unreachable(readiness: &Readiness) {
-    if readiness.waits(Need::Brokers, "no broker can be reached") {
-        tracing::warn!("no broker can be reached; trying again until one can");
+    if readiness.set_waiting(Need::Brokers, "no broker can be reached") {
+        tracing::warn!("no broker can be reached; retrying");
     }
 }
 
@@ -371,12 +370,12 @@ mod tests {
     }
 
     #[test]
-    fn a_client_without_a_connection_is_no_outage_while_another_has_one() {
+    fn outage_requires_all_clients_to_be_disconnected() {
         let readiness = Readiness::new();
         note_brokers(&reported("INIT"), &readiness);
-        assert!(readiness.met(Need::Brokers), "the only client's report counts");
+        assert!(readiness.mark_met(Need::Brokers), "the only client's report counts");
         note_brokers(&reported("UP"), &readiness);
         note_brokers(&reported("INIT"), &readiness);
-        assert!(!readiness.met(Need::Brokers));
+        assert!(!readiness.mark_met(Need::Brokers));
     }
 }

@@ -43,7 +43,7 @@ pub struct FailureTopics {
 }
 
 impl FailureTopics {
-    /// The same topics with their names on the cluster.
+    /// Returns these topics with their names on the cluster.
     pub(crate) fn on_cluster(self) -> Self {
         let retry = prefix::each(self.retry, |(name, delay)| (prefix::topic(name), delay));
         Self { retry, dead_letters: self.dead_letters.map(prefix::topic) }
@@ -112,7 +112,6 @@ impl FailureRouter {
         Self { probes: false, ..self }
     }
 
-    /// Whether a topic is one of the failure topics.
     pub(crate) fn has(&self, topic: &str) -> bool {
         self.topics.names().any(|name| name == topic)
     }
@@ -194,7 +193,7 @@ impl FailureRouter {
     }
 
     async fn admit_and_write(&self, record: &Outgoing<'_>, acks: &mut AckTracker) -> Result<(), SendError> {
-        if self.probes && self.producer.doubts(record) {
+        if self.probes && self.producer.needs_probe(record) {
             self.producer.admit(record).await?;
         }
         self.producer.write_for(record, acks).await
@@ -208,10 +207,10 @@ impl FailureRouter {
         failure.is_retryable() && failure.is_the_records_fault() && !self.has(topic) && self.circuit_breaker.failed()
     }
 
-    /// Waits until a held-back record may make its last attempt: see [`CircuitBreaker::turn`]. `backoff` is the maximum
+    /// Waits until a held-back record may make its last attempt: see [`CircuitBreaker::await_trial`]. `backoff` is the maximum
     /// retry backoff.
-    pub(crate) async fn turn(&self, backoff: Duration) -> bool {
-        self.circuit_breaker.turn(self.min_pause.max(backoff)).await
+    pub(crate) async fn await_trial(&self, backoff: Duration) -> bool {
+        self.circuit_breaker.await_trial(self.min_pause.max(backoff)).await
     }
 
     /// Records a success. Returns whether it closes the circuit breaker.

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use crate::service::metrics::ConsumedTopic;
 
-/// The maximum number of attempts in one sample.
 const MAX_SAMPLE_ATTEMPTS: u32 = 32;
 /// Attempts that take longer are timed individually.
 const FAST_ATTEMPT: Duration = Duration::from_micros(20);
@@ -41,7 +40,7 @@ impl LatencySampler {
     }
 
     /// Counts an attempt. Returns the current time if it ended the sample.
-    pub(super) fn tried(&mut self, metrics: &ConsumedTopic) -> Option<Instant> {
+    pub(super) fn record_attempt(&mut self, metrics: &ConsumedTopic) -> Option<Instant> {
         self.tries += 1;
         (self.tries >= self.length).then(|| self.finish(metrics))
     }
@@ -70,13 +69,13 @@ mod tests {
     use crate::service::metrics::Metrics;
 
     #[test]
-    fn counts_every_try_and_every_record() {
+    fn counts_every_attempt_and_every_record() {
         let metrics = Metrics::new();
         let topic = metrics.consumed("orders");
         let mut latency = LatencySampler::new();
         for _ in 0..1000 {
             latency.done();
-            latency.tried(&topic);
+            latency.record_attempt(&topic);
         }
         latency.finish(&topic);
         let text = metrics.text();

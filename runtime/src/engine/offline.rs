@@ -15,23 +15,23 @@ use crate::service::context::Context;
 /// Where to spill state that may not fit in memory.
 #[derive(Debug)]
 pub(crate) struct SpillConfig {
-    pub(crate) folder: PathBuf,
+    pub(crate) directory: PathBuf,
     /// The memory budget of all tasks, in bytes.
     pub(crate) memory: usize,
-    /// What the tasks share to stay within that budget. Only the streams layer knows its type.
+    /// The state that the tasks share to stay within that budget. Only the streams layer knows its type.
     pub(crate) shared: OnceLock<Arc<dyn Any + Send + Sync>>,
 }
 
 impl SpillConfig {
-    pub(crate) fn new(folder: PathBuf, memory: usize) -> Self {
-        Self { folder, memory, shared: OnceLock::new() }
+    pub(crate) fn new(directory: PathBuf, memory: usize) -> Self {
+        Self { directory, memory, shared: OnceLock::new() }
     }
 }
 
 /// A partition's task and its state, which is initially empty.
 pub(crate) trait OfflineTask: Send {
     /// Moves as much of the state as possible to disk. Called before the first record.
-    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()>;
+    fn spill(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()>;
 
     /// Combines its inputs. Called before the first record.
     fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue;
@@ -72,7 +72,7 @@ impl<H: EngineTask> OfflineRunner<H> {
 }
 
 impl<H: EngineTask> OfflineTask for OfflineRunner<H> {
-    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()> {
+    fn spill(&mut self, partition: i32, spill_config: &SpillConfig) -> io::Result<()> {
         self.task.spill(&mut self.task_state, partition, spill_config)
     }
 

@@ -46,7 +46,7 @@ pub struct Output {
     checks: refused::StepChecks,
 }
 
-/// What the stages of a stream processor share while they process a record.
+/// The context that the stages of a stream processor share while they process a record.
 #[derive(Default)]
 pub(crate) struct StageContext {
     /// The start and the end of the window whose result is being emitted.
@@ -129,9 +129,8 @@ impl Output {
         self.stages.count(stage);
     }
 
-    /// Publishes the stage counts to `/metrics`.
     pub(crate) fn publish_counts(&mut self) {
-        self.stages.tell();
+        self.stages.publish();
     }
 
     /// Writes one record to `topic`.
@@ -172,7 +171,7 @@ impl Output {
             partition: None,
             timestamp: self.time,
             headers,
-            earlier: Compaction::Stays,
+            earlier: Compaction::Keep,
             stamp: None,
         };
         Ok(self.records.push_mut(staged))
@@ -211,7 +210,7 @@ impl Output {
     pub fn enriched<T: 'static>(&mut self, number: usize) -> Result<T, HandlerError> {
         let why = "a filter upstream of an `enrich` gave two different results for the same record; the filter must \
             depend only on the record";
-        self.enrichment.answer(number).ok_or_else(|| HandlerError::retry(why))
+        self.enrichment.result(number).ok_or_else(|| HandlerError::retry(why))
     }
 
     /// Discards the output of the previous record.

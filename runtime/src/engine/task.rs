@@ -1,4 +1,4 @@
-//! What the engine calls to process one partition, divided by role.
+//! The traits that the engine calls to process one partition, divided by role.
 //!
 //! Every task implements [`Task`]. The other three traits have hooks for stream processing; a [`SimpleTask`] gets their
 //! defaults.
@@ -22,7 +22,6 @@ pub(crate) trait Task: Send + Sync + 'static {
     /// The state that a partition's task carries from record to record.
     type State: Send + Sync;
 
-    /// Creates the state of a new task.
     fn new_state(&self) -> Self::State;
 
     /// The topic and its schemas; the first topic, if several are co-partitioned.
@@ -111,7 +110,7 @@ pub(crate) trait Lifecycle: Task {
     fn consume(&self, _raw: &RawRecord<'_>, _task_state: &mut Self::State) {}
 
     /// Whether [`flush`](Self::flush) has something to write although no record was processed.
-    fn owes_commit(&self, _task_state: &mut Self::State) -> bool {
+    fn needs_commit(&self, _task_state: &mut Self::State) -> bool {
         false
     }
 
@@ -181,8 +180,8 @@ pub(crate) trait Punctuation: Task {
         ready(Ok(false))
     }
 
-    /// Emits what is due up to the watermarks of another task of this partition, which `reached` gives by changelog.
-    /// Returns whether anything was due.
+    /// Emits the results that are due up to the watermarks of another task of this partition. `reached` returns those
+    /// watermarks by changelog. Returns whether any result was due.
     fn catch_up(
         &self,
         _reached: offline::StoreWatermarks<'_>,

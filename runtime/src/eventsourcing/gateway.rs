@@ -29,7 +29,6 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a waiting sender checks that the partition is still assigned to this instance.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The command topic and its formats.
 #[derive(Clone, Debug)]
 pub(crate) struct CommandTopic {
     pub(crate) schemas: TopicSchemas,
@@ -160,11 +159,11 @@ impl CommandGateway {
         #[cfg(feature = "opentelemetry")]
         let delivery = opentelemetry::trace::FutureExt::with_context(delivery, command.trace.clone());
         delivery.await.map_err(CallError::Unwritten)?;
-        let began = Instant::now();
+        let started_at = Instant::now();
         // After a rebalance the new owner decides the command, and cannot reply to this sender.
-        while began.elapsed() < REPLY_TIMEOUT && queries.open_partitions(0).contains(&partition) {
-            if let Ok(answer) = tokio::time::timeout(POLL_INTERVAL, &mut waiting.answered).await {
-                return answer.map_err(|_| CallError::Unknown);
+        while started_at.elapsed() < REPLY_TIMEOUT && queries.open_partitions(0).contains(&partition) {
+            if let Ok(reply) = tokio::time::timeout(POLL_INTERVAL, &mut waiting.response).await {
+                return reply.map_err(|_| CallError::Unknown);
             }
         }
         Err(CallError::Unknown)

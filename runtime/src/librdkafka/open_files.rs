@@ -8,7 +8,6 @@ use std::io;
 /// macOS reports no hard limit, but refuses a soft limit above a system setting. It always accepts the last of these.
 const FALLBACKS: [libc::rlim_t; 3] = [1 << 20, 61_440, 10_240];
 
-/// Raises the soft limit to the hard limit.
 pub(crate) fn raise_open_files_limit() {
     let Some(current) = limits() else { return };
     for soft in [current.rlim_max].into_iter().chain(FALLBACKS).filter(|soft| *soft > current.rlim_cur) {
@@ -19,7 +18,7 @@ pub(crate) fn raise_open_files_limit() {
     }
 }
 
-/// Names the limit, if a message reports `EMFILE`. Libraries pass on only the message of that error.
+/// Returns advice that names the limit, if a message reports `EMFILE`. Libraries pass on only that error's message.
 pub(crate) fn open_files_advice(message: &str) -> Option<String> {
     let emfile = io::Error::from_raw_os_error(libc::EMFILE).to_string();
     let limit = limits().filter(|_| emfile.split(" (").next().is_some_and(|text| message.contains(text)))?.rlim_cur;

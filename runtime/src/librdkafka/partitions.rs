@@ -27,7 +27,7 @@ pub(crate) fn partition_of(key: &[u8], count: i32) -> i32 {
 }
 
 /// The metadata of the last commit in each partition; `None` for a partition without a commit. Blocks.
-pub(crate) fn notes<C: ConsumerContext>(
+pub(crate) fn offset_metadata<C: ConsumerContext>(
     consumer: &BaseConsumer<C>,
     partitions: &[(&str, i32)],
     timeout: Duration,
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_has_the_partition_that_java_gives_it() {
+    fn partitions_match_the_java_partitioner() {
         // The expected values are those of the Java client's `Utils.murmur2`.
         assert_eq!(["tea", "rice", "foobar"].map(|key| partition_of(key.as_bytes(), 12)), [2, 5, 6]);
     }

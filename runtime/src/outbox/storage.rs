@@ -20,7 +20,6 @@ const MAX_BYTES: i64 = 8 << 20;
 /// An empty list of row ids.
 pub(super) const NO_IDS: &str = "[]";
 
-/// The connection options of a database.
 type Options<D> = <<D as Database>::Connection as Connection>::Options;
 
 /// The active relay of a service.
@@ -288,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn takes_no_more_bytes_than_a_batch_has_but_one_row_at_least() {
+    fn a_batch_respects_its_byte_limit_but_has_at_least_one_row() {
         let half = MAX_BYTES / 2;
         assert_eq!(last_of(&[]), None);
         assert_eq!(last_of(&[(3, MAX_BYTES * 2), (4, 1)]), Some(3));

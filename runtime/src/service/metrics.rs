@@ -1,4 +1,4 @@
-//! Counts what a service does. `collector` reads the counters for `/metrics`.
+//! The metrics of a service. `collector` reads the counters for `/metrics`.
 
 mod collector;
 pub(crate) mod watermarks;
@@ -46,7 +46,6 @@ pub(crate) struct Metrics {
     purges_failed: AtomicU64,
 }
 
-/// The counters of a consumed topic.
 #[derive(Debug, Default)]
 pub(crate) struct ConsumedTopic {
     consumed: AtomicU64,

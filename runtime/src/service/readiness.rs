@@ -99,7 +99,7 @@ impl Readiness {
         Self { state: Mutex::new(state) }
     }
 
-    /// Reports why a task makes no progress. The reason is logged unless another stall has it already.
+    /// Reports why a task makes no progress. The reason is logged unless another stall has the same reason.
     pub(crate) fn stall(self: &Arc<Self>, reason: String) -> Stall {
         let mut state = self.state();
         let (number, is_new) = (state.next_stall, !state.stalls.values().any(|known| *known == reason));
@@ -113,7 +113,7 @@ impl Readiness {
     }
 
     /// Records what the service is waiting for. Returns whether the reason has changed, so that it is logged once.
-    pub(crate) fn waits(&self, need: Need, reason: impl Into<String>) -> bool {
+    pub(crate) fn set_waiting(&self, need: Need, reason: impl Into<String>) -> bool {
         let reason = reason.into();
         let mut state = self.state();
         let changed = state.unmet.get(&need) != Some(&reason);
@@ -122,7 +122,7 @@ impl Readiness {
     }
 
     /// Marks a precondition as met. Returns whether it was unmet before.
-    pub(crate) fn met(&self, need: Need) -> bool {
+    pub(crate) fn mark_met(&self, need: Need) -> bool {
         self.state().unmet.remove(&need).is_some()
     }
 
@@ -133,7 +133,7 @@ impl Readiness {
 
     /// Marks startup as complete.
     pub(crate) fn started(&self) {
-        self.met(Need::Start);
+        self.mark_met(Need::Start);
         if !self.state().unmet.contains_key(&Need::Stop) {
             tracing::info!("started");
         }
@@ -188,11 +188,11 @@ mod tests {
     #[test]
     fn is_ready_when_every_need_is_met() {
         let readiness = Readiness::new();
-        assert!(readiness.waits(Need::Topics, "topic `a` does not exist"));
-        assert!(!readiness.waits(Need::Topics, "topic `a` does not exist"));
+        assert!(readiness.set_waiting(Need::Topics, "topic `a` does not exist"));
+        assert!(!readiness.set_waiting(Need::Topics, "topic `a` does not exist"));
         readiness.started();
         assert_eq!(readiness.report().reasons, ["topic `a` does not exist"]);
-        assert!(readiness.met(Need::Topics));
+        assert!(readiness.mark_met(Need::Topics));
         assert!(readiness.report().reasons.is_empty());
     }
 

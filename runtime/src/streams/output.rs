@@ -26,7 +26,7 @@ impl Output {
         key: &K::Borrowed,
         value: &V::Borrowed,
     ) -> Result<(), HandlerError> {
-        self.stage(topic, key, value)?.earlier = Compaction::IsReplaced;
+        self.stage(topic, key, value)?.earlier = Compaction::Replace;
         Ok(())
     }
 
@@ -42,7 +42,7 @@ impl Output {
         total: T,
     ) -> Result<(), HandlerError> {
         self.stage(&topic.with_subtotals::<T>(), key, &Subtotal::Of(total))?.earlier =
-            Compaction::IsJoined(partial_aggregate::join::<T>);
+            Compaction::Combine(partial_aggregate::join::<T>);
         Ok(())
     }
 
@@ -96,7 +96,7 @@ impl Output {
         self.dropped(stage, DropReason::Late);
     }
 
-    /// Marks all that the step has emitted and changed so far as due. `stage` fired last.
+    /// Marks all output and state changes of the step so far as due results. `stage` is the stage that fired last.
     #[inline]
     pub(crate) fn end_due(&mut self, stage: &'static str, state: &mut AnyState) {
         self.end_record(state);

@@ -28,7 +28,7 @@ pub trait State: Send + Sync + 'static {
     fn new() -> Self;
 
     /// Visits every store, with the name of its changelog topic.
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store));
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store));
 
     /// Whether all its stores are on disk, with a cache in memory. Default: they are in memory.
     fn is_on_disk() -> bool {
@@ -40,7 +40,7 @@ pub trait State: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// What the content of its stores depends on. Default: nothing is declared, so the state of any other flow is accepted.
+    /// The identities of its stores. Default: none, so the state of any other flow is accepted.
     fn identities() -> Vec<StoreIdentity> {
         Vec::new()
     }
@@ -53,7 +53,7 @@ pub trait State: Send + Sync + 'static {
 pub type Step<K, V, S> =
     fn(&<K as Format>::Borrowed, &<V as Format>::Borrowed, &mut S, &mut Output) -> Result<(), HandlerError>;
 
-/// Emits what is due at a watermark. Returns whether anything was.
+/// Emits the results that are due at a watermark. Returns whether it emitted any.
 pub type Tick<S> = fn(i64, &mut S, &mut Output) -> Result<bool, HandlerError>;
 
 /// A sub-topology: stages that share state and run in one task.

@@ -41,7 +41,7 @@ use misrouted::CommandRouter;
 /// Runs a sub-topology.
 pub(super) struct StreamTask {
     /// The index of the sub-topology in the processor.
-    pub(super) part: usize,
+    pub(super) sub_topology: usize,
     pub(super) state_type: StateType,
     pub(super) inputs: Vec<Arc<dyn Input>>,
     pub(super) plan: Arc<Plan>,
@@ -54,14 +54,13 @@ pub(super) struct StreamTask {
     pub(super) replicas: Option<Arc<StandbyReplicas>>,
 }
 
-/// The state of the task of one partition.
 pub(crate) struct StreamTaskState {
     stores: Checkpointed,
     tracker: Tracker,
     /// Whether a store has a clock that follows no watermark.
     has_own_clock: bool,
     checkpoint: TaskCheckpoint,
-    /// The partition count of its state, if it is a processor's on a cluster.
+    /// The partition count for which its state was built. Set only for a processor on a cluster.
     placement: Option<Placement>,
     /// The indexes of the source topics among its inputs, if state has been moved: their producers may use an earlier count.
     checked_inputs: Vec<usize>,
@@ -72,7 +71,7 @@ pub(crate) struct StreamTaskState {
     latest: i64,
     sizes: StoreSizes,
     /// The changelog offsets up to which the state was restored.
-    marks: RestorePositions,
+    positions: RestorePositions,
     /// Marks this partition as local, so that no standby replica of it is maintained here.
     active: Option<ActivePartition>,
     /// Set until the state is restored.
@@ -114,14 +113,16 @@ impl StreamTask {
         let mut latest = i64::MIN;
         state.each(&mut |_, store| latest = latest.max(store.now().unwrap_or(i64::MIN)));
         match &self.resources.changelogs {
-            Changelogs::Memory(memory) => memory.latest(self.part, partition, |known| known.unwrap_or(latest)),
+            Changelogs::Memory(memory) => memory.latest(self.sub_topology, partition, |known| known.unwrap_or(latest)),
             Changelogs::Cluster(_) => latest,
         }
     }
 
     /// Moves changelog positions past the records that the brokers have acknowledged.
-    fn advance_marks(&self, marks: &mut RestorePositions, partition: i32) {
-        marks.iter_mut().for_each(|(topic, mark)| mark.next = mark.next.max(self.written(topic, partition)));
+    fn advance_positions(&self, positions: &mut RestorePositions, partition: i32) {
+        positions
+            .iter_mut()
+            .for_each(|(topic, position)| position.next = position.next.max(self.written(topic, partition)));
     }
 
     /// The end offset of the writes to a changelog since the last call.
@@ -141,7 +142,7 @@ impl Task for StreamTask {
     fn new_state(&self) -> StreamTaskState {
         let sizes = StoreSizes { metrics: Arc::clone(&self.resources.engine.metrics), reported: Vec::new() };
         let waiting = RestoreInProgress::begin(&self.resources.changelogs);
-        let (mut output, marks) = (self.resources.engine.output(), RestorePositions::new());
+        let (mut output, positions) = (self.resources.engine.output(), RestorePositions::new());
         let mut stores = Checkpointed::new(self.state_type);
         let (mut has_clock, mut has_own_clock) = (false, false);
         stores.state.each(&mut |_, store| {
@@ -163,7 +164,7 @@ impl Task for StreamTask {
             output,
             latest: i64::MIN,
             sizes,
-            marks,
+            positions,
             active: None,
             waiting,
             queries: None,
@@ -246,26 +247,26 @@ impl Task for StreamTask {
         }
         let output = &mut task_state.output;
         task_state.latest = output.time_of_record().max(task_state.latest);
-        if let (Some(calls), Some(answer)) = (&self.resources.calls, output.take_answer()) {
-            if let Some(reason) = answer.reason() {
+        if let (Some(calls), Some(reply)) = (&self.resources.calls, output.take_reply()) {
+            if let Some(reason) = reply.reason() {
                 self.resources.engine.metrics.refused();
                 tracing::debug!(topic = self.topic(raw.input), offset = raw.offset, "rejected a command: {reason}");
             }
-            calls.note(raw, &answer);
-            calls.promise(output.terms(), answer).into_iter().for_each(|promise| acks.on_commit(promise));
+            calls.record_rejection(raw, &reply);
+            calls.callback(output.command_headers(), reply).into_iter().for_each(|callback| acks.on_commit(callback));
         }
         Ok(())
     }
 }
 
 impl StreamTask {
-    /// Emits what is due before a record, then passes the record through the stages.
+    /// Emits the results that are due before a record, then passes the record through the stages.
     #[inline]
     fn apply(&self, raw: &RawRecord<'_>, timestamp: i64, task_state: &mut StreamTaskState) -> Result<(), Failure> {
         if !self.plan.is_tracked() {
             return self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output);
         }
-        task_state.tracker.aim(raw, timestamp);
+        task_state.tracker.set_item_targets(raw, timestamp);
         task_state.tracker.advance(&self.fires, &mut task_state.stores.state, &mut task_state.output)?;
         task_state.output.end_due(task_state.tracker.fired(), &mut task_state.stores.state);
         if task_state.tracker.is_interrupted() {
@@ -295,9 +296,9 @@ impl StreamTask {
         if raw.is_record() || !self.plan.is_tracked() {
             return Ok(());
         }
-        task_state.tracker.aim(raw, i64::MIN);
+        task_state.tracker.set_item_targets(raw, i64::MIN);
         let emitted = self.emit_due(task_state, acks, |task_state| self.advance(task_state).map(|_| true)).await;
-        // There is no record to skip or to dead-letter in its place.
+        // A control item has no record that could be skipped or dead-lettered.
         emitted.map(drop).map_err(|failure| match failure {
             Failure::Due { .. } | Failure::Timer { .. } => failure,
             cause => Failure::Due { stage: task_state.tracker.fired(), cause: Box::new(cause) },
@@ -305,7 +306,7 @@ impl StreamTask {
     }
 
     /// Runs `emit` and writes its output. Clocks advance only if it returns true, so an idle topic causes no
-    /// transactions, and makes no record late needlessly.
+    /// transactions, and does not needlessly make later records late.
     async fn emit_due(
         &self,
         task_state: &mut StreamTaskState,
@@ -359,11 +360,11 @@ impl StreamTask {
     }
 }
 
-/// The failure of a record, or that of the timer that fired before it.
+/// Attributes a failure to the timer that is firing, if there is one. Otherwise it is the failure of the record.
 fn of_timer(state: &mut AnyState, failure: Failure) -> Failure {
-    let mut rings = None;
-    state.each(&mut |changelog, store| rings = rings.or(store.rings().map(|time| (changelog, time))));
-    match (rings, failure) {
+    let mut firing = None;
+    state.each(&mut |changelog, store| firing = firing.or(store.rings().map(|time| (changelog, time))));
+    match (firing, failure) {
         (Some((changelog, time)), Failure::Due { cause, .. }) => Failure::Timer { changelog, time, cause },
         (Some((changelog, time)), failure) => Failure::Timer { changelog, time, cause: Box::new(failure) },
         (None, failure) => failure,

@@ -10,17 +10,16 @@ const MAX_STEPS: u32 = 200;
 const MIN_STEP: Duration = Duration::from_secs(1);
 
 impl Harness {
-    /// Resets the idle time of a partition.
-    pub(super) fn hear(&mut self, topic: &'static str, partition: i32) {
+    pub(super) fn reset_idle_time(&mut self, topic: &'static str, partition: i32) {
         let route = self.route(topic);
-        if route.passes_time() {
+        if route.advances_when_idle() {
             let first = route.co_partitioned_topics()[0];
-            self.heard.insert((first, partition), self.now);
+            self.last_record_at.insert((first, partition), self.now);
         }
     }
 
     /// Advances time, closing windows and firing timers. Returns the failures.
-    pub(super) fn pass(&mut self, time: Duration) -> Vec<Outcome> {
+    pub(super) fn advance_idle_time(&mut self, time: Duration) -> Vec<Outcome> {
         let (end, step) = (self.now + time, (time / MAX_STEPS).max(MIN_STEP));
         let mut outcomes = Vec::new();
         while self.now < end && !matches!(outcomes.last(), Some(Outcome::Stopped(_))) {
@@ -33,9 +32,10 @@ impl Harness {
 
     /// Runs every idle task once. Returns the first outcome other than [`Outcome::Done`].
     fn tick(&mut self) -> Option<Outcome> {
-        let places: Vec<(&'static str, i32)> = self.heard.keys().copied().collect();
-        places.into_iter().find_map(|place| {
-            let outcome = self.run_task(place, Some(self.now.saturating_sub(self.heard[&place])));
+        let topic_partitions: Vec<(&'static str, i32)> = self.last_record_at.keys().copied().collect();
+        topic_partitions.into_iter().find_map(|topic_partition| {
+            let outcome =
+                self.run_task(topic_partition, Some(self.now.saturating_sub(self.last_record_at[&topic_partition])));
             Some(self.drain(outcome)).filter(|outcome| *outcome != Outcome::Done)
         })
     }

@@ -34,11 +34,11 @@ impl TestState for StreamState {
     }
 
     fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>, skip_reasons: &mut Vec<String>) -> Outcome {
-        let OfflineState { kept, globals, past, .. } = &self.shared;
+        let OfflineState { memory_changelogs, globals, past, .. } = &self.shared;
         if let Some(table) = globals.get(topic) {
             // A record that cannot be decoded leaves the table unchanged.
             let put = |record: OwnedRecord| {
-                if let Err(failure) = table.put(&RawRecord::given(&record)) {
+                if let Err(failure) = table.put(&RawRecord::from_owned(&record)) {
                     skip_reasons.push(failure.to_string());
                     return Outcome::Skipped;
                 }
@@ -48,7 +48,8 @@ impl TestState for StreamState {
             return records.into_iter().map(put).fold(Outcome::Done, |_, last| last);
         }
         let Some(past) = past else { return Outcome::Done };
-        let applied = records.iter().try_for_each(|record| past.apply_in(kept, &RawRecord::given(record)));
+        let applied =
+            records.iter().try_for_each(|record| past.apply_in(memory_changelogs, &RawRecord::from_owned(record)));
         applied.map_or_else(|failure| Outcome::Stopped(failure.to_string()), |()| Outcome::Done)
     }
 
@@ -62,11 +63,11 @@ impl TestState for StreamState {
 
     fn store(&self, changelog: &'static str, record: OwnedRecord) {
         let change = (record.value, record.timestamp.unwrap_or_default());
-        self.shared.kept.put(changelog, record.partition, record.key.unwrap_or_default(), change);
+        self.shared.memory_changelogs.put(changelog, record.partition, record.key.unwrap_or_default(), change);
     }
 
     fn export(&self) -> [Vec<(&'static str, OwnedRecord)>; 2] {
-        [self.shared.kept.all(), self.global_rows.clone()]
+        [self.shared.memory_changelogs.all(), self.global_rows.clone()]
     }
 
     fn take_refused(&self) -> Vec<RefusedCommand> {
@@ -88,12 +89,11 @@ impl Harness {
         &state.downcast_ref::<StreamState>().expect("there is no other state").shared
     }
 
-    /// The content of the changelogs.
     pub(crate) fn changelogs(&self) -> &crate::streams::state::changelog::MemoryChangelogs {
-        &self.shared().kept
+        &self.shared().memory_changelogs
     }
 
-    /// What the tasks have counted, as `/metrics` shows it.
+    /// The metrics of the tasks, as `/metrics` shows them.
     pub(crate) fn metrics(&self) -> String {
         self.shared().metrics.text()
     }

@@ -1,4 +1,4 @@
-//! Claims about services without a cluster.
+//! Tests of the harness with consumers and producers.
 
 use super::*;
 use crate::client::producer::Payload;
@@ -19,7 +19,7 @@ const FAILURE_TOPICS: FailureTopics = FailureTopics {
     dead_letters: Some("billing-dead-letters"),
 };
 
-/// Writes a receipt, refuses what costs nothing, and is busy at the first two tries of a large order.
+/// Writes a receipt. Rejects free orders, and fails the first two attempts at a large order.
 struct Billing;
 
 impl Handler<Utf8, Long> for Billing {
@@ -45,7 +45,7 @@ fn harness(retries: u32) -> Harness {
 }
 
 #[test]
-fn shows_what_a_handler_writes_once_it_has_succeeded() {
+fn returns_the_output_of_a_handler_once_it_succeeds() {
     let mut harness = harness(2);
     let headers: Headers = [("trace".to_owned(), Some(b"7".to_vec()))].into_iter().collect();
     let (key, timestamp) = ("o1".to_owned(), Some(99));
@@ -58,7 +58,7 @@ fn shows_what_a_handler_writes_once_it_has_succeeded() {
     assert!(harness.written(&RECEIPTS).is_empty());
 }
 
-/// Refuses a batch that has a 0 in it.
+/// Rejects a batch that contains a 0.
 struct Sums;
 
 impl BatchHandler<Utf8, Long> for Sums {
@@ -75,11 +75,11 @@ impl BatchHandler<Utf8, Long> for Sums {
 }
 
 #[test]
-fn a_record_that_spoils_its_batch_is_given_up_alone() {
+fn only_the_record_that_fails_a_batch_is_dead_lettered() {
     let on_error = OnError { then: Then::DeadLetter, ..OnError::default() };
     let consumer = Consumer::new(SERVICE, "billing").on_error(on_error).failure_topics(FAILURE_TOPICS);
-    let most = const { std::num::NonZeroUsize::new(10).unwrap() };
-    let mut harness = Harness::from(consumer.batch_handler(ORDERS, most, Sums).sink(RECEIPTS));
+    let max_size = const { std::num::NonZeroUsize::new(10).unwrap() };
+    let mut harness = Harness::from(consumer.batch_handler(ORDERS, max_size, Sums).sink(RECEIPTS));
     let mut sent = |values: &[i64]| {
         let keyed: Vec<(&str, &i64)> = values.iter().map(|value| ("o", value)).collect();
         let outcome = harness.send_all(&ORDERS, &keyed);
@@ -90,7 +90,7 @@ fn a_record_that_spoils_its_batch_is_given_up_alone() {
 }
 
 #[test]
-fn lets_time_pass_until_a_record_is_tried_again() {
+fn advancing_time_runs_scheduled_retries() {
     let mut harness = harness(0);
     assert_eq!(harness.send(&ORDERS, "o1", &2000), Outcome::Later(Duration::from_mins(1)));
     assert_eq!(harness.send(&ORDERS, "o2", &1), Outcome::Done);
@@ -99,7 +99,7 @@ fn lets_time_pass_until_a_record_is_tried_again() {
 }
 
 #[test]
-fn names_why_a_record_is_given_up() {
+fn reports_why_a_record_is_dead_lettered() {
     let mut harness = harness(5);
     assert_eq!(harness.send(&ORDERS, "o1", &0), Outcome::GivenUp("free".to_owned()));
     let Outcome::GivenUp(reason) = harness.send_bytes(&ORDERS, Some(b"o1"), Some(b"short")) else {
@@ -118,7 +118,7 @@ fn a_handler_can_be_called_directly() {
 }
 
 #[test]
-fn tells_tries_offsets_and_dead_letters() {
+fn reports_retries_offsets_and_dead_letters() {
     let mut harness = harness(5);
     assert_eq!(harness.send(&ORDERS, "o1", &2000), Outcome::Done);
     assert_eq!((harness.retries(), harness.retries(), harness.committed(&ORDERS)), (2, 0, 1));
@@ -151,7 +151,7 @@ fn a_producer_runs_until_its_time_is_up() {
         context.stopping().await;
         Ok(producer.flush().await?)
     });
-    let orders = written.expect("it ends well").take(&ORDERS);
+    let orders = written.expect("the function succeeds").take(&ORDERS);
     assert_eq!(orders.iter().map(|order| order.value).collect::<Vec<_>>(), [5, 6]);
     assert_eq!(orders[1].headers.get_str("source"), Some("web"));
     let failed = service().run_in_memory(Duration::from_mins(1), async |_, _| Err(HandlerError::reject("no source")));
@@ -176,9 +176,9 @@ impl BatchHandler<Utf8, Long> for Receipts {
 }
 
 #[test]
-fn what_a_batch_leads_to_says_which_record_it_follows_from() {
-    let most = const { std::num::NonZeroUsize::new(10).unwrap() };
-    let consumer = Consumer::new(SERVICE, "billing").batch_handler(ORDERS, most, Receipts).sink(RECEIPTS);
+fn batch_output_identifies_its_source_record() {
+    let max_size = const { std::num::NonZeroUsize::new(10).unwrap() };
+    let consumer = Consumer::new(SERVICE, "billing").batch_handler(ORDERS, max_size, Receipts).sink(RECEIPTS);
     let order = |trace: &str, timestamp| Message {
         headers: [("trace".to_owned(), Some(trace.into())), ("empty".to_owned(), None)].into_iter().collect(),
         timestamp: Some(timestamp),
@@ -187,9 +187,9 @@ fn what_a_batch_leads_to_says_which_record_it_follows_from() {
     let mut harness = Harness::from(consumer);
     assert_eq!(harness.send_messages(&ORDERS, &[order("7", 70), order("8", 80)]), Outcome::Done);
     let receipts = harness.written(&RECEIPTS);
-    let told: Vec<_> =
+    let seen: Vec<_> =
         receipts.iter().map(|one| (one.timestamp, one.headers.get_str("trace"), one.headers.len())).collect();
-    assert_eq!(told, [(Some(70), Some("7"), 3), (Some(80), Some("8"), 3), (None, None, 0)]);
+    assert_eq!(seen, [(Some(70), Some("7"), 3), (Some(80), Some("8"), 3), (None, None, 0)]);
 }
 
 /// Writes each order to the partition that its amount selects.

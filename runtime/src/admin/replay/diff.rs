@@ -131,7 +131,6 @@ impl StateDiff {
         self.add(topic, record.partition, key, Row { rebuilt: Some(rebuilt), stored: None });
     }
 
-    /// Adds a record that is stored on the cluster.
     pub(super) fn add_stored(&mut self, topic: &'static str, raw: &RawRecord<'_>) {
         if self.is_changelog(topic) {
             if raw.key.is_some_and(is_reserved) {
@@ -198,7 +197,6 @@ impl StateDiff {
         self.round += 1;
     }
 
-    /// The differences in each topic.
     pub(super) fn differences(&mut self) -> io::Result<Vec<(&'static str, Difference)>> {
         let mut differences: Vec<_> = self.topics().map(|topic| (topic, Difference::default())).collect();
         let round = self.round;
@@ -247,7 +245,6 @@ impl Difference {
         *count += 1;
     }
 
-    /// The number of differing rows.
     pub(super) fn differing_rows(self) -> u64 {
         self.changed + self.added + self.removed + self.moving
     }
@@ -287,7 +284,7 @@ impl Row {
 }
 
 impl RowVersion {
-    /// What is compared; `None` for a tombstone.
+    /// The fields that are compared; `None` for a tombstone.
     fn content(&self) -> Option<(&[u8], i64, &[u8])> {
         let value = self.value.as_deref()?;
         Some(self.time.filter(|_| self.is_dated).and_then(|time| undated(value, time)).unwrap_or((&[], 0, value)))

@@ -24,7 +24,6 @@ const BATCH_SIZE: usize = 256;
 /// Identifies a task by the first topic of its sub-topology and its partition.
 type TaskKey = (&'static str, i32);
 
-/// The tasks of a flow.
 pub(super) struct Flow {
     inputs: HashMap<&'static str, Input>,
     tasks: BTreeMap<TaskKey, ReplayTask>,
@@ -126,7 +125,6 @@ impl Flow {
         self.runnable.extend(self.tasks.keys());
     }
 
-    /// Queues a record.
     pub(super) fn push(&mut self, topic: &'static str, record: OwnedRecord) {
         if let Some(log) = self.log(topic, record.partition) {
             log.push(record);
@@ -149,7 +147,7 @@ impl Flow {
             let internal = input.co_partitioned.iter().zip(&logs).filter(|(topic, _)| self.inputs[*topic].is_internal);
             internal.for_each(|(_, log)| log.set_end(Some(i64::MAX)));
             let mut offline_task = Arc::clone(&input.route).offline_task();
-            if let Err(error) = offline_task.move_out(partition, &self.spill) {
+            if let Err(error) = offline_task.spill(partition, &self.spill) {
                 self.spill_error = Some(error);
             }
             let record_queue = offline_task.open(partition, logs.iter().cloned().map(RecordQueue::Stored).collect());

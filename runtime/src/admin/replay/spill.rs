@@ -24,7 +24,6 @@ pub(super) trait Entry: Encode + Decode {
     fn add(&mut self, later: Self);
 }
 
-/// A map of entries that spills to disk.
 pub(super) struct SpillMap<E> {
     path: PathBuf,
     buffer: HashMap<Vec<u8>, E>,
@@ -61,7 +60,7 @@ impl<E: Entry> SpillMap<E> {
         self.spill()?.each(decode, |key, entry| visit(key, &entry))
     }
 
-    /// Merges the buffer into the store, and returns that.
+    /// Merges the buffer into the store, and returns the store.
     fn spill(&mut self) -> io::Result<&ScratchStore> {
         let store = match self.store.take() {
             Some(store) => store,

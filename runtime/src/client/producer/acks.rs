@@ -150,13 +150,13 @@ impl AckTracker {
     }
 
     /// Buffers a record for a transaction.
-    pub(crate) fn keep(&mut self, record: &Outgoing<'_>) {
+    pub(crate) fn buffer_record(&mut self, record: &Outgoing<'_>) {
         self.buffer.push(self.index, record);
     }
 
     /// Whether a buffered record may combine the output of several input records.
-    pub(crate) fn joins(&self) -> bool {
-        self.buffer.joins()
+    pub(crate) fn may_combine(&self) -> bool {
+        self.buffer.may_combine()
     }
 
     /// The number of records that are buffered for a transaction.
@@ -164,7 +164,7 @@ impl AckTracker {
         self.buffer.len()
     }
 
-    /// The memory of those records, in bytes.
+    /// The memory used by the buffered records, in bytes.
     pub(crate) fn buffered_bytes(&self) -> usize {
         self.buffer.size()
     }
@@ -179,7 +179,7 @@ impl AckTracker {
         self.buffer.truncate(first);
     }
 
-    pub(crate) fn take_kept(&mut self) -> RecordBuffer {
+    pub(crate) fn take_buffer(&mut self) -> RecordBuffer {
         std::mem::take(&mut self.buffer)
     }
 
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn is_settled_when_as_much_is_acknowledged_as_was_sent() {
+    fn is_settled_when_all_sent_records_are_acknowledged() {
         let (ack_registry, settled) = (Arc::new(AckRegistry::default()), Arc::new(Notify::new()));
         let mut acks = AckTracker::new(&settled);
         let receipts: Vec<usize> = (0..3).map(|_| acks.count(&ack_registry)).collect();

@@ -59,7 +59,6 @@ impl TransactionWriter {
         with_retries(|| self.writer().commit(CALL_TIMEOUT))
     }
 
-    /// Aborts the transaction.
     pub(crate) fn abort(&self) -> Result<(), TransactionError> {
         self.unless_torn(with_retries(|| self.writer().abort(CALL_TIMEOUT)))?;
         self.producer.shared.client.lost().take();
@@ -86,7 +85,7 @@ impl Producer {
     pub(crate) fn write_blocking(&self, record: &Outgoing<'_>) -> Result<(), SendError> {
         while let Err(code) = self.transactor().write(record) {
             if code != RDKafkaErrorCode::QueueFull {
-                return Err(self.shared.client.refused_at_once(record.topic, code));
+                return Err(self.shared.client.immediate_error(record.topic, code));
             }
             self.transactor().flush(QUEUE_FULL_WAIT);
         }

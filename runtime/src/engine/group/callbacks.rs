@@ -59,7 +59,7 @@ impl ConsumerContext for Member {
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);
         if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
             let mut positioned = partitions.clone();
-            positions::fill(client, &mut positioned, &self.ending);
+            positions::fill(client, &mut positioned, &self.shutdown);
             let rebalance = Rebalance::Assign(&positioned);
             self.pre_rebalance(client, &rebalance);
             // An auto-committing client must fetch the committed offsets itself, or its statistics lack them.
@@ -84,7 +84,7 @@ impl ConsumerContext for Member {
             Rebalance::Assign(list) => self.start_tasks(list),
             Rebalance::Revoke(list) => {
                 if client.assignment_lost() {
-                    self.readiness.waits(Need::Group, format!("rejoining group `{}`", self.group));
+                    self.readiness.set_waiting(Need::Group, format!("rejoining group `{}`", self.group));
                 }
                 self.revoke(client, list);
             }
@@ -95,7 +95,7 @@ impl ConsumerContext for Member {
     fn post_rebalance(&self, _: &Client, rebalance: &Rebalance<'_>) {
         self.metrics.rebalanced();
         if let Rebalance::Assign(_) = rebalance {
-            self.readiness.met(Need::Group);
+            self.readiness.mark_met(Need::Group);
         }
         tracing::info!(group = self.group, "owns {}", self.describe());
     }

@@ -13,7 +13,7 @@ use crate::service::readiness::Readiness;
 /// How often records are deleted.
 const INTERVAL: Duration = Duration::from_secs(30);
 
-/// The requests of one consumer.
+/// The `DeleteRecords` requests of one consumer.
 pub(super) struct Purge<'a, C: ClientContext> {
     requests: DeleteRecords<'a, C>,
     requested: Instant,
@@ -26,11 +26,11 @@ impl<'a, C: ClientContext> Purge<'a, C> {
         Self { requests: DeleteRecords::new(client), requested: Instant::now(), reported: BTreeSet::new() }
     }
 
-    /// Requests the deletion of everything before the `committed` offsets, if it is time.
+    /// Requests the deletion of all records before the `committed` offsets, at most once per interval.
     pub(super) fn request(&mut self, committed: impl FnOnce() -> Vec<(&'static str, i32, i64)>) {
         if self.requested.elapsed() >= INTERVAL {
             self.requested = Instant::now();
-            self.requests.ask(&committed());
+            self.requests.request(&committed());
         }
     }
 
@@ -42,7 +42,7 @@ impl<'a, C: ClientContext> Purge<'a, C> {
                 RDKafkaErrorCode::TopicAuthorizationFailed => "grant the service `Delete` on it",
                 RDKafkaErrorCode::PolicyViolation => "its `cleanup.policy` must include `delete`",
                 _ => {
-                    tracing::debug!(topic, "processed records are deleted at the next attempt: {code}");
+                    tracing::debug!(topic, "cannot delete processed records yet: {code}");
                     continue;
                 }
             };

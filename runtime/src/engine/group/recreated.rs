@@ -28,7 +28,7 @@ pub(super) struct RecreationWatch<'a> {
     topics: &'a [&'a str],
     ids: TopicIds<'a, Member>,
     requested_at: Option<Instant>,
-    /// When each request without an answer was sent, by the wall clock.
+    /// The wall-clock send time of each request that has no response yet.
     unanswered: VecDeque<i64>,
     /// The topics that do not exist at the moment.
     missing: HashMap<String, Stall>,
@@ -68,13 +68,14 @@ impl<'a> RecreationWatch<'a> {
         if self.requested_at.is_none_or(|requested_at| requested_at.elapsed() >= INTERVAL) {
             self.requested_at = Some(Instant::now());
             self.unanswered.push_back(time::now());
-            self.ids.ask(self.topics);
+            self.ids.request(self.topics);
         }
         let mut found = Vec::new();
-        let answers =
-            from_fn(|| Some((self.ids.answer(Duration::ZERO)?, self.unanswered.pop_front().unwrap_or_default())));
+        let responses = from_fn(|| {
+            Some((self.ids.poll_response(Duration::ZERO)?, self.unanswered.pop_front().unwrap_or_default()))
+        });
         for ((topic, id), requested_at) in
-            answers.flat_map(|(ids, requested_at)| ids.into_iter().zip(repeat(requested_at)))
+            responses.flat_map(|(ids, requested_at)| ids.into_iter().zip(repeat(requested_at)))
         {
             if let Some(id) = id {
                 self.missing.remove(&topic);
@@ -105,20 +106,18 @@ impl TopicIdentity {
         }
     }
 
-    /// Asks for the id unless it was reported within `max_age`. An attempt without an answer is not repeated for a
-    /// whole lease.
-    pub(crate) fn confirm(&self, max_age: Duration, ask: impl FnOnce() -> Option<TopicId>) {
+    /// Requests the topic id unless it was reported within `max_age`. An unanswered request is repeated after a lease.
+    pub(crate) fn confirm(&self, max_age: Duration, request: impl FnOnce() -> Option<TopicId>) {
         let now = time::now();
         if now.saturating_sub(self.checked.load(Ordering::Relaxed)) > time::milliseconds(max_age) {
-            match ask() {
+            match request() {
                 Some(id) => self.observe_as_of(id, now),
                 None => self.checked.store(time::now() + time::milliseconds(LEASE), Ordering::Relaxed),
             }
         }
     }
 
-    /// Records the answer to a request that was sent at `requested_at`. The process may have been paused before it
-    /// read the answer.
+    /// Records the response to a request sent at `requested_at`. The process may have paused before reading it.
     pub(crate) fn observe_as_of(&self, id: TopicId, requested_at: i64) {
         self.observe(id);
         self.checked.fetch_max(requested_at, Ordering::Relaxed);
@@ -152,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_from_before_a_pause_confirms_nothing() {
+    fn a_response_from_before_a_pause_is_ignored() {
         let (identity, old, new) = (TopicIdentity::default(), (1, 1), (2, 2));
         identity.observe_as_of(old, time::now() - 2 * time::milliseconds(LEASE));
         identity.confirm(LEASE, || Some(new));

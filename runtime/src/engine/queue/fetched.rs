@@ -28,16 +28,14 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 /// topic id after such a silence, which adds one request to the several of a transaction.
 const IDLE_THRESHOLD: Duration = Duration::from_millis(150);
 
-/// What a partition needs of its client besides the records. The calls block.
+/// The client operations that a partition's queue needs besides fetching. The calls block.
 pub(crate) trait PartitionClient: Send + Sync {
     /// Makes the client fetch from an offset, and discards its prefetched records.
     fn seek(&self, offset: Offset) -> KafkaResult<()>;
 
-    /// The id that the topic has now.
     fn topic_id(&self) -> Option<TopicId>;
 }
 
-/// An assigned partition.
 pub(crate) struct Assigned {
     pub(crate) client: Box<dyn PartitionClient>,
     pub(crate) partition_state: Arc<PartitionState>,
@@ -111,8 +109,8 @@ impl FetchedQueue {
         self.pending_seek = Some(start.map_or(Offset::Beginning, Offset::Offset));
     }
 
-    /// Makes sure that no record before the `offset` of a checkpoint is handed out, unless the checkpoint is for an
-    /// earlier topic of this name. Returns whether it is for this one. To be called before the first batch.
+    /// Ensures that no record before the `offset` of a checkpoint is handed out, unless the checkpoint belongs to an
+    /// earlier topic of this name. Returns whether it belongs to the current topic. Call this before the first batch.
     pub(crate) fn resume(&mut self, offset: i64, id: Option<TopicId>) -> bool {
         let Some((checkpointed, current)) = id.zip(self.assigned.partition_state.topic.id()) else { return true };
         if checkpointed != current {
@@ -200,7 +198,7 @@ impl FetchedQueue {
         self.pending_seek.is_none() && !self.is_stopped
     }
 
-    /// Reads a recreated topic from its beginning, without the records that were handed out of it already.
+    /// Reads a recreated topic from its beginning, and skips its records that were already handed out.
     fn read_new_topic(&mut self) {
         self.assigned.partition_state.topic.adopt();
         self.assigned.partition_state.rewind();
@@ -238,7 +236,7 @@ impl FetchedQueue {
         }
     }
 
-    /// The client has started over by itself, because the topic was recreated or its log was truncated.
+    /// Handles an offset reset by the client, which happens when the topic was recreated or its log was truncated.
     fn start_over(&mut self) {
         let Assigned { client, partition_state, .. } = &self.assigned;
         client.topic_id().into_iter().for_each(|id| partition_state.topic.observe(id));
@@ -249,7 +247,7 @@ impl FetchedQueue {
         self.is_positioned();
     }
 
-    /// Passes the transaction markers after the last record, and a gap that no record follows. The queue is empty.
+    /// Advances past trailing transaction markers, and past a trailing gap. The queue must be empty.
     fn follow_to_end(&mut self) {
         let Some(mut next) = self.next else { return };
         let mut log_start = self.queue.cached_log_start();
@@ -281,8 +279,8 @@ impl FetchedQueue {
         !self.is_stopped
     }
 
-    /// The gap in a jump. The cached log start offset can be that of a deleted topic with the same name, so the leader
-    /// is asked too.
+    /// The deleted offsets within a jump, if any. The cached log start offset can belong to a deleted topic with the
+    /// same name, so the leader is queried too.
     fn confirmed(&self, jump: &Range<i64>, cached: i64) -> Option<Range<i64>> {
         gaps::deleted(jump, cached)?;
         gaps::deleted(jump, self.queue.query_log_start(QUERY_TIMEOUT).map_or(cached, |start| start.min(cached)))
@@ -364,9 +362,9 @@ mod tests {
     }
 
     fn offsets(queue: &mut FetchedQueue, count: usize, limit: usize) -> Vec<i64> {
-        let (mut offsets, began) = (Vec::new(), Instant::now());
+        let (mut offsets, started_at) = (Vec::new(), Instant::now());
         while offsets.len() < count {
-            assert!(began.elapsed() < TEST_TIMEOUT, "only {offsets:?} have come");
+            assert!(started_at.elapsed() < TEST_TIMEOUT, "only {offsets:?} have come");
             offsets.extend(records(&queue.take(limit.min(count - offsets.len()))).map(Fetched::offset));
         }
         offsets
@@ -374,7 +372,7 @@ mod tests {
 
     /// No broker can make a rebalance race with a batch on demand. A seek has the same effect on the queue.
     #[test]
-    fn a_batch_that_is_fetched_again_is_handed_out_once_and_a_new_beginning_is_not_held_back() {
+    fn refetched_records_are_deduplicated_but_an_offset_reset_is_delivered() {
         let cluster = MockCluster::new(1).unwrap();
         cluster.create_topic("orders", 1, 1).unwrap();
         let mut config = ClientConfig::new();
@@ -382,7 +380,7 @@ mod tests {
         let client: Arc<Authenticated<BaseConsumer>> =
             Arc::new(config.set("group.id", "shop").create_with(rdkafka::ClientConfig::create).unwrap());
         let info = ServiceInfo { topology: "shop", name: "billing" };
-        let task_context = Arc::new(TaskContext::plain(context(info), Metrics::new().consumed("orders")));
+        let task_context = Arc::new(TaskContext::with_defaults(context(info), Metrics::new().consumed("orders")));
         let gaps = GapReporter { topic: "orders", partition: 0, on_gap: OnGap::Warn, task_context };
         let (seeking, partition_state) = (Box::new(Arc::clone(&client)), Arc::new(PartitionState::new(0)));
         let assigned = Assigned { client: seeking, partition_state, start: None, is_internal: false, gaps };

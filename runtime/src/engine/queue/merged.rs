@@ -56,7 +56,7 @@ pub(crate) struct MergedBatch {
     pub(crate) bounds: Vec<Bound>,
     pub(crate) partition: i32,
     /// Whether it restarts the idle timeout.
-    pub(crate) has_news: bool,
+    pub(crate) has_source_progress: bool,
 }
 
 /// A record or a control event of an input.
@@ -134,9 +134,9 @@ impl Kind {
 }
 
 impl Item {
-    /// Whether it shows that a source has had a new record with an event time. For the records of a shuffle, their marker does.
+    /// Whether the item shows a new source record with an event time. For records of a shuffle, their marker does.
     #[inline]
-    pub(crate) fn is_news(&self) -> bool {
+    pub(crate) fn is_source_progress(&self) -> bool {
         match self.kind {
             Kind::Direct | Kind::End | Kind::Shuffled(None) => self.time != UNKNOWN,
             Kind::Marker(Marker { is_repeat, .. }) => !is_repeat,
@@ -160,7 +160,7 @@ impl MergedBatch {
         let raw = match &item.payload {
             Payload::None => Ok(RawRecord::empty(self.partition, item.offset)),
             Payload::Fetched(records, index) => records.get(*index)?,
-            Payload::Buffered(record) => Ok(RawRecord::given(record)),
+            Payload::Buffered(record) => Ok(RawRecord::from_owned(record)),
         };
         Some(raw.map(|raw| raw.sequenced(item.input, Sequenced { batch: self, index })))
     }

@@ -1,4 +1,4 @@
-//! Limits what a task has in flight, so that its memory stays bounded while the brokers are slow, and while many results are due.
+//! Limits a task's records in flight, which bounds its memory while the brokers are slow or many results are due.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -68,7 +68,7 @@ impl<H: EngineTask> Worker<H> {
         Ok(())
     }
 
-    /// Commits the due results that precede a record part by part, each with the offset of that record, and then processes it.
+    /// Commits the due results that precede a record in parts, each with that record's offset, then processes it.
     pub(super) async fn resume(
         &mut self,
         raw: &RawRecord<'_>,

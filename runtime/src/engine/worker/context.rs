@@ -1,4 +1,4 @@
-//! What the workers of one topic share.
+//! The context that the workers of one topic share.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,13 +29,13 @@ pub(crate) struct TaskContext {
     /// Commits the offsets, if the service uses transactions instead of the consumer's auto-commit.
     pub(crate) transactions: Option<Arc<Transactions>>,
     /// How long the input has been idle when a task starts. Only tests set it.
-    pub(crate) quiet: Option<Duration>,
+    pub(crate) idle_time: Option<Duration>,
     /// Receives the reason for each skipped record. Only tests set it.
     pub(crate) skip_reasons: Option<std::sync::mpsc::Sender<String>>,
     /// Whether the task yields after each fetch, so that a backlog does not starve the tasks of an application.
     pub(crate) yields: bool,
     pub(crate) context: Context,
-    pub(crate) ending: Shutdown,
+    pub(crate) shutdown: Shutdown,
     pub(crate) registry: Registry,
     pub(crate) readiness: Arc<Readiness>,
     pub(crate) metrics: Arc<ConsumedTopic>,
@@ -46,7 +46,7 @@ pub(crate) struct TaskContext {
 
 impl TaskContext {
     /// A context for sequential processing with default settings, which tests start from.
-    pub(crate) fn plain(context: Context, metrics: Arc<ConsumedTopic>) -> Self {
+    pub(crate) fn with_defaults(context: Context, metrics: Arc<ConsumedTopic>) -> Self {
         Self {
             on_error: OnError::default(),
             failure_router: None,
@@ -54,11 +54,11 @@ impl TaskContext {
             width: 1,
             permits: None,
             transactions: None,
-            quiet: None,
+            idle_time: None,
             skip_reasons: None,
             yields: false,
             context,
-            ending: Shutdown::new(),
+            shutdown: Shutdown::new(),
             registry: Registry::new(None),
             readiness: Arc::new(Readiness::new()),
             metrics,
@@ -67,7 +67,6 @@ impl TaskContext {
         }
     }
 
-    /// Reports a consumer error for a partition.
     pub(in crate::engine) fn report(&self, topic: &str, code: RDKafkaErrorCode) {
         if code == RDKafkaErrorCode::PartitionEOF {
             return;

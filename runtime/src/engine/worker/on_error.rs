@@ -56,7 +56,7 @@ impl TaskContext {
         acks: &mut AckTracker,
     ) -> Result<(), ServiceError> {
         if let Err(error) = failure_router.put(destination, raw, (topic, tries, failure), acks).await {
-            // A source accepts any value that compresses well enough.
+            // A source topic accepts any value that compresses well, so it may be too large for the dead-letter topic.
             let may_omit_value = matches!(error, SendError::Refused { .. }) && self.on_error.then == Then::DeadLetter;
             if !may_omit_value || failure_router.put_oversized(raw, (topic, tries, failure), acks).await.is_err() {
                 return Err(self.stop_error(topic, raw, &error.into()));
@@ -90,7 +90,7 @@ impl TaskContext {
             return Ok(format!("a result was skipped: {failure}"));
         };
         if failure_router
-            .put(FailureDestination::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks)
+            .put(FailureDestination::DeadLetters, &RawRecord::from_owned(&result), (topic, 1, &failure), acks)
             .await
             .is_ok()
         {
@@ -98,7 +98,7 @@ impl TaskContext {
         }
         result.value = None;
         failure_router
-            .put(FailureDestination::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks)
+            .put(FailureDestination::DeadLetters, &RawRecord::from_owned(&result), (topic, 1, &failure), acks)
             .await?;
         Ok(format!("a result was dead-lettered without its value, which is too large: {failure}"))
     }
@@ -170,7 +170,6 @@ impl TaskContext {
 /// The input records of a batch whose output is in a transaction.
 #[derive(Debug)]
 pub(crate) struct Origins {
-    /// The topic of each input.
     topics: Vec<&'static str>,
     records: Arc<Records>,
     task_context: Arc<TaskContext>,
@@ -195,7 +194,7 @@ impl Origins {
     ) -> Result<(), ServiceError> {
         let Some(Ok(raw)) = self.records.get(index) else { return Err(ServiceError::Lost(refused)) };
         let (failure, mut acks) = (Failure::from(refused), AckTracker::new(&Arc::new(Notify::new())));
-        // This thread is the one that would answer a probe.
+        // This is the commit thread, which answers probes, so it cannot wait for one.
         let task_context = TaskContext {
             failure_router: self.task_context.failure_router.clone().map(FailureRouter::without_probes),
             ..TaskContext::clone(&self.task_context)
@@ -209,7 +208,7 @@ impl Origins {
             Poll::Pending => unreachable!("a transactional write only buffers the record"),
         }
         task_context.metrics.failed();
-        outputs.replace(index, &acks.take_kept());
+        outputs.replace(index, &acks.take_buffer());
         Ok(())
     }
 }

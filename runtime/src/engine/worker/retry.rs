@@ -13,7 +13,7 @@ use crate::engine::policy::OnError;
 use crate::engine::raw::RawRecord;
 use crate::record::error::Chain;
 use crate::schema::registry::RegistryError;
-use crate::schema::topic_schemas::{Reading, SideSchemas};
+use crate::schema::topic_schemas::{SchemaMapping, SideSchemas};
 use crate::service::backoff::Backoff;
 
 /// How long after a record's arrival an unknown schema id is still requested. A schema reaches a registry's followers
@@ -39,7 +39,7 @@ impl<H: EngineTask> Worker<H> {
         let mut was_last = false;
         loop {
             if let Failure::UnknownSchema { schemas, id } = &failure {
-                self.learn(arrived, schemas, *id).await?;
+                self.fetch_schema(arrived, schemas, *id).await?;
                 tries -= 1;
             } else {
                 self.topics[raw.input].metrics.failed();
@@ -49,7 +49,7 @@ impl<H: EngineTask> Worker<H> {
                     if was_last || !self.trips_breaker(raw, &failure) {
                         return self.apply_on_error(raw, &failure, tries, acks).await;
                     }
-                    was_last = self.turn().await?;
+                    was_last = self.await_trial().await?;
                     self.outage.take_if(|_| !was_last);
                 } else {
                     let pause = backoff.pause();
@@ -94,10 +94,10 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// Waits until the record may make its last attempt (`true`), or until another record has succeeded (`false`).
-    async fn turn(&self) -> Result<bool, Halted> {
+    async fn await_trial(&self) -> Result<bool, Halted> {
         let Some(failure_router) = &self.task_context.failure_router else { return Ok(true) };
         tokio::select! {
-            is_last = failure_router.turn(self.task_context.on_error.backoff_max) => Ok(is_last),
+            is_last = failure_router.await_trial(self.task_context.on_error.backoff_max) => Ok(is_last),
             () = self.partition_states[0].halted() => Err(Halted),
         }
     }
@@ -106,7 +106,7 @@ impl<H: EngineTask> Worker<H> {
     pub(super) fn succeeded(&mut self) {
         self.outage = None;
         if self.task_context.failure_router.as_ref().is_some_and(FailureRouter::succeeded) {
-            tracing::info!("records succeed again");
+            tracing::info!("records succeed again: the circuit breaker is closed");
         }
     }
 
@@ -122,7 +122,7 @@ impl<H: EngineTask> Worker<H> {
         let applied =
             self.topics[raw.input].apply_on_error(self.task.topic(raw.input), raw, (tries, failure), acks).await;
         if let Err(error) = applied {
-            self.task_context.ending.fail(error);
+            self.task_context.shutdown.fail(error);
             return Err(Halted);
         }
         self.task.reply_failure(raw, failure, acks);
@@ -131,21 +131,21 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// Fetches schema `id`, retrying until the registry responds. A registry outage never fails the record.
-    pub(super) async fn learn(&self, arrived: Instant, schemas: &SideSchemas, id: u32) -> Result<(), Halted> {
+    pub(super) async fn fetch_schema(&self, arrived: Instant, schemas: &SideSchemas, id: u32) -> Result<(), Halted> {
         let (mut backoff, mut stall) = (Backoff::startup(), None);
         loop {
             match self.task_context.registry.schema(id).await {
                 Ok(writer) => {
-                    let reading = Reading::of(schemas, &writer);
-                    tracing::info!(side = schemas.name(), id, "first record with another schema: {reading}");
-                    schemas.learn(id, reading);
+                    let mapping = SchemaMapping::of(schemas, &writer);
+                    tracing::info!(side = schemas.name(), id, "first record with a new writer schema: {mapping}");
+                    schemas.cache_mapping(id, mapping);
                     return Ok(());
                 }
                 Err(RegistryError::NotFound { .. }) if arrived.elapsed() < UNKNOWN_SCHEMA_TIMEOUT => {
                     self.pause(SCHEMA_RETRY_BACKOFF).await?
                 }
                 Err(RegistryError::NotFound { .. }) => {
-                    schemas.learn(id, Reading::unregistered());
+                    schemas.cache_mapping(id, SchemaMapping::unregistered());
                     return Ok(());
                 }
                 Err(error) => {

@@ -81,13 +81,13 @@ struct Fixture {
     script: Arc<Script>,
     partition_state: Arc<PartitionState>,
     queue: UnboundedSender<OwnedRecord>,
-    ending: Shutdown,
+    shutdown: Shutdown,
     metrics: Arc<Metrics>,
     task: JoinHandle<()>,
 }
 
 impl Fixture {
-    /// A worker with these answers and two retries of a millisecond.
+    /// A worker with these results, and two retries with a backoff of one millisecond.
     fn new(then: Then, results: Vec<Attempt>) -> Self {
         Self::with_backoff(then, Duration::from_millis(1), results)
     }
@@ -126,18 +126,20 @@ impl Fixture {
             receipts: Mutex::default(),
             batch_size,
         });
-        let ending = Shutdown::new();
+        let shutdown = Shutdown::new();
         let metrics = Metrics::new();
         let context = crate::testing::context(ServiceInfo { topology: "t", name: "s" });
-        let mut task_context =
-            TaskContext { ending: ending.clone(), ..TaskContext::plain(context, metrics.consumed("source")) };
+        let mut task_context = TaskContext {
+            shutdown: shutdown.clone(),
+            ..TaskContext::with_defaults(context, metrics.consumed("source"))
+        };
         set(&mut task_context);
         let partition_state = Arc::new(PartitionState::new(0));
         let (queue, records) = unbounded_channel();
         let record_queue = RecordQueue::Given(records, None);
         let worker =
             Worker::new(Arc::clone(&script), Arc::clone(&partition_state), record_queue, Arc::new(task_context));
-        Self { script, partition_state, queue, ending, metrics, task: tokio::spawn(worker.run()) }
+        Self { script, partition_state, queue, shutdown, metrics, task: tokio::spawn(worker.run()) }
     }
 
     fn send(&self, offset: i64) {
@@ -182,7 +184,7 @@ async fn advances_the_offset_past_each_record() {
 }
 
 #[tokio::test]
-async fn tries_again_and_counts_the_tries() {
+async fn retries_and_counts_the_attempts() {
     let fixture =
         Fixture::new(Then::Stop, vec![retry(), Attempt::Fails(Failure::Panicked("panicked: boom".to_owned()))]);
     fixture.send(0);
@@ -194,22 +196,22 @@ async fn stops_the_service_after_the_last_retry_and_does_not_commit() {
     let fixture = Fixture::new(Then::Stop, vec![retry(), retry(), retry()]);
     fixture.send(0);
     fixture.send(1);
-    let ending = fixture.ending.clone();
+    let shutdown = fixture.shutdown.clone();
     assert_eq!(fixture.finish().await, (None, vec![(0, 1), (0, 2), (0, 3)]));
-    let message = ending.error().unwrap().to_string();
+    let message = shutdown.error().unwrap().to_string();
     assert!(message.starts_with("record at source[0] offset 0: busy\n  help: "), "{message}");
     assert!(message.contains("run `topology offsets skip s source:0:0`"), "{message}");
 }
 
 #[tokio::test]
-async fn a_batch_of_one_record_is_its_first_try() {
+async fn a_single_record_batch_counts_as_the_first_attempt() {
     let fixture = Fixture::batched(vec![retry(), retry(), retry()]);
     fixture.send(0);
     assert_eq!(fixture.finish().await, (Some(1), vec![(0, 1), (0, 2), (0, 3)]));
 }
 
 #[tokio::test]
-async fn records_of_a_failed_batch_have_all_their_tries_alone() {
+async fn records_of_a_failed_batch_get_all_their_attempts_individually() {
     let fixture = Fixture::batched(vec![retry(), retry(), retry(), retry()]);
     fixture.send(0);
     fixture.send(1);
@@ -225,7 +227,7 @@ async fn skips_a_rejected_record_at_once() {
 }
 
 #[tokio::test]
-async fn leaves_a_record_that_waits_for_its_retry_when_halted() {
+async fn abandons_a_pending_retry_when_halted() {
     let fixture = Fixture::with_backoff(Then::Skip, Duration::from_hours(1), vec![retry()]);
     fixture.send(0);
     fixture.attempts(1).await;
@@ -292,7 +294,7 @@ fn timed_out() -> SendError {
 }
 
 #[tokio::test]
-async fn commits_what_is_done_while_the_next_record_waits_for_its_time() {
+async fn commits_finished_records_while_the_next_one_is_delayed() {
     let fixture = Fixture::delayed(Duration::from_hours(1), vec![Attempt::Sends]);
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
     for (offset, timestamp) in [(0, 1), (1, i64::try_from(now).unwrap())] {
@@ -308,7 +310,7 @@ async fn commits_what_is_done_while_the_next_record_waits_for_its_time() {
 }
 
 #[tokio::test]
-async fn never_skips_a_record_for_what_the_cluster_did() {
+async fn never_skips_a_record_because_of_a_cluster_error() {
     let (topic, reason) = (String::new(), String::new());
     let errors = [
         SendError::TimedOut { topic: topic.clone(), reason: reason.clone() },
@@ -321,9 +323,9 @@ async fn never_skips_a_record_for_what_the_cluster_did() {
         for results in [vec![by_the_client(), by_the_client(), by_the_client()], vec![by_a_handler()]] {
             let fixture = Fixture::new(Then::Skip, results);
             fixture.send(0);
-            let ending = fixture.ending.clone();
+            let shutdown = fixture.shutdown.clone();
             assert_eq!(fixture.finish().await.0, None, "{error}");
-            assert!(ending.error().is_some(), "{error}");
+            assert!(shutdown.error().is_some(), "{error}");
         }
     }
 }
@@ -340,7 +342,7 @@ async fn skips_a_record_whose_output_is_refused() {
 /// A registry follower that catches up with its leader only `after` this time.
 async fn follower(after: Duration) -> Registry {
     let started = Instant::now();
-    let answer = move || async move {
+    let handler = move || async move {
         if started.elapsed() < after {
             return (axum::http::StatusCode::NOT_FOUND, r#"{"error_code":40403,"message":"Schema not found"}"#);
         }
@@ -348,12 +350,12 @@ async fn follower(after: Duration) -> Registry {
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(handler)).into_future());
     Registry::new(Some(&RegistrySettings { url, ..Default::default() }))
 }
 
 #[tokio::test]
-async fn waits_for_a_schema_that_the_registrys_follower_does_not_have_yet() {
+async fn waits_for_a_schema_that_a_registry_follower_lacks() {
     const CONTRACTS: &[Contract] = &[Contract::avro("R", r#"{"type":"record","name":"R","fields":[]}"#)];
     let schemas = Arc::new(SideSchemas::new("source-value".to_owned(), CONTRACTS, &[]));
     let unknown = Attempt::Fails(Failure::UnknownSchema { schemas: Arc::clone(&schemas), id: 7 });

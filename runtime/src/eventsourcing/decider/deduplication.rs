@@ -19,8 +19,8 @@ const PREFIX: &[u8] = b"\xff\xfftopology-commands\x01";
 /// The maximum number of ids in a segment, which keeps its record below 10 kB.
 const MAX_SEGMENT_IDS: usize = 400;
 
-/// How many ids a partition holds beyond their window, for up to one window of wall-clock time. Timestamps are those of producers,
-/// and on a backlog one that is ahead would expire ids whose duplicates are still to come.
+/// How many ids a partition retains beyond their window, for up to one window of wall-clock time. Producers set the
+/// timestamps, and on a backlog a timestamp that is ahead would expire ids whose duplicates are still to come.
 const MAX_HELD: usize = 500_000;
 
 /// The fingerprints of an aggregate's key and of a command's id.
@@ -62,7 +62,7 @@ impl OlderCommands {
         Self { fingerprint, versions, segments, unwritten: Vec::new(), staged: None, clock: 0 }
     }
 
-    /// Whether a key of the changelog is that of a segment.
+    /// Whether a changelog key belongs to a segment.
     pub(super) fn owns(key: &[u8]) -> bool {
         key.starts_with(PREFIX)
     }
@@ -72,7 +72,7 @@ impl OlderCommands {
         self.versions.get(&key).copied()
     }
 
-    /// Advances the clock to the timestamp of a command. One from the future must not expire everything.
+    /// Advances the clock to a command's timestamp, capped at the wall clock: a future time must not expire every id.
     pub(super) fn observe(&mut self, timestamp: i64) {
         if timestamp > self.clock {
             self.clock = timestamp.min(time::now()).max(self.clock);
@@ -84,14 +84,14 @@ impl OlderCommands {
         self.staged = Some(OlderCommand { key, version });
     }
 
-    pub(super) fn keep(&mut self) {
+    pub(super) fn commit(&mut self) {
         if let Some(command) = self.staged.take() {
             self.versions.insert(command.key, command.version);
             self.unwritten.push(command);
         }
     }
 
-    pub(super) fn undo(&mut self) {
+    pub(super) fn rollback(&mut self) {
         self.staged = None;
     }
 
@@ -171,7 +171,7 @@ mod tests {
         let mut older = OlderCommands::new(StateFingerprint(1));
         older.observe(1);
         older.stage((1, 2), 3);
-        older.keep();
+        older.commit();
         let mut is_known_after = |timestamp, waited| {
             older.observe(timestamp);
             older.segments.values_mut().for_each(|segment| segment.since -= waited);

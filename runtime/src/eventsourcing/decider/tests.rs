@@ -52,8 +52,8 @@ impl State for Accounts {
         Self(Aggregates::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("changelog", &mut self.0);
     }
 
     fn show(&self, query: &mut Query) {
@@ -62,14 +62,14 @@ impl State for Accounts {
 }
 
 fn processor() -> Processor {
-    let ask = |id: &str, amount: &i64, accounts: &mut Accounts, output: &mut Output| {
+    let execute = |id: &str, amount: &i64, accounts: &mut Accounts, output: &mut Output| {
         let mut events = accounts.0.decide::<Account>(id, amount, output).into_iter();
         events.try_for_each(|(version, event)| output.of_version(version, |output| output.send(&EVENTS, id, &event)))
     };
     let again = |id: &str, event: &i64, accounts: &mut Accounts, output: &mut Output| {
         accounts.0.happen::<Account>(id, event, output)
     };
-    let part = SubTopology::new().input(COMMANDS, ask).past(EVENTS, again);
+    let part = SubTopology::new().input(COMMANDS, execute).past(EVENTS, again);
     Processor::new(ServiceInfo { topology: "bank", name: "account" }, "account")
         .part(part)
         .commands(COMMANDS)
@@ -88,18 +88,18 @@ fn event(id: &str, amount: i64, headers: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> Own
 /// Replays the event of `ada` with this version.
 fn happens(replay: &mut dyn EventReplay, version: u64, amount: i64) -> Result<(), String> {
     let event = event("ada", amount, vec![(VERSION.into(), Some(version.to_string().into()))]);
-    replay.apply(&RawRecord::given(&event)).map_err(|failure| failure.to_string())
+    replay.apply(&RawRecord::from_owned(&event)).map_err(|failure| failure.to_string())
 }
 
 /// The bytes of each account in its changelog.
-fn kept(replay: &mut dyn EventReplay) -> BTreeMap<Vec<u8>, Vec<u8>> {
-    let mut kept = BTreeMap::new();
-    replay.each(&mut |_, key, value, _| drop(kept.insert(key.to_vec(), value.to_vec())));
-    kept
+fn stored(replay: &mut dyn EventReplay) -> BTreeMap<Vec<u8>, Vec<u8>> {
+    let mut stored = BTreeMap::new();
+    replay.each(&mut |_, key, value, _| drop(stored.insert(key.to_vec(), value.to_vec())));
+    stored
 }
 
 /// A deterministic generator of pseudo-random numbers below a bound.
-fn dice(seed: u64) -> impl FnMut(u32) -> u32 {
+fn rng(seed: u64) -> impl FnMut(u32) -> u32 {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     move |sides| {
         state ^= state << 13;
@@ -110,7 +110,7 @@ fn dice(seed: u64) -> impl FnMut(u32) -> u32 {
 }
 
 /// The reference: the events according to the decider alone. A command id that has produced events produces no more.
-fn by_the_rules(commands: &[Message<String, i64>]) -> Vec<(String, i64)> {
+fn reference(commands: &[Message<String, i64>]) -> Vec<(String, i64)> {
     let (mut states, mut ids, mut events) = (BTreeMap::<&str, i64>::new(), Vec::new(), Vec::new());
     for Message { key, value, headers, .. } in commands {
         let id = headers.get_str(COMMAND).map(|id| (key, id));
@@ -129,7 +129,7 @@ fn by_the_rules(commands: &[Message<String, i64>]) -> Vec<(String, i64)> {
 #[test]
 fn restored_state_equals_a_replay_of_all_events() {
     for seed in 0..100 {
-        let mut below = dice(seed);
+        let mut below = rng(seed);
         let commands = (0..below(90)).map(|_| {
             let id = (below(2) == 0).then(|| (COMMAND.to_owned(), Some(below(20).to_string().into())));
             let command = message(&COMMANDS, format!("account-{}", below(4)), i64::from(below(100)));
@@ -143,14 +143,14 @@ fn restored_state_equals_a_replay_of_all_events() {
         }
         let events = harness.written(&EVENTS);
         let written: Vec<(String, i64)> = events.iter().map(|event| (event.key.clone(), event.value)).collect();
-        assert_eq!(written, by_the_rules(&commands), "seed {seed}");
+        assert_eq!(written, reference(&commands), "seed {seed}");
         let (mut from_the_beginning, mut from_the_snapshots) = (replay(), replay());
         for Message { key, value, headers, .. } in &events {
             let headers = headers.iter().map(|(name, value)| (name.into(), value.map(<[u8]>::to_vec))).collect();
-            from_the_beginning.apply(&RawRecord::given(&event(key, *value, headers))).expect("it is the next one");
+            from_the_beginning.apply(&RawRecord::from_owned(&event(key, *value, headers))).expect("it is the next one");
         }
         from_the_snapshots.resume(harness.changelogs(), 0);
-        assert_eq!(kept(&mut *from_the_snapshots), kept(&mut *from_the_beginning), "seed {seed}");
+        assert_eq!(stored(&mut *from_the_snapshots), stored(&mut *from_the_beginning), "seed {seed}");
     }
 }
 
@@ -158,17 +158,17 @@ fn restored_state_equals_a_replay_of_all_events() {
 fn a_replay_reports_a_version_gap_and_retains_the_earlier_state() {
     let mut replay = replay();
     assert_eq!(happens(&mut *replay, 1, 5), Ok(()));
-    let before = kept(&mut *replay);
+    let before = stored(&mut *replay);
     let mut refusal = |version, amount| happens(&mut *replay, version, amount).expect_err("it cannot happen");
     assert_eq!(refusal(3, 7), "found event 3 of this aggregate, but event 2 is missing");
     assert_eq!(refusal(9, 7), "found event 9 of this aggregate, but events 2 to 8 are missing");
     assert_eq!(refusal(1, 7), "event 1 of this aggregate is a duplicate: that version was already applied");
     assert!(refusal(2, UNLUCKY).contains("nobody takes that"));
-    assert_eq!(kept(&mut *replay), before);
+    assert_eq!(stored(&mut *replay), before);
 }
 
 #[test]
-fn an_aggregate_with_two_million_events_is_as_small_as_any() {
+fn aggregate_state_does_not_grow_with_two_million_events() {
     let mut account = AggregateState::default();
     for command in 0..2_000_000 {
         account.happen::<Account>(&1);

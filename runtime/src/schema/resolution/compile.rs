@@ -47,8 +47,8 @@ impl<'a> Compiler<'a> {
         self.depth += 1;
         let step = self.compile(writer, reader);
         self.depth -= 1;
-        if let Some(place) = self.steps.get_mut(id.0) {
-            *place = step?;
+        if let Some(position) = self.steps.get_mut(id.0) {
+            *position = step?;
         }
         Ok(id)
     }
@@ -135,7 +135,7 @@ impl<'a> Compiler<'a> {
     fn record(&mut self, written: &[Field], read: &[Field]) -> Result<Step, ResolutionError> {
         let mut slots: Vec<Option<Slot>> = read.iter().map(|_| None).collect();
         let mut fields = Vec::with_capacity(written.len());
-        for (place, field) in written.iter().enumerate() {
+        for (position, field) in written.iter().enumerate() {
             self.path.push(field.name.clone());
             let earlier = || earlier_name(field, written, read).filter(|_| self.origin != Origin::Topic);
             let target =
@@ -143,7 +143,7 @@ impl<'a> Compiler<'a> {
             let step = match target {
                 Some((slot, reader)) => {
                     if let Some(open) = slots.get_mut(slot) {
-                        *open = Some(Slot::Written(place));
+                        *open = Some(Slot::Written(position));
                     }
                     self.step(field.node, reader.node)?
                 }
@@ -205,14 +205,14 @@ impl<'a> Compiler<'a> {
     }
 }
 
-/// The reader's field that a writer's field goes to: by name, else by the reader's alias.
+/// The reader's field that matches a writer's field: by name, or else by the reader's alias.
 fn target<'r>(written: &Field, read: &'r [Field]) -> Option<(usize, &'r Field)> {
     let by_name = read.iter().position(|field| field.name == written.name);
     let slot = by_name.or_else(|| read.iter().position(|field| field.aliases.contains(&written.name)))?;
     read.get(slot).map(|field| (slot, field))
 }
 
-/// The reader's field that is named like an alias of a writer's field, unless another written field goes to it.
+/// The reader's field whose name is an alias of a writer's field, unless another writer's field matches it.
 fn earlier_name<'r>(renamed: &Field, written: &[Field], read: &'r [Field]) -> Option<(usize, &'r Field)> {
     let is_taken = |slot: usize| written.iter().any(|other| target(other, read).is_some_and(|(own, _)| own == slot));
     read.iter().enumerate().find(|(slot, field)| renamed.aliases.contains(&field.name) && !is_taken(*slot))

@@ -1,4 +1,4 @@
-//! Claims about framed records: known, foreign, unknown and broken ones.
+//! Tests of framed records with known, foreign and unknown schema ids, and with malformed framing.
 
 use super::*;
 
@@ -45,7 +45,7 @@ fn writer(text: &str) -> WriterSchema {
 }
 
 #[test]
-fn reads_what_it_framed() {
+fn framed_records_round_trip() {
     let subject = subject();
     let mut payload = Vec::new();
     subject.write_frame(0, &mut payload);
@@ -55,19 +55,19 @@ fn reads_what_it_framed() {
 }
 
 #[test]
-fn tells_what_is_not_framed() {
-    let told = |payload: &[u8]| read(&subject(), payload).unwrap_err().to_string();
-    assert!(told(b"").ends_with("found 0 bytes"));
-    assert!(told(&[0, 0, 0, 7]).ends_with("found 4 bytes"));
-    assert!(told(b"{\"x\":1}").ends_with("found first byte 0x7b"));
+fn reports_unframed_records() {
+    let message = |payload: &[u8]| read(&subject(), payload).unwrap_err().to_string();
+    assert!(message(b"").ends_with("found 0 bytes"));
+    assert!(message(&[0, 0, 0, 7]).ends_with("found 4 bytes"));
+    assert!(message(b"{\"x\":1}").ends_with("found first byte 0x7b"));
 }
 
 #[test]
-fn asks_for_an_id_once() {
+fn fetches_each_schema_id_once() {
     let subject = subject();
     let payload = [0, 0, 0, 0, 9, 2];
     assert!(matches!(read(&subject, &payload), Err(Undecodable::UnknownId(9))));
-    subject.learn(9, Reading::of(&subject, &writer(CONTRACTS[0].text)));
+    subject.cache_mapping(9, SchemaMapping::of(&subject, &writer(CONTRACTS[0].text)));
     assert_eq!(read(&subject, &payload).unwrap(), [2]);
 }
 
@@ -75,40 +75,40 @@ fn asks_for_an_id_once() {
 fn resolves_another_writers_schema() {
     let subject = subject();
     let text = r#"{"type":"record","name":"R","fields":[{"name":"y","type":"string"},{"name":"x","type":"int"}]}"#;
-    subject.learn(9, Reading::of(&subject, &writer(text)));
+    subject.cache_mapping(9, SchemaMapping::of(&subject, &writer(text)));
     assert_eq!(read(&subject, &[0, 0, 0, 0, 9, 0, 4]).unwrap(), [4]);
     assert!(matches!(read(&subject, &[0, 0, 0, 0, 9, 0]), Err(Undecodable::Transcode { id: 9, .. })));
 }
 
 #[test]
-fn refuses_what_cannot_be_read_and_names_both() {
+fn rejects_an_incompatible_schema_and_names_both_schemas() {
     let subject = subject();
-    subject.learn(9, Reading::of(&subject, &writer(r#""string""#)));
+    subject.cache_mapping(9, SchemaMapping::of(&subject, &writer(r#""string""#)));
     let refused = read(&subject, &[0, 0, 0, 0, 9]).unwrap_err();
     assert_eq!(refused.to_string(), "schema id 9 cannot be read as the Avro record `a.R`");
-    subject.learn(10, Reading::unregistered());
+    subject.cache_mapping(10, SchemaMapping::unregistered());
     assert_eq!(read(&subject, &[0, 0, 0, 0, 10]).unwrap_err().to_string(), "the registry has no schema with id 10");
     let protobuf = WriterSchema { kind: "PROTOBUF".to_owned(), ..writer("syntax = \"proto3\";") };
-    let reading = Reading::of(&subject, &protobuf).to_string();
-    assert_eq!(reading, "it cannot be read: PROTOBUF is none of the Avro record `a.R`");
+    let mapping = SchemaMapping::of(&subject, &protobuf).to_string();
+    assert_eq!(mapping, "it cannot be read: PROTOBUF does not match the Avro record `a.R`");
 }
 
 #[test]
-fn asks_again_for_an_id_that_the_registry_did_not_have() {
+fn retries_an_id_that_the_registry_did_not_have() {
     let subject = subject();
     let payload = [0, 0, 0, 0, 9, 2];
-    subject.learn(9, Reading::unregistered());
+    subject.cache_mapping(9, SchemaMapping::unregistered());
     assert!(matches!(read(&subject, &payload), Err(Undecodable::UnregisteredId(9))));
-    subject.learn(9, Reading::Unregistered { ask_again: Instant::now() });
+    subject.cache_mapping(9, SchemaMapping::Unregistered { expires_at: Instant::now() });
     assert!(matches!(read(&subject, &payload), Err(Undecodable::UnknownId(9))));
-    subject.learn(9, Reading::of(&subject, &writer(CONTRACTS[0].text)));
+    subject.cache_mapping(9, SchemaMapping::of(&subject, &writer(CONTRACTS[0].text)));
     assert_eq!(read(&subject, &payload).unwrap(), [2]);
 }
 
 #[test]
-fn remembers_a_bounded_number_of_ids_that_the_registry_did_not_have() {
+fn caches_a_bounded_number_of_unknown_ids() {
     let subject = subject();
-    (100..5000).for_each(|id| subject.learn(id, Reading::unregistered()));
+    (100..5000).for_each(|id| subject.cache_mapping(id, SchemaMapping::unregistered()));
     assert!(subject.readings.read().unwrap().len() <= MAX_UNREGISTERED + 1);
     assert_eq!(read(&subject, &[0, 0, 0, 0, 7, 2]).unwrap(), [2]);
     assert!(subject.readings.read().unwrap().contains_key(&7));
@@ -130,30 +130,30 @@ fn frames_each_of_several_schemas_with_its_id_and_a_message_with_its_indexes() {
 }
 
 #[test]
-fn tells_the_messages_of_another_version_apart_by_name() {
+fn matches_messages_of_another_version_by_name() {
     let several = several();
     let text = "syntax = \"proto3\"; package p; message New {} message Second {} message First {}".to_owned();
     let writer = WriterSchema { references: Vec::new(), text, kind: "PROTOBUF".to_owned() };
-    several.learn(9, Reading::of(&several, &writer));
+    several.cache_mapping(9, SchemaMapping::of(&several, &writer));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 9, 2, 2, 5]).unwrap(), (2, vec![5]));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 9, 2, 4, 5]).unwrap(), (1, vec![5]));
-    let told = |payload: &[u8]| numbered(&several, payload).unwrap_err().to_string();
-    assert!(told(&[0, 0, 0, 0, 9, 0]).starts_with("it is `p.New` of schema id 9, not the Avro record `a.R`, "));
-    assert!(told(&[0, 0, 0, 0, 9, 2, 8]).starts_with("it is message [4] of schema id 9, not "));
-    assert!(told(&[0, 0, 0, 0, 9, 2]).starts_with("the message indexes after schema id 9 are truncated"));
+    let message = |payload: &[u8]| numbered(&several, payload).unwrap_err().to_string();
+    assert!(message(&[0, 0, 0, 0, 9, 0]).starts_with("it is `p.New` of schema id 9, not the Avro record `a.R`, "));
+    assert!(message(&[0, 0, 0, 0, 9, 2, 8]).starts_with("it is message [4] of schema id 9, not "));
+    assert!(message(&[0, 0, 0, 0, 9, 2]).starts_with("the message indexes after schema id 9 are truncated"));
 }
 
 #[test]
-fn tells_the_schemas_of_other_versions_apart_by_the_names_of_their_records() {
+fn matches_schemas_of_other_versions_by_record_name() {
     let several = several();
     let json = |text: &str| WriterSchema { kind: "JSON".to_owned(), ..writer(text) };
-    several.learn(10, Reading::of(&several, &json(r#"{"title":"Click","type":"object"}"#)));
+    several.cache_mapping(10, SchemaMapping::of(&several, &json(r#"{"title":"Click","type":"object"}"#)));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 10, b'1']).unwrap(), (3, b"1".to_vec()));
     let text = r#"{"type":"record","name":"a.R","fields":[{"name":"x","type":"int"}]}"#;
-    several.learn(11, Reading::of(&several, &writer(text)));
+    several.cache_mapping(11, SchemaMapping::of(&several, &writer(text)));
     assert_eq!(numbered(&several, &[0, 0, 0, 0, 11, 4]).unwrap(), (0, vec![4]));
-    let other = Reading::of(&several, &json(r#"{"title":"Tap"}"#)).to_string();
-    assert!(other.starts_with("it cannot be read: JSON `Tap` is none of the Avro record `a.R`, "), "{other}");
+    let other = SchemaMapping::of(&several, &json(r#"{"title":"Tap"}"#)).to_string();
+    assert!(other.starts_with("it cannot be read: JSON `Tap` does not match the Avro record `a.R`, "), "{other}");
 }
 
 /// A registry in which `pinned` pins id 40: a Protobuf file whose messages have another order than ours.
@@ -161,7 +161,7 @@ async fn pinning_registry() -> crate::schema::registry::Registry {
     use axum::http::{StatusCode, Uri};
     use serde_json::json;
 
-    let answer = |uri: Uri| async move {
+    let handler = |uri: Uri| async move {
         let schema = match uri.path() {
             "/subjects/pinned/versions/latest" => {
                 r#"{"type":"record","name":"TopologyPartitioning1","fields":[{"name":"schema_id","type":"long","default":40}]}"#
@@ -174,7 +174,7 @@ async fn pinning_registry() -> crate::schema::registry::Registry {
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(handler)).into_future());
     crate::schema::registry::Registry::new(Some(&crate::service::settings::RegistrySettings {
         url,
         ..Default::default()

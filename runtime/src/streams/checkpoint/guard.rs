@@ -19,12 +19,12 @@ use crate::engine::transactions::ProcessedOffset;
 use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
 use crate::service::{Service, ServiceError};
-use crate::streams::operator::global_table::follow::ended;
+use crate::streams::operator::global_table::follow::join_blocking;
 
 /// How often a service that waits for its topics checks whether a changelog was deleted.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// What all tasks of a stateful processor share.
+/// The checkpoint state that all tasks of a stateful processor share.
 #[derive(Debug)]
 pub(crate) struct CheckpointGuard {
     recovery: Arc<Recovery>,
@@ -37,30 +37,32 @@ pub(crate) struct CheckpointGuard {
 }
 
 impl CheckpointGuard {
-    /// Identifies the changelogs, which exist, and begins to monitor them. None for a stateless service, and if it ends first.
+    /// Fetches the ids of the changelogs, which must exist, and starts to monitor them. Returns `None` for a stateless
+    /// service, or if the service shuts down first.
     pub(crate) async fn start(
         recovery: Option<&Arc<Recovery>>,
         service: &Service,
     ) -> Result<Option<Arc<Self>>, ServiceError> {
         let Some(recovery) = recovery else { return Ok(None) };
         let mut backoff = Backoff::startup();
-        while !service.ending().is_set() {
+        while !service.shutdown().is_set() {
             let recovery = Arc::clone(recovery);
-            match ended(spawn_blocking(move || Self::identify(recovery))).await {
+            match join_blocking(spawn_blocking(move || Self::identify(recovery))).await {
                 Ok(guard) => {
-                    service.readiness().met(Need::Topics);
+                    service.readiness().mark_met(Need::Topics);
                     Arc::clone(&guard.monitor).spawn(Arc::clone(&guard.recovery))?;
                     return Ok(Some(Arc::new(guard)));
                 }
-                Err(error) => service.waits(Need::Topics, &format!("waiting for the ids of the changelogs: {error}")),
+                Err(error) => {
+                    service.set_waiting(Need::Topics, &format!("waiting for the ids of the changelogs: {error}"))
+                }
             }
             service.pause(backoff.pause()).await;
         }
         Ok(None)
     }
 
-    /// Waits for `connecting`, unless that waits for a deleted changelog: creating the topic would not restore its
-    /// state.
+    /// Awaits `connecting`, but fails if it waits for a deleted changelog: creating it would not restore the state.
     pub(crate) async fn unless_changelog_deleted<T>(
         recovery: Option<&Arc<Recovery>>,
         service: &Service,
@@ -70,8 +72,8 @@ impl CheckpointGuard {
         let deleted = async {
             loop {
                 service.sleep(CHECK_INTERVAL).await;
-                let asked = Arc::clone(recovery);
-                if let Ok(Some(changelog)) = ended(spawn_blocking(move || find_deleted(&asked))).await {
+                let shared = Arc::clone(recovery);
+                if let Ok(Some(changelog)) = join_blocking(spawn_blocking(move || find_deleted(&shared))).await {
                     return recovery.layout.repair.lost_state(changelog, Loss::Deleted);
                 }
             }
@@ -82,7 +84,7 @@ impl CheckpointGuard {
         }
     }
 
-    /// What every committed offset carries after the address of the instance.
+    /// The offset metadata that follows the address of the instance.
     pub(crate) fn metadata(&self) -> String {
         self.recovery.layout.pending.to_metadata(&self.flow.changelogs.to_metadata())
     }
@@ -94,7 +96,7 @@ impl CheckpointGuard {
             if let Ok([.., (_, last)]) = self.recovery.probe.partitions(&[topic]).as_deref() {
                 return Some(last + 1);
             }
-            if self.recovery.ending.is_set() {
+            if self.recovery.shutdown.is_set() {
                 return None;
             }
             std::thread::sleep(backoff.pause());
@@ -111,8 +113,9 @@ impl CheckpointGuard {
         self.recovery.probe.widest(topics)
     }
 
-    /// The smallest placement in any partition of a sub-topology whose inputs have `count` partitions. Blocks to read its changelogs,
-    /// once: while the service runs, tasks record no other placement than that.
+    /// The smallest placement in any partition of a sub-topology whose inputs have `count` partitions. The first call
+    /// blocks to read the changelogs. The result is cached, because tasks record no other placement while the service
+    /// runs.
     pub(super) fn narrowest_placement(&self, topics: &StateTopics, count: i32) -> KafkaResult<Option<Placement>> {
         let (mut known, key) =
             (self.placements.lock().unwrap_or_else(PoisonError::into_inner), (topics.inputs[0], count));
@@ -123,10 +126,11 @@ impl CheckpointGuard {
         Ok(*known.entry(key).or_insert(placement))
     }
 
-    /// Adds the first offset that an assignment commits to every changelog except `written`, which get each offset.
+    /// Writes the first offset that an assignment commits to every changelog except those in `written`, which get every
+    /// offset.
     ///
-    /// A later flow does not write the changelog of a stage that it lacks. So these records outlast it, and name the input partitions
-    /// that the stage depends on.
+    /// A later flow does not write to the changelog of a stage that it lacks. So these records survive such a flow, and
+    /// name the input partitions that the stage depends on.
     pub(super) fn announce(&self, end: &ProcessedOffset, written: &[&str], acks: &mut AckTracker) {
         if end.partition_state.has_committed() {
             return;

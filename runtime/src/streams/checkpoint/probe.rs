@@ -41,7 +41,7 @@ impl Probe {
         topics.iter().map(id).collect()
     }
 
-    /// All partitions of these topics. One that does not exist has none.
+    /// All partitions of these topics. A topic that does not exist has none.
     pub(super) fn partitions(&self, topics: &[&'static str]) -> KafkaResult<Vec<(&'static str, i32)>> {
         let mut partitions = Vec::new();
         for topic in topics {
@@ -78,9 +78,9 @@ impl Probe {
     }
 
     fn offsets_of_cached_leaders(&self, partitions: &[(&str, i32)], which: Offset) -> KafkaResult<Vec<i64>> {
-        let mut asked = list(partitions);
-        asked.set_all_offsets(which)?;
-        let found = self.0.offsets_for_times(asked, REQUEST_TIMEOUT)?;
+        let mut request = list(partitions);
+        request.set_all_offsets(which)?;
+        let found = self.0.offsets_for_times(request, REQUEST_TIMEOUT)?;
         let offset = |(topic, partition): &(&str, i32)| {
             let element = found.find_partition(topic, *partition).filter(|element| element.error().is_ok());
             match element.map(|element| element.offset()) {
@@ -91,7 +91,7 @@ impl Probe {
         partitions.iter().map(offset).collect()
     }
 
-    /// What the group has committed in all partitions of these topics.
+    /// The group's committed offsets in all partitions of these topics.
     pub(super) fn committed(&self, topics: &[&'static str]) -> KafkaResult<Vec<GroupOffset>> {
         let partitions = self.partitions(topics)?;
         if partitions.is_empty() {

@@ -37,16 +37,16 @@ pub(crate) struct Layout {
 pub(crate) struct Recovery {
     pub(super) layout: Layout,
     pub(super) probe: Probe,
-    pub(super) ending: Shutdown,
+    pub(super) shutdown: Shutdown,
     pub(super) config: ClientConfig,
     scan: Mutex<Scan>,
     /// A scan of only those changelogs that the flow of some committed offset did not have.
     pub(super) added: Mutex<Scan>,
 }
 
-/// An offset that a checkpoint has for the topic as it is now.
+/// An offset from a checkpoint, for the current incarnation of its topic.
 pub(super) struct Recovered {
-    /// Which of the group's offsets it belongs to.
+    /// Its index among the group's offsets.
     pub(super) index: usize,
     pub(super) offset: i64,
     /// The changelogs at the time of each checkpoint that has this offset.
@@ -54,10 +54,10 @@ pub(super) struct Recovered {
 }
 
 impl Recovery {
-    /// `config` is that of a consumer of the processor's group which reads partitions to their ends.
-    pub(crate) fn new(layout: Layout, config: &ClientConfig, ending: &Shutdown) -> KafkaResult<Self> {
-        let (probe, ending, config) = (Probe::new(config)?, ending.clone(), config.clone());
-        Ok(Self { layout, probe, ending, config, scan: Mutex::default(), added: Mutex::default() })
+    /// `config` configures a consumer of the processor's group that reads partitions to their ends.
+    pub(crate) fn new(layout: Layout, config: &ClientConfig, shutdown: &Shutdown) -> KafkaResult<Self> {
+        let (probe, shutdown, config) = (Probe::new(config)?, shutdown.clone(), config.clone());
+        Ok(Self { layout, probe, shutdown, config, scan: Mutex::default(), added: Mutex::default() })
     }
 
     /// The offsets at which the processor continues in all its input partitions.
@@ -84,7 +84,7 @@ impl Recovery {
         Ok(())
     }
 
-    /// Checks that the group's offsets belong with changelogs that have these ids. Returns the inputs that were read before.
+    /// Checks that the group's offsets match the changelogs with these ids. Returns the inputs that were read before.
     pub(super) fn verify(&self, ids: &ChangelogIds) -> KafkaResult<Result<Vec<&'static str>, ServiceError>> {
         let Layout { changelogs, inputs, repair, .. } = &self.layout;
         let offsets = self.probe.committed(inputs)?;
@@ -96,7 +96,7 @@ impl Recovery {
             return Ok(Err(error));
         }
         for found in self.find(&offsets)? {
-            // A repair writes the same offset again, beside the checkpoints from before it.
+            // A repair checkpoints the same offset again, and the earlier checkpoints remain.
             let lost: Option<Vec<_>> = found.changelogs.iter().map(recreated).collect();
             if let Some(changelog) = lost.and_then(|lost| lost.first().copied()) {
                 return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
@@ -123,7 +123,7 @@ impl Recovery {
         inputs.iter().any(|input| input.topic == topic) || (has_all && !inputs.is_empty() && flow.reads(topic))
     }
 
-    /// Those of these topics that have records, but no committed offset in any partition.
+    /// The topics among `topics` that have records, but no committed offset in any partition.
     fn unread(&self, topics: &[&'static str], offsets: &[GroupOffset]) -> KafkaResult<Vec<&'static str>> {
         let mut unread = Vec::new();
         for topic in topics {
@@ -137,27 +137,28 @@ impl Recovery {
         Ok(unread)
     }
 
-    /// What the checkpoints have for the offsets that the processor has not committed itself.
+    /// Looks up checkpoints for the offsets that the processor has not committed itself.
     pub(super) fn find(&self, offsets: &[GroupOffset]) -> KafkaResult<Vec<Recovered>> {
-        let place = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
+        let tp = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
         let is_foreign = |index: &usize| !offsets[*index].has_checkpoint();
         let foreign: Vec<usize> = (0..offsets.len()).filter(is_foreign).collect();
-        let ends = self.probe.offsets(&foreign.iter().copied().map(place).collect::<Vec<_>>(), Offset::End)?;
+        let ends = self.probe.offsets(&foreign.iter().copied().map(tp).collect::<Vec<_>>(), Offset::End)?;
         let wanted: Vec<(usize, i64)> = foreign.into_iter().zip(ends).filter(|(_, end)| *end > 0).collect();
         if wanted.is_empty() {
             return Ok(Vec::new());
         }
-        let places: Vec<_> = wanted.iter().map(|(index, _)| place(*index)).collect();
-        let numbers: BTreeSet<i32> = places.iter().map(|(_, partition)| *partition).chain([0]).collect();
+        let topic_partitions: Vec<_> = wanted.iter().map(|(index, _)| tp(*index)).collect();
+        let numbers: BTreeSet<i32> = topic_partitions.iter().map(|(_, partition)| *partition).chain([0]).collect();
         let checkpoints = self.read(|partition| numbers.contains(&partition))?.checkpoints();
-        let topics: Vec<&str> = places.iter().map(|(topic, _)| *topic).collect::<BTreeSet<_>>().into_iter().collect();
-        let (ids, starts) = (self.probe.ids(&topics)?, self.probe.offsets(&places, Offset::Beginning)?);
+        let topics: Vec<&str> =
+            topic_partitions.iter().map(|(topic, _)| *topic).collect::<BTreeSet<_>>().into_iter().collect();
+        let (ids, starts) = (self.probe.ids(&topics)?, self.probe.offsets(&topic_partitions, Offset::Beginning)?);
         let recovered = wanted.into_iter().zip(starts).filter_map(|((index, end), start)| {
-            let (topic, partition) = place(index);
+            let (topic, partition) = tp(index);
             let id = topics.binary_search(&topic).ok().map(|position| ids[position]);
             let offset_in = |checkpoint: &OffsetCheckpoint| {
                 let input = checkpoint.inputs.iter().find(|input| input.topic == topic && input.partition == partition);
-                // Otherwise it is an offset of a topic that was deleted since.
+                // Any other checkpoint belongs to an earlier topic of this name, which was deleted.
                 input.filter(|input| !differ(input.id, id) && input.offset <= end).map(|input| input.offset)
             };
             let offset = checkpoints.iter().filter_map(offset_in).max()?;
@@ -175,7 +176,7 @@ impl Recovery {
         partitions.retain(|(_, partition)| is_chosen(*partition));
         let ends = self.probe.offsets(&partitions, Offset::End)?;
         let mut scan = self.scan();
-        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.ending)?;
+        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
         Ok(scan)
     }
 
@@ -183,11 +184,10 @@ impl Recovery {
     pub(crate) fn placements(&self, topics: &StateTopics) -> KafkaResult<BTreeMap<i32, Placement>> {
         let partitions = self.probe.partitions(&topics.changelog_names())?;
         let (ends, mut scan) = (self.probe.offsets(&partitions, Offset::End)?, Scan::default());
-        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.ending)?;
+        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.shutdown)?;
         Ok(scan.placements())
     }
 
-    /// The ids that the changelogs have now.
     pub(super) fn changelog_ids(&self) -> KafkaResult<ChangelogIds> {
         let changelogs = &self.layout.changelogs;
         Ok(ChangelogIds::of(changelogs.iter().copied().zip(self.probe.ids(changelogs)?)))

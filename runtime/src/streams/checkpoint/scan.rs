@@ -18,15 +18,14 @@ use crate::streams::state::evolution::is_schema_key;
 use crate::streams::state::restore::QuietContext;
 use crate::streams::watermark;
 
-/// How many partitions are read at a time: each has megabytes fetched ahead.
+/// How many partitions are read at a time. Each prefetches several megabytes.
 const MAX_CONCURRENT_PARTITIONS: usize = 8;
 const BATCH_SIZE: usize = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// A changelog and one of its partitions.
 type ChangelogPartition = (&'static str, i32);
 
-/// What has been read so far. No record is read twice.
+/// The progress and the results of a scan. No record is read twice.
 #[derive(Debug, Default)]
 pub(super) struct Scan {
     next: HashMap<ChangelogPartition, i64>,
@@ -43,10 +42,10 @@ impl Scan {
         &mut self,
         mut ends: Vec<(ChangelogPartition, i64)>,
         config: &ClientConfig,
-        ending: &Shutdown,
+        shutdown: &Shutdown,
     ) -> KafkaResult<()> {
         ends.retain(|(partition, end)| self.next(*partition) < *end);
-        ends.chunks(MAX_CONCURRENT_PARTITIONS).try_for_each(|ends| self.read_together(ends, config, ending))
+        ends.chunks(MAX_CONCURRENT_PARTITIONS).try_for_each(|ends| self.read_together(ends, config, shutdown))
     }
 
     /// The checkpoints that this release can read.
@@ -73,7 +72,6 @@ impl Scan {
         all
     }
 
-    /// The value of one key.
     pub(super) fn get(&self, partition: ChangelogPartition, key: &[u8]) -> Option<OffsetCheckpoint> {
         OffsetCheckpoint::read(self.checkpoints.get(&(partition, key.to_vec()))?).ok()
     }
@@ -86,32 +84,32 @@ impl Scan {
         &mut self,
         ends: &[(ChangelogPartition, i64)],
         config: &ClientConfig,
-        ending: &Shutdown,
+        shutdown: &Shutdown,
     ) -> KafkaResult<()> {
         let client = Arc::new(QuietContext::consumer(config)?);
         let (mut assigned, mut unread) = (TopicPartitionList::new(), Vec::new());
-        for &(place @ (topic, partition), end) in ends {
-            let from = self.next.get(&place).map_or(Offset::Beginning, |next| Offset::Offset(*next));
+        for &(tp @ (topic, partition), end) in ends {
+            let from = self.next.get(&tp).map_or(Offset::Beginning, |next| Offset::Offset(*next));
             assigned.add_partition_offset(topic, partition, from)?;
             let queue = PartitionQueue::open(&client, topic, partition);
-            unread.push((place, end, queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?));
+            unread.push((tp, end, queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?));
         }
         client.assign(&assigned)?;
         while !unread.is_empty() {
-            if ending.is_set() {
+            if shutdown.is_set() {
                 return Err(KafkaError::Canceled);
             }
             client.poll(Duration::ZERO);
             let mut taken = 0;
-            for (place, _, queue) in &unread {
-                let (batch, mut next) = (queue.take(BATCH_SIZE), self.next(*place));
+            for (tp, _, queue) in &unread {
+                let (batch, mut next) = (queue.take(BATCH_SIZE), self.next(*tp));
                 for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
-                    next = next.max(self.add(*place, fetched)?);
+                    next = next.max(self.add(*tp, fetched)?);
                 }
-                self.next.insert(*place, next);
+                self.next.insert(*tp, next);
                 taken += batch.len();
             }
-            unread.retain(|(place, end, _)| self.next(*place) < *end);
+            unread.retain(|(tp, end, _)| self.next(*tp) < *end);
             if taken == 0 {
                 thread::sleep(POLL_INTERVAL);
             }
@@ -120,7 +118,7 @@ impl Scan {
     }
 
     /// Returns the offset that the scan of the partition has reached.
-    fn add(&mut self, place: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
+    fn add(&mut self, tp: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
         match fetched.error() {
             Some(RDKafkaErrorCode::PartitionEOF) => return Ok(fetched.offset()),
             Some(code) => return Err(KafkaError::MessageConsumption(code)),
@@ -128,9 +126,9 @@ impl Scan {
         }
         let key = fetched.key().unwrap_or_default();
         if key == placement::KEY {
-            self.placements.extend(fetched.value().and_then(|value| Some((place, Placement::read(value)?))));
+            self.placements.extend(fetched.value().and_then(|value| Some((tp, Placement::read(value)?))));
         } else if is_reserved(key) {
-            self.checkpoints.insert((place, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
+            self.checkpoints.insert((tp, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
         } else {
             self.has_state |= key != watermark::checkpoint::KEY && !is_schema_key(key);
         }

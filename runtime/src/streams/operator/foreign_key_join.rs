@@ -69,9 +69,9 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::aggregate::Fnv;
 use super::change::Change;
+use super::hooks::{Operator, store_methods};
 use super::stream_join::Join;
 use super::table::written;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
@@ -210,16 +210,18 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         row: Option<&V>,
     ) -> Vec<(K::Value, SubscriptionResponse<V>)> {
         self.begin(key);
-        self.slots.fetch_prefix(&self.key, |whole| self.order.extend([whole.into()]));
+        self.slots.fetch_prefix(&self.key, |full_key| self.order.extend([full_key.into()]));
         let from = (Bound::Included(self.key.as_slice()), Bound::Unbounded);
-        let all =
-            self.order.range::<[u8], _>(from).map_while(|whole| Some((&**whole, whole.strip_prefix(&*self.key)?)));
-        let answer = |(whole, left_key): (&[u8], &[u8])| {
-            let (version, _) = self.slots.get(whole)?;
+        let all = self
+            .order
+            .range::<[u8], _>(from)
+            .map_while(|full_key| Some((&**full_key, full_key.strip_prefix(&*self.key)?)));
+        let respond = |(full_key, left_key): (&[u8], &[u8])| {
+            let (version, _) = self.slots.get(full_key)?;
             let addressee = Addressee { version: *version, right_key: Some(self.value.clone()) };
             Some((K::read(left_key)?, SubscriptionResponse { addressee, row: row.cloned() }))
         };
-        all.filter_map(answer).collect()
+        all.filter_map(respond).collect()
     }
 
     /// Starts a key with the length-prefixed right key, so that no other right row shares that prefix. `value` has the right key.
@@ -230,7 +232,6 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         self.key.extend_from_slice(&self.value);
     }
 
-    /// Updates `order` for the keys that have changed.
     fn update_order(&mut self) {
         for key in self.touched.drain(..) {
             if self.slots.get(&key).is_some() {
@@ -242,60 +243,48 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
     }
 }
 
-impl<F: Key, K: Key> Store for ForeignKeyIndex<F, K> {
-    fn has_clock(&self) -> bool {
-        false
+impl<F: Key, K: Key> Operator for ForeignKeyIndex<F, K> {
+    fn inner(&self) -> &impl Store {
+        &self.slots
     }
 
-    fn keep(&mut self) {
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.slots
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_length::<F>())
+    }
+
+    fn commit_record(&mut self) {
         self.slots.keep();
         self.update_order();
     }
 
-    fn undo(&mut self) {
+    fn rollback_record(&mut self) {
         self.slots.undo();
         self.update_order();
     }
 
-    fn changes(&mut self, sink: ChangeSink<'_>) {
+    fn emit_changes(&mut self, sink: ChangeSink<'_>) {
         self.slots.changes(sink);
-        if self.slots.is_on_disk() {
+        if self.slots.is_attached() {
             self.order.clear();
         }
     }
 
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.slots.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.slots.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.slots.restore((key, value, time), None)?;
-        if !self.slots.is_on_disk() {
+    fn restore_record(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        self.slots.restore(key, value, time)?;
+        if !self.slots.is_attached() {
             self.touched.push(key.into());
             self.update_order();
         }
         Ok(())
     }
+}
 
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.slots.attach(disk)
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_length::<F>())
-    }
-
-    fn checkpoint(&mut self) {
-        self.slots.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.slots.len()
-    }
+impl<F: Key, K: Key> Store for ForeignKeyIndex<F, K> {
+    store_methods!();
 }
 
 impl<F, K> fmt::Debug for ForeignKeyIndex<F, K> {
@@ -346,32 +335,33 @@ mod tests {
     }
 
     /// The subscription messages of a row whose first character is its foreign key.
-    fn asked(old: Option<&str>, new: Option<&str>) -> Vec<(char, Subscription)> {
+    fn subscriptions(old: Option<&str>, new: Option<&str>) -> Vec<(char, Subscription)> {
         ask::<Utf8, _, _>("a", &change(old, new), Join::Inner, |row| row.chars().next()).collect()
     }
 
     #[test]
-    fn a_row_that_refers_to_another_leaves_the_one_before() {
-        let asked = asked(Some("x1"), Some("y1"));
-        let versions: Vec<_> = asked.iter().map(|(key, subscription)| (*key, subscription.version.is_some())).collect();
+    fn a_changed_foreign_key_unsubscribes_from_the_old_row() {
+        let subscriptions = subscriptions(Some("x1"), Some("y1"));
+        let versions: Vec<_> =
+            subscriptions.iter().map(|(key, subscription)| (*key, subscription.version.is_some())).collect();
         assert_eq!(versions, [('x', false), ('y', true)]);
     }
 
     #[test]
     fn a_response_to_an_older_version_is_stale() {
         let mut references = ForeignKeyIndex::<Utf8, Utf8>::new(1);
-        let mut answer = |old, new: &str| {
-            let (_, subscription) = asked(old, Some(new)).pop().expect("it asks");
+        let mut respond = |old, new: &str| {
+            let (_, subscription) = subscriptions(old, Some(new)).pop().expect("a subscription is sent");
             references.ask("x", &subscription, 0, Some((&"right".to_owned(), 0))).expect("there is a row").1
         };
-        let (first, second) = (answer(None, "x1"), answer(Some("x1"), "x2"));
+        let (first, second) = (respond(None, "x1"), respond(Some("x1"), "x2"));
         assert_eq!([first.is_for(&"x2".to_owned()), second.is_for(&"x2".to_owned())], [false, true]);
         let applies = |row: &str| first.applies_to::<Utf8, _>(&row.to_owned(), |row| row.get(..1).map(str::to_owned));
         assert_eq!(["x2", "y1", ""].map(applies), [true, false, false]);
     }
 
     #[test]
-    fn a_row_answers_those_that_refer_to_it_and_no_others() {
+    fn a_row_responds_only_to_its_subscribers() {
         let mut references = ForeignKeyIndex::<Utf8, Utf8>::new(1);
         let mut put = |right: &str, left: &str, version, is_kept| {
             let subscription = Subscription { left_key: left.into(), version, needs_response: false };

@@ -36,7 +36,6 @@ type Row = Arc<dyn Any + Send + Sync>;
 /// Decodes a record into its key, in state-store encoding, and its value; `None` for a tombstone.
 type Read = Box<dyn Fn(&RawRecord<'_>) -> Result<(Vec<u8>, Option<Row>), Failure> + Send + Sync>;
 
-/// All global tables of a service.
 #[derive(Debug, Default)]
 pub(crate) struct Globals(pub(crate) Vec<GlobalTable>);
 
@@ -49,14 +48,14 @@ pub(crate) struct GlobalTable {
     writer: Mutex<Writer>,
 }
 
-/// What the tasks that follow the partitions share.
+/// The state that the tasks following the partitions share.
 #[derive(Default)]
 struct Writer {
     /// The partition count of the topic; unknown in a test.
     partitions: Option<i32>,
     /// Whether all partitions have been read to their ends once.
     is_loaded: bool,
-    /// The keys that were deleted since, each with when.
+    /// The keys that were deleted since the table was loaded, each with the time of its deletion.
     deleted: VecDeque<(Instant, Vec<u8>)>,
     /// The deleted keys with a row in another partition that are not reported yet, each with the partition and timestamp of that row.
     undeleted: HashMap<Vec<u8>, (i32, i64)>,
@@ -155,8 +154,9 @@ impl GlobalTable {
         Ok(is_latest)
     }
 
-    /// Counts and logs the rows that would return if compaction removed their tombstones, because those are in other partitions. Nothing
-    /// tells such a row from a valid one afterwards, and the service may not write the topic.
+    /// Counts and logs the rows that would reappear if compaction removed their tombstones, which are in other
+    /// partitions. Such a row cannot be distinguished from a valid row afterwards, and the service is not allowed to
+    /// write to the topic.
     fn report_undeleted(&self, metrics: &Metrics) {
         let (topic, undeleted) = (self.schemas.topic, std::mem::take(&mut self.writer().undeleted));
         for (number, (partition, timestamp)) in undeleted.into_values().enumerate() {
@@ -213,25 +213,25 @@ mod tests {
     use super::*;
     use crate::record::owned::OwnedRecord;
     use crate::schema::format::{Nullable, Utf8};
-    use crate::streams::state::disk::tests::{Folder, files};
+    use crate::streams::state::disk::tests::{TempDirectory, files};
 
     const NAMES: Topic<Utf8, Nullable<Utf8>> = Topic::new("names");
     const KEYS: usize = 3000;
 
-    /// Some keys are too long to be their own names on disk.
+    /// Some keys are too long to be stored on disk under their own bytes.
     fn key(number: usize) -> String {
         format!("{number:0width$}", width = number % 40)
     }
 
     /// A table that is many times its budget, in which every third row was deleted and the others were updated.
-    fn filled(folder: &Folder) -> Globals {
+    fn filled(folder: &TempDirectory) -> Globals {
         let mut table = GlobalTable::of(NAMES);
         table.attach(folder.directory()).expect("the folder is writable");
         let updates = (0..KEYS).map(|number| (number, (number % 3 > 0).then(|| format!("name {number}"))));
         for (number, value) in (0..KEYS).map(|number| (number, Some("old".to_owned()))).chain(updates) {
             let (key, value) = (Some(key(number).into_bytes()), value.map(String::into_bytes));
             let record = OwnedRecord { partition: 0, offset: 0, timestamp: None, key, value, headers: Vec::new() };
-            table.put(&RawRecord::given(&record)).expect("it is text");
+            table.put(&RawRecord::from_owned(&record)).expect("it is text");
         }
         Globals(vec![table])
     }
@@ -244,7 +244,7 @@ mod tests {
 
     #[test]
     fn a_table_on_disk_has_the_latest_rows_and_leaves_no_files() {
-        let folder = Folder::new("global", 256 << 10);
+        let folder = TempDirectory::new("global", 256 << 10);
         let globals = filled(&folder);
         (0..KEYS).try_for_each(|number| check_row(&globals, number)).expect("the files are intact");
         assert!(!files(folder.path()).is_empty());
@@ -253,7 +253,7 @@ mod tests {
     }
 
     /// A table in memory, and one on disk.
-    fn both(folder: &Folder) -> [Globals; 2] {
+    fn both(folder: &TempDirectory) -> [Globals; 2] {
         let mut on_disk = GlobalTable::of(NAMES);
         on_disk.attach(folder.directory()).expect("the folder is writable");
         [GlobalTable::of(NAMES), on_disk].map(|table| Globals(vec![table]))
@@ -267,7 +267,7 @@ mod tests {
         for (partition, time, value) in records {
             let (key, value) = (Some(key.into()), value.map(Into::into));
             let record = OwnedRecord { partition, timestamp: Some(time), key, value, ..OwnedRecord::default() };
-            globals.0[0].put(&RawRecord::given(&record)).expect("it is text");
+            globals.0[0].put(&RawRecord::from_owned(&record)).expect("it is text");
         }
         globals.look_up(&NAMES, key).expect("the files are intact").and_then(|row| (*row).clone())
     }
@@ -282,7 +282,7 @@ mod tests {
             // Within a partition the offset decides.
             (&[(0, 9, Some("older")), (0, 1, Some("old"))], (2, 5, Some("new")), Some("new")),
         ];
-        let folder = Folder::new("global-grown", 256 << 10);
+        let folder = TempDirectory::new("global-grown", 256 << 10);
         for globals in both(&folder) {
             for (number, (old, new, expected)) in cases.into_iter().enumerate() {
                 for position in 0..=old.len() {
@@ -308,7 +308,7 @@ mod tests {
 
     #[test]
     fn a_tombstone_expires_unless_it_hides_a_row() {
-        let folder = Folder::new("global-deleted", 256 << 10);
+        let folder = TempDirectory::new("global-deleted", 256 << 10);
         for globals in both(&folder) {
             let table = &globals.0[0];
             table.writer().is_loaded = true;
@@ -332,7 +332,7 @@ mod tests {
             (&[old, (0, 5, None)], 0),
             (&[old, (2, 5, Some("new"))], 0),
         ];
-        let folder = Folder::new("global-undeleted", 256 << 10);
+        let folder = TempDirectory::new("global-undeleted", 256 << 10);
         for globals in both(&folder) {
             for (number, (records, expected)) in cases.into_iter().enumerate() {
                 let metrics = Metrics::new();
@@ -346,7 +346,7 @@ mod tests {
 
     #[test]
     fn a_damaged_table_fails_a_lookup_instead_of_missing_a_row() {
-        let folder = Folder::new("global-damaged", 64 << 10);
+        let folder = TempDirectory::new("global-damaged", 64 << 10);
         let globals = filled(&folder);
         for file in files(folder.path()) {
             let damaged: Vec<u8> = fs::read(&file).expect("it exists").iter().map(|byte| byte ^ 1).collect();

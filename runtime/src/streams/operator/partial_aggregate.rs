@@ -19,13 +19,15 @@ pub trait Total: Encode + Decode + Send + Sync + 'static {
     /// Merges another accumulator into this one.
     fn merge(&mut self, other: Self);
 
-    /// Decodes an accumulator with another fingerprint, if that is this one's with the functions in another [order](function_order).
+    /// Decodes an accumulator with another fingerprint, if that fingerprint differs only in the [order](function_order)
+    /// of the functions.
     fn decode_reordered(_form: u32, _cursor: &mut Cursor<'_>) -> Option<Self> {
         None
     }
 }
 
-/// The order of some functions that has the fingerprint `form`. That is the FNV-1a hash of `stage` and of one line for each function.
+/// The order of `functions` that has the fingerprint `form`, which is the FNV-1a hash of `stage` and of one line for
+/// each function.
 pub fn function_order(form: u32, stage: &str, functions: &[&str]) -> Option<Vec<usize>> {
     let hash = |hash: u32, text: &str| {
         text.bytes().fold(hash, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193))
@@ -149,13 +151,13 @@ mod tests {
 
     fn count(
         word: &str,
-        come: &Subtotal<String, Words<1>>,
-        kept: &mut Kept,
+        partial: &Subtotal<String, Words<1>>,
+        state: &mut Kept,
         output: &mut Output,
     ) -> Result<(), HandlerError> {
-        let (words, time) = match come {
-            Subtotal::One(_) => kept.0.update(word, output.time(), |words| words.0.add()),
-            Subtotal::Of(other) => kept.0.update(word, output.time(), |words| Total::merge(words, other.clone())),
+        let (words, time) = match partial {
+            Subtotal::One(_) => state.0.update(word, output.time(), |words| words.0.add()),
+            Subtotal::Of(other) => state.0.update(word, output.time(), |words| Total::merge(words, other.clone())),
         };
         output.at(time, |output| output.update(&COUNTS, word, &words.0.value()))
     }
@@ -173,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn subtotals_count_beside_the_records_of_an_earlier_release() {
+    fn subtotals_combine_with_the_records_of_an_earlier_release() {
         let mut harness = counter::<1>();
         assert_eq!(harness.send(&LINES, "", "a b a"), Outcome::Done);
         assert_eq!(harness.send_bytes(&BY_WORD, Some(b"a"), Some(b"a")), Outcome::Done);
@@ -196,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn two_subtotals_are_one() {
+    fn subtotals_merge() {
         let [mut first, mut both] = [Vec::new(), Vec::new()];
         write(&one::<1>(), &mut first);
         assert!(join::<Words<1>>(&first, &first, &mut both));
@@ -206,7 +208,7 @@ mod tests {
 
     /// The formats in which releases without partial aggregates read such a topic.
     #[test]
-    fn earlier_releases_take_no_subtotal_for_a_record() {
+    fn earlier_releases_do_not_mistake_a_subtotal_for_a_record() {
         fn refuses<F: Format>(bytes: &[u8]) -> bool {
             let schemas = TopicSchemas::of(Topic::<F, F>::new("t"));
             F::decode(Some(bytes), &schemas.value).is_err()

@@ -39,12 +39,12 @@ use std::option::IntoIter;
 
 use topology_codec::{Decode, Encode, TimestampMillis};
 
+use super::hooks::{Operator, store_methods};
 use super::table::written;
 use super::window::Window;
 use super::windowed::Final;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+use crate::streams::state::store::{Readable, StateFingerprint, Store, Visitor};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
 /// The definition of session windows.
@@ -100,17 +100,17 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         }
         if near.len() > 1 || near.first().is_some_and(|(old, _)| *old != first) {
             let mut values = near.iter().rev().filter_map(|(first, _)| Some(self.store.get(key, *first)?.0.clone()));
-            let whole = values.next().map(|mut whole| {
-                values.for_each(|value| merge(&mut whole, value));
-                whole
+            let combined = values.next().map(|mut combined| {
+                values.for_each(|value| merge(&mut combined, value));
+                combined
             });
             near.iter().for_each(|(first, _)| self.store.replace(key, *first, self.store.now(), None));
-            self.store.replace(key, first, last, whole);
+            self.store.replace(key, first, last, combined);
         }
         Some(session(first, last)).into_iter()
     }
 
-    /// Whether a session that would have been merged with this one, by a record with this event time, can have closed.
+    /// Whether a record with this event time might have merged this session with one that has already closed.
     pub fn has_closed(&self, window: Window, time: i64) -> bool {
         window.start.0 == time && time < self.store.now().saturating_sub(self.gap.grace)
     }
@@ -136,7 +136,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         let open = self.open();
         while let Some(due) = self.store.next_due(open) {
             if let Some(key) = K::read(due.key) {
-                let window = session(due.place, due.time);
+                let window = session(due.sort_key, due.time);
                 return Some(Final { key, window, value: due.value.clone(), time: due.time });
             }
         }
@@ -153,42 +153,26 @@ fn session(first: i64, last: i64) -> Window {
     Window { start: TimestampMillis(first), end: TimestampMillis(last.saturating_add(1)) }
 }
 
-impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessions<K, V> {
-    fn keep(&mut self) {
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Operator for Sessions<K, V> {
+    fn inner(&self) -> &impl Store {
+        &self.store
+    }
+
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
+    }
+
+    fn commit_record(&mut self) {
         let open = self.open();
         while self.store.next_due(open).is_some() {}
         self.store.keep();
     }
 
-    fn undo(&mut self) {
-        self.store.undo();
-    }
-
-    fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.store.changes(sink);
-    }
-
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.store.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.store.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.store.restore(key, value, time)
-    }
-
-    fn advance(&mut self, watermark: i64) {
-        self.store.advance(watermark);
-    }
-
-    fn reset_clock(&mut self, watermark: i64) {
-        self.store.reset_clock(watermark);
-    }
-
-    fn due(&self) -> Option<i64> {
+    fn due_time(&self) -> Option<i64> {
         Some(
             self.store
                 .first_due(i64::MIN)?
@@ -197,34 +181,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessi
                 .saturating_add(1),
         )
     }
+}
 
-    fn now(&self) -> Option<i64> {
-        Some(self.store.now())
-    }
-
-    fn limit(&mut self, entries: usize) -> usize {
-        self.store.limit(entries)
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.store.attach(disk, 1)
-    }
-
-    fn has_dated_values(&self) -> bool {
-        true
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
-    }
-
-    fn checkpoint(&mut self) {
-        self.store.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.store.len()
-    }
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessions<K, V> {
+    store_methods!();
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Sessions<K, V> {
@@ -236,7 +196,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Se
         self.store.each(|key, first, last| visit(key, session(first, last)));
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, Window, V>) {
         self.store.peek(key, i64::MIN..=i64::MAX, |first, value, last| visit(session(first, last), Some(value), last));
     }
 }
@@ -268,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_between_sessions_makes_them_one_the_earliest_first_and_is_added_last() {
+    fn a_bridging_record_merges_sessions_in_order_and_is_added_last() {
         let mut sessions = letters();
         for (time, letter) in [(0, 'a'), (12, 'b'), (24, 'c')] {
             // The merged sessions are retracted in order.
@@ -278,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_record_counts_if_it_makes_an_open_session_longer() {
+    fn a_late_record_counts_if_it_extends_an_open_session() {
         let mut sessions = letters();
         add(&mut sessions, 20, 'a');
         add(&mut sessions, 35, 'b');

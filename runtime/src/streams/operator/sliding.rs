@@ -36,12 +36,12 @@ use std::vec::IntoIter;
 
 use topology_codec::{Decode, Encode};
 
+use super::hooks::{Operator, store_methods};
 use super::table::written;
 use super::window::Window;
 use super::windowed::Final;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+use crate::streams::state::store::{Readable, StateFingerprint, Store, Visitor};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
 /// The definition of sliding windows.
@@ -68,7 +68,7 @@ pub struct Sliding<K, V> {
 struct Around {
     /// The starts of the windows that contain the record.
     starts: Vec<i64>,
-    /// Whether the window that ends with the record exists. `has_right` is for the one that starts after it.
+    /// Whether the window that ends with the record exists, and whether the window that starts after it exists.
     has_left: bool,
     has_right: bool,
     /// The last window that ends before the record. `later` is the latest that contains the record, and perhaps later
@@ -174,14 +174,14 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
         let (from, open) = (self.open(self.store.before()), self.open(self.store.now()));
         while let Some(found) = self.store.next_between(from, open) {
             if let Some(key) = K::read(found.key) {
-                let window = Window::new(found.place, self.reach.reach + 1);
+                let window = Window::new(found.sort_key, self.reach.reach + 1);
                 return Some(Final { key, window, value: found.value.clone(), time: found.time });
             }
         }
         None
     }
 
-    /// A time before which none of its windows starts.
+    /// A lower bound on the starts of its windows.
     pub(super) fn first_start(&self) -> Option<i64> {
         self.store.first_due(i64::MIN)
     }
@@ -232,73 +232,33 @@ impl Around {
     }
 }
 
-impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sliding<K, V> {
-    fn keep(&mut self) {
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Operator for Sliding<K, V> {
+    fn inner(&self) -> &impl Store {
+        &self.store
+    }
+
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
+    }
+
+    fn commit_record(&mut self) {
         let needed = self.open(self.store.now()).saturating_sub(2 * self.reach.reach);
         while self.store.next_due(needed).is_some() {}
         self.store.keep();
     }
 
-    fn undo(&mut self) {
-        self.store.undo();
-    }
-
-    fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.store.changes(sink);
-    }
-
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.store.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.store.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.store.restore(key, value, time)
-    }
-
-    fn advance(&mut self, watermark: i64) {
-        self.store.advance(watermark);
-    }
-
-    fn reset_clock(&mut self, watermark: i64) {
-        self.store.reset_clock(watermark);
-    }
-
-    fn due(&self) -> Option<i64> {
+    fn due_time(&self) -> Option<i64> {
         let start = self.store.first_due(self.open(self.store.now()))?;
         Some(start.saturating_add(self.reach.reach).saturating_add(self.reach.grace).saturating_add(1))
     }
+}
 
-    fn now(&self) -> Option<i64> {
-        Some(self.store.now())
-    }
-
-    fn limit(&mut self, entries: usize) -> usize {
-        self.store.limit(entries)
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.store.attach(disk, 1)
-    }
-
-    fn has_dated_values(&self) -> bool {
-        true
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
-    }
-
-    fn checkpoint(&mut self) {
-        self.store.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.store.len()
-    }
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sliding<K, V> {
+    store_methods!();
 }
 
 /// Closed windows are retained to seed later ones, but are hidden from queries.
@@ -316,7 +276,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Sl
         });
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, Window, V>) {
         let open = self.open(self.store.now())..=i64::MAX;
         self.store
             .peek(key, open, |start, value, time| visit(Window::new(start, self.reach.reach + 1), Some(value), time));
@@ -363,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sliding_window_takes_a_record_until_its_end_is_before_the_grace() {
+    fn a_sliding_window_accepts_records_until_its_grace_has_passed() {
         let mut windows = windows(5);
         add(&mut windows, 95, 'a');
         add(&mut windows, 100, 'b');

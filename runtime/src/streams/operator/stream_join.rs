@@ -192,12 +192,12 @@ where
         self.was_late
     }
 
-    /// Whether records that match one with this event time can have expired. Their keys are not retained, so there may be none.
+    /// Whether the join partners of a record with this event time may have expired. There may have been none.
     pub fn has_expired(&self, time: i64) -> bool {
         time < self.left.now().saturating_sub(self.within.grace)
     }
 
-    /// A time that no buffered left record precedes.
+    /// A lower bound on the times of the buffered left records.
     pub fn earliest_left(&self) -> i64 {
         self.left.first_due(i64::MIN).unwrap_or(i64::MAX)
     }
@@ -223,18 +223,18 @@ where
 /// The buffered records of a key in a time range. Marks them as matched.
 fn find_matches<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (from, to): (i64, i64)) -> Vec<(T, i64)> {
     let mut alone = Vec::new();
-    let met = side.range(key, (from, 0)..=(to, u32::MAX)).map(|(place, (is_matched, value), time)| {
+    let matches = side.range(key, (from, 0)..=(to, u32::MAX)).map(|(sort_key, (is_matched, value), time)| {
         if !is_matched {
-            alone.push(place);
+            alone.push(sort_key);
         }
         (value.clone(), time)
     });
-    let met = met.collect();
-    for place in alone {
-        let (_, value) = side.get(key, place).expect("the record was found above").0.clone();
-        side.replace(key, place, place.0, Some((true, value)));
+    let matches = matches.collect();
+    for sort_key in alone {
+        let (_, value) = side.get(key, sort_key).expect("the record was found above").0.clone();
+        side.replace(key, sort_key, sort_key.0, Some((true, value)));
     }
-    met
+    matches
 }
 
 /// Buffers a record after those with the same time.
@@ -279,8 +279,8 @@ where
     }
 
     fn all(&mut self, sink: ChangeSink<'_>) {
-        self.left.emit_all(sink);
-        self.right.emit_all(sink);
+        self.left.all(sink);
+        self.right.all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
@@ -319,8 +319,8 @@ where
     }
 
     fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.left.attach(disk.section(b"left"), 2)?;
-        self.right.attach(disk.section(b"right"), 2)
+        self.left.attach_shared(disk.section(b"left"), 2)?;
+        self.right.attach_shared(disk.section(b"right"), 2)
     }
 
     fn has_dated_values(&self) -> bool {
@@ -379,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn both_ends_of_the_window_are_in_it_and_change_places_for_the_other_side() {
+    fn window_bounds_are_inclusive_and_mirrored_for_the_other_side() {
         let mut pairs = Letters::new(1, WITHIN, Join::Inner);
         left(&mut pairs, "a", 100, "x");
         let times = [97, 98, 110, 111];

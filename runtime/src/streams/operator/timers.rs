@@ -63,7 +63,9 @@ use crate::streams::state::disk::Disk;
 use crate::streams::state::disk::time_index::TimeIndex;
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::KeyedStore;
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store, UNLIMITED};
+use crate::streams::state::store::{
+    ChangeSink, IncompatibleState, Readable, StateFingerprint, Store, UNLIMITED, Visitor,
+};
 use key_state::{KeyState, KeyTimers};
 use queue::TimerQueue;
 
@@ -90,7 +92,7 @@ pub struct Timers<K, V> {
     fingerprint: StateFingerprint,
     /// Reusable buffers for the current key, and for the key and value of a changelog record.
     key: Vec<u8>,
-    whole: Vec<u8>,
+    full_key: Vec<u8>,
     value: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -128,7 +130,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
             logged: i64::MIN,
             fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
-            whole: Vec::new(),
+            full_key: Vec::new(),
             value: Vec::new(),
             keys: PhantomData,
         }
@@ -136,7 +138,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
 
     /// Observes the event time of a record.
     pub fn pass(&mut self, time: i64) {
-        self.clock.pass(time);
+        self.clock.observe(time);
         // A watermark can advance several times for one record.
         if !self.clock.follows_watermark() {
             self.queue.release_deferred();
@@ -237,7 +239,7 @@ fn too_many_firings(time: i64, now: i64) -> HandlerError {
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn keep(&mut self) {
         self.slots.keep();
-        self.clock.keep();
+        self.clock.commit();
         if self.limit == 0 {
             return self.queue.retain_busiest();
         }
@@ -248,7 +250,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
 
     fn undo(&mut self) {
         self.slots.undo();
-        self.clock.undo();
+        self.clock.rollback();
         (self.firing, self.ahead) = (None, None);
         self.queue.release_deferred();
         for (key, _) in std::mem::take(&mut self.queue.changed) {
@@ -259,8 +261,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     }
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
-        let (whole, now) = (&mut self.whole, self.clock.now());
-        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
+        let (full_key, now) = (&mut self.full_key, self.clock.now());
+        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(full_key, key), value, time);
         self.slots.changes(&mut emit_key);
         // A record can advance the clock without changing any value.
         if now > self.logged {
@@ -271,15 +273,15 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     }
 
     fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        let whole = &mut self.whole;
-        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
+        let full_key = &mut self.full_key;
+        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(full_key, key), value, time);
         self.slots.uncommitted(&mut emit_key);
     }
 
     fn all(&mut self, sink: ChangeSink<'_>) {
-        let whole = &mut self.whole;
-        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
-        self.slots.emit_all(&mut emit_key);
+        let full_key = &mut self.full_key;
+        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(full_key, key), value, time);
+        self.slots.all(&mut emit_key);
         self.fingerprint.write(&(), &mut self.value);
         sink(&[], Some(&self.value), self.clock.now());
     }
@@ -299,7 +301,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
                 self.queue.release_deferred();
             }
         };
-        self.slots.restore((key, value, time), Some(&mut reschedule))
+        self.slots.restore_with((key, value, time), Some(&mut reschedule))
     }
 
     fn limit(&mut self, entries: usize) -> usize {
@@ -354,7 +356,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Timers<K, V>
         self.slots.each(|key, state| state.value.iter().for_each(|_| visit(key, ())));
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, (), V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, (), V>) {
         self.slots.peek(key, |state, time| state.value.iter().for_each(|value| visit((), Some(value), time)));
     }
 }

@@ -36,10 +36,10 @@ use std::marker::PhantomData;
 use topology_codec::{Decode, Encode};
 
 use super::change::Change;
+use super::hooks::{Operator, store_methods};
 use super::table::written;
-use crate::streams::state::disk::Disk;
 use crate::streams::state::key::{Key, KeyLayout};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
+use crate::streams::state::store::{IncompatibleState, Readable, Store, Visitor};
 use crate::streams::state::time_indexed::{SortKey as _, TimeIndexedStore};
 
 /// Values by key and by when they became valid.
@@ -99,7 +99,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         self.row_at(key, i64::MAX)
     }
 
-    /// Whether the version of a key that was valid at a time can have expired. Nothing remains of it, so there may have been none.
+    /// Whether the version of a key that was valid at a time may have expired. An expired version leaves no trace, so
+    /// there may have been none.
     #[inline]
     pub fn has_expired(&mut self, key: &K::Borrowed, time: i64) -> bool {
         time < self.horizon() && self.first_version(key).is_none_or(|first| time < first)
@@ -131,7 +132,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         let before = self.store.last(key, i64::MIN..=time);
         let old = before.and_then(|(_, row, _)| row.clone()).filter(|_| is_latest && !was_deleted);
         if let Some(from) = before.map(|(from, ..)| from).filter(|from| *from < time) {
-            self.store.remind(key, from, time);
+            self.store.schedule_expiry(key, from, time);
         }
         self.store.replace(key, time, time, Some(row.clone()));
         is_latest.then_some(Change { old, new: row, time })
@@ -164,71 +165,41 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
     }
 }
 
-impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<K, V> {
-    fn keep(&mut self) {
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Operator for VersionedTable<K, V> {
+    const HAS_OWN_CLOCK: bool = true;
+
+    fn inner(&self) -> &impl Store {
+        &self.store
+    }
+
+    fn inner_mut(&mut self) -> &mut impl Store {
+        &mut self.store
+    }
+
+    fn layout(&self) -> Option<KeyLayout> {
+        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
+    }
+
+    fn commit_record(&mut self) {
         let horizon = self.horizon().min(self.retained_since);
         while self.store.expire_version(horizon, Option::is_some) {}
         self.store.keep();
     }
 
-    fn undo(&mut self) {
-        self.store.undo();
-    }
-
-    fn changes(&mut self, sink: ChangeSink<'_>) {
-        self.store.changes(sink);
-    }
-
-    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
-        self.store.uncommitted(sink);
-    }
-
-    fn all(&mut self, sink: ChangeSink<'_>) {
-        self.store.emit_all(sink);
-    }
-
-    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+    fn restore_record(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         self.store.restore(key, value, time)?;
         // The previous version may have left the time index while it was the latest. Now it can expire.
         if let Some((key, from)) = value.and(i64::split(key))
             && let Some((previous, ..)) = self.store.last(key, i64::MIN..=from.saturating_sub(1))
         {
-            self.store.remind(key, previous, previous);
+            self.store.schedule_expiry(key, previous, previous);
         }
         Ok(())
     }
+}
 
-    fn limit(&mut self, entries: usize) -> usize {
-        self.store.limit(entries)
-    }
-
-    fn attach(&mut self, disk: Disk) -> Result<(), IncompatibleState> {
-        self.store.attach(disk, 1)
-    }
-
-    fn has_own_clock(&self) -> bool {
-        true
-    }
-
-    fn hold_clock(&mut self, limit: i64, time: i64) {
-        self.store.hold_clock(limit, time);
-    }
-
-    fn has_dated_values(&self) -> bool {
-        true
-    }
-
-    fn key_layout(&self) -> Option<KeyLayout> {
-        Some(KeyLayout::with_suffix::<K>(size_of::<i64>()))
-    }
-
-    fn checkpoint(&mut self) {
-        self.store.checkpoint();
-    }
-
-    fn len(&self) -> usize {
-        self.store.len()
-    }
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<K, V> {
+    store_methods!();
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for VersionedTable<K, V> {
@@ -240,7 +211,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for VersionedTab
         self.store.each(|key, _, _| visit(key, ()));
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, (), V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, (), V>) {
         self.store.peek(key, i64::MIN..=i64::MAX, |_, row, since| visit((), row.as_ref(), since));
     }
 }
@@ -277,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn only_rows_that_can_be_asked_for_are_kept() {
+    fn only_versions_that_can_be_looked_up_are_retained() {
         let mut rows = VersionedTable::new(1, 10);
         for time in 0..100 {
             put(&mut rows, time, Some(time));
@@ -364,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_failed_record_made_invalid_is_valid_again() {
+    fn rollback_restores_superseded_versions() {
         let mut rows = VersionedTable::new(1, 10);
         put(&mut rows, 0, Some(0));
         rows.change("a", 5, Some(5));

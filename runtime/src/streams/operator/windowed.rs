@@ -17,7 +17,9 @@ use crate::streams::state::clock::Clock;
 use crate::streams::state::disk::{self, Disk, ENTRIES};
 use crate::streams::state::key::{Key, KeyLayout};
 use crate::streams::state::keyed::{KeyedStore, Position};
-use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store, UNLIMITED};
+use crate::streams::state::store::{
+    ChangeSink, IncompatibleState, Readable, StateFingerprint, Store, UNLIMITED, Visitor,
+};
 
 /// A sentinel window start, under which the changelog stores the stream time if no other record carries it.
 const CLOCK_WINDOW: i64 = i64::MIN;
@@ -25,7 +27,7 @@ const CLOCK_WINDOW: i64 = i64::MIN;
 /// Values by key and window.
 pub struct Windows<K, V> {
     grid: WindowGrid,
-    /// The first of them can have closed, if the limit has delayed their removal.
+    /// The windows by their start. The first ones may have closed already, if the limit has delayed their removal.
     open: BTreeMap<i64, KeyedStore<V>>,
     /// Has a section for each window, if the store is on disk.
     disk: Option<Disk>,
@@ -92,7 +94,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         self.fingerprint
     }
 
-    /// Shifts the starts of the windows by so many milliseconds.
+    /// Shifts the starts of the windows by `offset` milliseconds.
     #[must_use]
     pub fn with_offset(mut self, offset: i64) -> Self {
         self.grid.local.shift = offset;
@@ -109,7 +111,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// The open windows of a record with this event time, the earliest first; none if the record is late. Advances the
     /// stream time.
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
-        let (grid, now) = (self.grid, self.clock.pass(time));
+        let (grid, now) = (self.grid, self.clock.observe(time));
         grid.containing(time).filter(move |window| grid.close_time(*window) > now)
     }
 
@@ -138,7 +140,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
 
     /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
-        self.clock.pass(time);
+        self.clock.observe(time);
     }
 
     /// The next final value of the windows that the record in flight has closed.
@@ -167,7 +169,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         self.open.keys().next().copied()
     }
 
-    /// The start of the first window, if it is to be removed and the limit allows some of that.
+    /// The start of the first window, if that window has closed and the limit is not exhausted.
     #[inline]
     fn first_expired(&self) -> Option<i64> {
         self.first_start().filter(|start| self.limit > 0 && self.is_over(*start))
@@ -223,7 +225,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
                 slots.keep();
             }
         }
-        self.clock.keep();
+        self.clock.commit();
         self.rewind();
     }
 
@@ -235,31 +237,31 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
                 slots.undo();
             }
         }
-        self.clock.undo();
+        self.clock.rollback();
         self.rewind();
     }
 
     fn changes(&mut self, sink: ChangeSink<'_>) {
         let expired = self.first_expired();
-        let (whole, mut logged, mut cached_bytes) = (&mut self.key, self.logged, 0);
+        let (full_key, mut logged, mut cached_bytes) = (&mut self.key, self.logged, 0);
         for (start, slots) in &mut self.open {
             cached_bytes += slots.write_changes(&mut |key, value, time| {
                 logged = logged.max(time);
-                sink(in_window(whole, key, *start), value, time);
+                sink(in_window(full_key, key, *start), value, time);
             });
         }
         if self.disk.as_ref().is_some_and(|disk| cached_bytes > disk.cache_limit()) {
             self.open.values_mut().for_each(KeyedStore::empty_cache);
         }
-        // Each step would sort the cached keys of a window that is being removed.
+        // Empty the cache of a window that is being removed, or each step would sort its cached keys.
         expired.and_then(|start| self.open.get_mut(&start)).into_iter().for_each(KeyedStore::empty_cache);
         for Closed { start, slots, time } in self.closed.drain(..) {
-            slots.delete(|key| sink(in_window(whole, key, start), None, time));
+            slots.delete(|key| sink(in_window(full_key, key, start), None, time));
         }
         (self.closed_before, self.next_window) = (0, 0);
         // A record between two windows advances the clock without changing any value.
         if self.clock.now() > logged {
-            sink(in_window(whole, &[], CLOCK_WINDOW), None, self.clock.now());
+            sink(in_window(full_key, &[], CLOCK_WINDOW), None, self.clock.now());
         }
         self.logged = self.clock.now();
     }
@@ -274,7 +276,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
 
     fn all(&mut self, sink: ChangeSink<'_>) {
         for (start, slots) in &mut self.open {
-            slots.emit_all(&mut |key, value, time| sink(in_window(&mut self.key, key, *start), value, time));
+            slots.all(&mut |key, value, time| sink(in_window(&mut self.key, key, *start), value, time));
         }
         sink(in_window(&mut self.key, &[], CLOCK_WINDOW), None, self.clock.now());
     }
@@ -286,8 +288,8 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         self.logged = self.logged.max(time);
         let slots =
             self.open.entry(start).or_insert_with(|| window_store(self.disk.as_ref(), start, 0, self.fingerprint));
-        let restored = slots.restore((key, value, time), None);
-        if slots.len() == 0 {
+        let restored = slots.restore(key, value, time);
+        if slots.is_empty() {
             self.open.remove(&start);
         }
         restored
@@ -328,7 +330,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn due(&self) -> Option<i64> {
-        let (start, _) = self.open.iter().find(|(_, slots)| slots.len() > 0)?;
+        let (start, _) = self.open.iter().find(|(_, slots)| !slots.is_empty())?;
         Some(self.grid.close_time(self.grid.starting(*start)))
     }
 
@@ -352,7 +354,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
         }
     }
 
-    fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
+    fn values(&self, key: &[u8], visit: Visitor<'_, Window, V>) {
         for (start, slots) in self.accepting() {
             slots.peek(key, |value, time| visit(self.grid.starting(*start), Some(value), time));
         }

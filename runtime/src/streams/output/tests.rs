@@ -1,4 +1,4 @@
-//! State and due results that are too large, through the test harness.
+//! Tests of state and due results that are too large, using the test harness.
 
 use crate::engine::failure_router::FailureTopics;
 use crate::engine::output::Output;
@@ -26,8 +26,8 @@ impl State for Minutes {
         Self(Windows::new(1, TimeWindows { size: 60, every: 60, grace: 0 }))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("minutes-changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("minutes-changelog", &mut self.0);
     }
 }
 

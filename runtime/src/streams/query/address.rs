@@ -81,13 +81,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_instance_is_asked_only_from_where_it_answers() {
-        let asked = |note: &str| note.parse::<InstanceAddress>().map(|place| place.from("here").map(str::to_owned));
-        assert_eq!(asked("here 127.0.0.1:80"), Ok(Ok("127.0.0.1:80".to_owned())));
-        assert_eq!(asked("there 10.0.0.2:80"), Ok(Ok("10.0.0.2:80".to_owned())));
+    fn an_address_is_used_only_where_it_is_reachable() {
+        let address_of = |metadata: &str| {
+            metadata.parse::<InstanceAddress>().map(|instance| instance.from("here").map(str::to_owned))
+        };
+        assert_eq!(address_of("here 127.0.0.1:80"), Ok(Ok("127.0.0.1:80".to_owned())));
+        assert_eq!(address_of("there 10.0.0.2:80"), Ok(Ok("10.0.0.2:80".to_owned())));
         // On this machine, that loopback address belongs to another process.
-        assert!(asked("there 127.0.0.1:80").unwrap().unwrap_err().contains("`there`"));
-        assert!(asked("here -").unwrap().unwrap_err().contains("TOPOLOGY_HTTP_STATE"));
-        assert_eq!(asked(""), Err(()));
+        assert!(address_of("there 127.0.0.1:80").unwrap().unwrap_err().contains("`there`"));
+        assert!(address_of("here -").unwrap().unwrap_err().contains("TOPOLOGY_HTTP_STATE"));
+        assert_eq!(address_of(""), Err(()));
     }
 }

@@ -39,15 +39,15 @@ impl StoreCatalog {
         let mut query = Query::default();
         state_type.create().show(&mut query);
         let described = query.described().to_vec();
-        Self { stages: query.into_answer().0, described, topics }
+        Self { stages: query.into_results().0, described, topics }
     }
 }
 
-/// The queryable tasks of this instance.
+/// The registry of the queryable tasks of this instance.
 #[derive(Default)]
 pub(crate) struct Queries {
-    begun: OnceLock<(Vec<StoreCatalog>, InstanceAddress)>,
-    /// Set when the processor is about to join its group.
+    started: OnceLock<(Vec<StoreCatalog>, InstanceAddress)>,
+    /// Set just before the processor joins its group.
     pub(crate) group: Arc<OnceLock<GroupHandle>>,
     /// Cached partition counts, and when they were fetched.
     counts: Mutex<BTreeMap<&'static str, (i32, Instant)>>,
@@ -55,25 +55,25 @@ pub(crate) struct Queries {
     channels: Mutex<BTreeMap<(usize, i32), UnboundedSender<PendingQuery>>>,
 }
 
-/// A query that waits for its answer.
+/// A query that a task has not answered yet.
 #[derive(Debug)]
 pub(crate) struct PendingQuery {
     wanted: Option<QueryFilter>,
-    answers: Sender<PartitionAnswer>,
+    responder: Sender<PartitionResult>,
     partition: i32,
 }
 
 /// The answer of one partition.
 #[derive(Debug)]
-pub(crate) struct PartitionAnswer {
+pub(crate) struct PartitionResult {
     pub(crate) partition: i32,
     pub(crate) found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>,
 }
 
-/// Why a task has no answer.
+/// Why a task could not answer a query.
 #[derive(Debug)]
 pub(crate) enum QueryFailure {
-    /// An expression of the flow has panicked, with this message.
+    /// An expression of the flow panicked with this message.
     Panic(String),
     /// A store on disk is faulty.
     Disk(std::io::Error),
@@ -84,21 +84,21 @@ impl PendingQuery {
         self.wanted.clone()
     }
 
-    pub(crate) fn answer(self, found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>) {
+    pub(crate) fn respond(self, found: Result<(Vec<QueryableStage>, Vec<Row>), QueryFailure>) {
         // The requester may have timed out.
-        self.answers.send(PartitionAnswer { partition: self.partition, found }).ok();
+        self.responder.send(PartitionResult { partition: self.partition, found }).ok();
     }
 }
 
 impl Queries {
     /// Registers the stores of each sub-topology, and the address of this instance.
-    pub(crate) fn begin(&self, parts: Vec<StoreCatalog>, address: InstanceAddress) {
-        self.begun.set((parts, address)).ok();
+    pub(crate) fn begin(&self, catalogs: Vec<StoreCatalog>, address: InstanceAddress) {
+        self.started.set((catalogs, address)).ok();
     }
 
     /// The stores of each sub-topology, and the address of this instance; `None` until the processor has started.
-    pub(crate) fn begun(&self) -> Option<(&[StoreCatalog], &InstanceAddress)> {
-        self.begun.get().map(|(parts, address)| (parts.as_slice(), address))
+    pub(crate) fn started(&self) -> Option<(&[StoreCatalog], &InstanceAddress)> {
+        self.started.get().map(|(catalogs, address)| (catalogs.as_slice(), address))
     }
 
     /// The partition count of a topic. Blocks unless it is cached.
@@ -113,38 +113,44 @@ impl Queries {
     }
 
     /// Registers the task of a partition, and returns the channel of its queries.
-    pub(crate) fn open(&self, part: usize, partition: i32) -> UnboundedReceiver<PendingQuery> {
-        let (sender, asked) = unbounded_channel();
-        self.channels.lock().unwrap_or_else(PoisonError::into_inner).insert((part, partition), sender);
-        asked
+    pub(crate) fn open(&self, sub_topology: usize, partition: i32) -> UnboundedReceiver<PendingQuery> {
+        let (sender, pending) = unbounded_channel();
+        self.channels.lock().unwrap_or_else(PoisonError::into_inner).insert((sub_topology, partition), sender);
+        pending
     }
 
     /// The local partitions whose tasks accept queries.
-    pub(crate) fn open_partitions(&self, part: usize) -> Vec<i32> {
+    pub(crate) fn open_partitions(&self, sub_topology: usize) -> Vec<i32> {
         let channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
-        let of_part = channels.iter().filter(|((of, _), sender)| *of == part && !sender.is_closed());
+        let of_part = channels.iter().filter(|((of, _), sender)| *of == sub_topology && !sender.is_closed());
         of_part.map(|((_, partition), _)| *partition).collect()
     }
 
     /// Queries the tasks of local partitions. Blocks. The result omits tasks that have ended or that time out.
-    pub(crate) fn ask(&self, part: usize, partitions: &[i32], wanted: Option<&QueryFilter>) -> Vec<PartitionAnswer> {
-        let (answers, answered) = channel();
+    pub(crate) fn query_tasks(
+        &self,
+        sub_topology: usize,
+        partitions: &[i32],
+        wanted: Option<&QueryFilter>,
+    ) -> Vec<PartitionResult> {
+        let (responder, receiver) = channel();
         let channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
         for partition in partitions {
-            if let Some(sender) = channels.get(&(part, *partition)) {
-                let asked = PendingQuery { wanted: wanted.cloned(), answers: answers.clone(), partition: *partition };
-                sender.send(asked).ok();
+            if let Some(sender) = channels.get(&(sub_topology, *partition)) {
+                let pending =
+                    PendingQuery { wanted: wanted.cloned(), responder: responder.clone(), partition: *partition };
+                sender.send(pending).ok();
             }
         }
-        drop((answers, channels));
+        drop((responder, channels));
         let deadline = Instant::now() + QUERY_TIMEOUT;
-        let next = || answered.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
+        let next = || receiver.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
         std::iter::from_fn(next).collect()
     }
 }
 
 impl fmt::Debug for Queries {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Queries").field("begun", &self.begun).finish_non_exhaustive()
+        f.debug_struct("Queries").field("begun", &self.started).finish_non_exhaustive()
     }
 }

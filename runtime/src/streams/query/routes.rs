@@ -22,14 +22,14 @@ use axum::routing::get;
 use serde_json::json;
 
 use super::address::InstanceAddress;
-use super::dispatch::{PartitionAnswer, Queries, QueryFailure, StoreCatalog};
+use super::dispatch::{PartitionResult, Queries, QueryFailure, StoreCatalog};
 use super::{Keys, QueryFilter, QueryableStage, Rows};
 use crate::librdkafka::partitions::partition_of;
 use crate::service::readiness::Readiness;
-use crate::service::settings::{StateAccess, near};
+use crate::service::settings::{StateAccess, suggest};
 use crate::service::token::HttpTokens;
 use parameters::Parameters;
-use results::{QueryResults, shown, size_line};
+use results::{QueryResults, size_line, to_lines};
 
 /// The parameter that restricts a request to the partitions of the receiving instance.
 pub(crate) const HERE: &str = "here";
@@ -62,7 +62,6 @@ impl HttpError {
         Self { status, error: error.into(), help: help.into() }
     }
 
-    /// 400 Bad Request.
     pub(crate) fn bad_request(error: impl Into<String>, help: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, error, help)
     }
@@ -79,7 +78,7 @@ impl HttpError {
 
 /// A query of one sub-topology.
 struct StateRequest<'a> {
-    part: usize,
+    sub_topology: usize,
     catalog: &'a StoreCatalog,
     /// The filter and row types of one stage; `None` to get the sizes of all stages.
     wanted: Option<(QueryFilter, Rows)>,
@@ -105,12 +104,12 @@ async fn rows(
     respond(move || server.check(&headers).and_then(|()| server.rows(&stage, &uri))).await
 }
 
-/// Runs `answer` on a blocking thread, because it waits for tasks and other instances.
-async fn respond(answer: impl FnOnce() -> Result<String, HttpError> + Send + 'static) -> Response {
-    let answer = tokio::task::spawn_blocking(answer).await.unwrap_or_else(|error| {
+/// Runs `handler` on a blocking thread, because it waits for tasks and other instances.
+async fn respond(handler: impl FnOnce() -> Result<String, HttpError> + Send + 'static) -> Response {
+    let result = tokio::task::spawn_blocking(handler).await.unwrap_or_else(|error| {
         Err(HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string(), "see the log of the service"))
     });
-    let (status, body) = match answer {
+    let (status, body) = match result {
         Ok(body) => (StatusCode::OK, body),
         Err(refusal) => (refusal.status, refusal.document()),
     };
@@ -122,13 +121,14 @@ impl QueryServer {
     fn stages(&self, uri: &Uri) -> Result<String, HttpError> {
         let parameters = Parameters::of(uri, &[HERE])?;
         if let Some(stage) = parameters.get(HERE) {
-            let (part, catalog, _) = self.stage(stage)?;
-            return self.peer_response(&StateRequest { part, catalog, wanted: None, path: String::new() });
+            let (sub_topology, catalog, _) = self.stage(stage)?;
+            return self.peer_response(&StateRequest { sub_topology, catalog, wanted: None, path: String::new() });
         }
         let mut items = Vec::new();
-        for (part, catalog) in self.begun()?.0.iter().enumerate() {
+        for (sub_topology, catalog) in self.started()?.0.iter().enumerate() {
             let Some(stage) = catalog.stages.first() else { continue };
-            let request = StateRequest { part, catalog, wanted: None, path: format!("/state?{HERE}={}", stage.name) };
+            let request =
+                StateRequest { sub_topology, catalog, wanted: None, path: format!("/state?{HERE}={}", stage.name) };
             let all: Vec<i32> = (0..self.partitions(catalog)?).collect();
             items.push(self.query_all(&request, &all)?.items(usize::MAX).0);
         }
@@ -139,7 +139,7 @@ impl QueryServer {
     /// The rows of a stage for one key, or for its first keys.
     fn rows(&self, stage: &str, uri: &Uri) -> Result<String, HttpError> {
         let parameters = Parameters::of(uri, &["key", "prefix", "limit", "since", "until", HERE])?;
-        let (part, catalog, stage) = self.stage(stage)?;
+        let (sub_topology, catalog, stage) = self.stage(stage)?;
         let shapes = stage.rows.ok_or_else(|| {
             let error = format!("stage `{}` only buffers records, and has no rows to query", stage.name);
             HttpError::bad_request(
@@ -150,7 +150,7 @@ impl QueryServer {
         let wanted = parameters.wanted(stage.name, shapes, catalog)?;
         let keys = wanted.keys.clone();
         let path = format!("{}?{}&{HERE}", uri.path(), uri.query().unwrap_or_default());
-        let request = StateRequest { part, catalog, wanted: Some((wanted, shapes)), path };
+        let request = StateRequest { sub_topology, catalog, wanted: Some((wanted, shapes)), path };
         if parameters.get(HERE).is_some() {
             return self.peer_response(&request);
         }
@@ -172,7 +172,7 @@ impl QueryServer {
 
     /// The response to another instance.
     fn peer_response(&self, request: &StateRequest<'_>) -> Result<String, HttpError> {
-        let found = self.query_local(request, &self.queries.open_partitions(request.part))?;
+        let found = self.query_local(request, &self.queries.open_partitions(request.sub_topology))?;
         Ok(found.peer_response(self.service, &self.readiness.report().reasons))
     }
 
@@ -200,8 +200,8 @@ impl QueryServer {
     }
 
     /// The stores of each sub-topology, and the address of this instance.
-    pub(crate) fn begun(&self) -> Result<(&[StoreCatalog], &InstanceAddress), HttpError> {
-        self.queries.begun().ok_or_else(|| {
+    pub(crate) fn started(&self) -> Result<(&[StoreCatalog], &InstanceAddress), HttpError> {
+        self.queries.started().ok_or_else(|| {
             HttpError::unavailable(format!(
                 "the service is still starting: {}",
                 self.readiness.report().reasons.join("; ")
@@ -211,13 +211,13 @@ impl QueryServer {
 
     /// Finds a stateful stage and its sub-topology.
     fn stage(&self, name: &str) -> Result<(usize, &StoreCatalog, &QueryableStage), HttpError> {
-        let parts = self.begun()?.0.iter().enumerate();
-        let mut stages =
-            parts.flat_map(|(part, catalog)| catalog.stages.iter().map(move |stage| (part, catalog, stage)));
+        let catalogs = self.started()?.0.iter().enumerate();
+        let mut stages = catalogs
+            .flat_map(|(sub_topology, catalog)| catalog.stages.iter().map(move |stage| (sub_topology, catalog, stage)));
         let names: Vec<&str> = stages.clone().map(|(.., stage)| stage.name).collect();
         stages.find(|(.., stage)| stage.name == name).ok_or_else(|| {
-            let help = match near::nearest(name, &names) {
-                Some(near) => format!("did you mean `{near}`?"),
+            let help = match suggest::nearest(name, &names) {
+                Some(similar) => format!("did you mean `{similar}`?"),
                 None if names.is_empty() => "the service has no queryable state".to_owned(),
                 None => format!("its stateful stages are: {}", names.join(", ")),
             };
@@ -234,11 +234,13 @@ impl QueryServer {
 
     /// Queries the tasks of this instance.
     fn query_local(&self, request: &StateRequest<'_>, partitions: &[i32]) -> Result<QueryResults, HttpError> {
-        let (_, place) = self.begun()?;
+        let (_, instance) = self.started()?;
         let mut found = QueryResults::default();
         let wanted = request.wanted.as_ref().map(|(wanted, _)| wanted);
-        for PartitionAnswer { partition, found: answer } in self.queries.ask(request.part, partitions, wanted) {
-            let (stages, rows) = answer.map_err(|failure| match failure {
+        for PartitionResult { partition, found: result } in
+            self.queries.query_tasks(request.sub_topology, partitions, wanted)
+        {
+            let (stages, rows) = result.map_err(|failure| match failure {
                 QueryFailure::Panic(panic) => HttpError::new(
                     StatusCode::INTERNAL_SERVER_ERROR,
                     format!("the expression that computes the value of the stage {panic}"),
@@ -252,10 +254,10 @@ impl QueryServer {
             })?;
             found.partitions.insert(partition);
             match &request.wanted {
-                Some((_, shapes)) => found.lines.extend(shown(&rows, *shapes, request.catalog, partition)),
+                Some((_, shapes)) => found.lines.extend(to_lines(&rows, *shapes, request.catalog, partition)),
                 None => {
                     let stages = stages.iter().enumerate();
-                    found.lines.extend(stages.map(|(number, stage)| size_line(stage, number, partition, place)));
+                    found.lines.extend(stages.map(|(number, stage)| size_line(stage, number, partition, instance)));
                 }
             }
         }

@@ -34,10 +34,10 @@ impl MemoryChangelogs {
     }
 
     /// Updates the latest event time of a sub-topology's partition from its previous value. Returns the new value.
-    pub(crate) fn latest(&self, part: usize, partition: i32, set: impl FnOnce(Option<i64>) -> i64) -> i64 {
+    pub(crate) fn latest(&self, sub_topology: usize, partition: i32, set: impl FnOnce(Option<i64>) -> i64) -> i64 {
         let mut all = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
-        let latest = set(all.get(&(part, partition)).copied());
-        all.insert((part, partition), latest);
+        let latest = set(all.get(&(sub_topology, partition)).copied());
+        all.insert((sub_topology, partition), latest);
         latest
     }
 
@@ -47,8 +47,8 @@ impl MemoryChangelogs {
         partition: i32,
         mut visit: impl FnMut(&str, &[u8], Option<&[u8]>, i64) -> Result<(), E>,
     ) -> Result<(), E> {
-        let kept = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
-        let of_partition = kept.iter().filter(|((_, of, _), _)| *of == partition);
+        let changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let of_partition = changes.iter().filter(|((_, of, _), _)| *of == partition);
         of_partition
             .into_iter()
             .try_for_each(|((topic, _, key), (value, time))| visit(topic, key, value.as_deref(), *time))
@@ -56,16 +56,16 @@ impl MemoryChangelogs {
 
     /// All changes as changelog records.
     pub(crate) fn all(&self) -> Vec<(&'static str, OwnedRecord)> {
-        let kept = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
         let record = |((topic, partition, key), (value, time)): (&ChangelogKey, &ChangelogRecord)| {
             let (key, value, timestamp) = (Some(key.clone()), value.clone(), Some(*time));
             (*topic, OwnedRecord { partition: *partition, key, value, timestamp, ..OwnedRecord::default() })
         };
-        kept.iter().map(record).collect()
+        changes.iter().map(record).collect()
     }
 }
 
-/// Changes that wait for the producer, in one buffer.
+/// Buffers changelog records until they are produced, in a single allocation.
 #[derive(Debug, Default)]
 pub(crate) struct ChangelogBuffer {
     bytes: Vec<u8>,

@@ -18,7 +18,7 @@ impl Default for Clock {
 
 impl Clock {
     /// Observes the event time of a record. Returns the current time.
-    pub(crate) fn pass(&mut self, time: i64) -> i64 {
+    pub(crate) fn observe(&mut self, time: i64) -> i64 {
         if !self.follows_watermark {
             self.now = self.now.max(time);
         }
@@ -32,8 +32,9 @@ impl Clock {
         }
     }
 
-    /// The timestamp of the changelog record for a value of this time. A restore takes the clock from it, unless a checkpoint has the
-    /// watermark, so a value that is ahead must not raise it. The client replaces a timestamp that is not positive.
+    /// The timestamp of the changelog record for a value with event time `time`. A restore sets the clock from these
+    /// timestamps unless a checkpoint has the watermark, so a value that is ahead of the clock must not raise the
+    /// timestamp. The Kafka client replaces a timestamp that is not positive.
     pub(crate) fn timestamp(self, time: i64) -> i64 {
         self.now.max(if self.follows_watermark { time } else { time.min(1) })
     }
@@ -60,17 +61,17 @@ impl Clock {
         self.before
     }
 
-    pub(crate) fn keep(&mut self) {
+    pub(crate) fn commit(&mut self) {
         self.before = self.now;
     }
 
-    pub(crate) fn undo(&mut self) {
+    pub(crate) fn rollback(&mut self) {
         self.now = self.before;
     }
 
     /// Advances to the time of a committed change.
     pub(crate) fn restore(&mut self, time: i64) {
-        self.pass(time);
-        self.keep();
+        self.observe(time);
+        self.commit();
     }
 }

@@ -45,7 +45,6 @@ use changelog_read::{ChangelogRead, Search};
 const MAX_CONCURRENT_PARTITIONS: usize = 4;
 /// How many records of a snapshot are loaded in one batch.
 const BATCH_SIZE: usize = 1000;
-/// The timeout of one request to the cluster.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The offset up to which a state contains each changelog. A changelog whose position is unknown has no entry.
@@ -54,7 +53,7 @@ pub(crate) type RestorePositions = Vec<(&'static str, ChangelogPosition)>;
 /// The result of a restore. It is empty if the partition was halted, or if the changelogs are in memory.
 #[derive(Debug, Default)]
 pub(crate) struct Restored {
-    pub(crate) marks: RestorePositions,
+    pub(crate) positions: RestorePositions,
     /// One for each store.
     pub(crate) logs: Vec<LogIdentity>,
 }
@@ -72,7 +71,7 @@ pub(crate) struct ClusterChangelogs {
     pub(crate) guard: Option<Arc<CheckpointGuard>>,
     permits: Semaphore,
     readiness: Arc<Readiness>,
-    /// How many partitions are being restored or wait for it.
+    /// How many partitions are being restored or are queued for a restore.
     waiting: AtomicUsize,
 }
 
@@ -93,8 +92,8 @@ impl ClusterChangelogs {
     }
 
     /// Maintains standby replicas until the service shuts down.
-    pub(crate) fn standing_by(self, ending: Shutdown) -> Self {
-        Self { has_standby: Some(ending), ..self }
+    pub(crate) fn with_standby(self, shutdown: Shutdown) -> Self {
+        Self { has_standby: Some(shutdown), ..self }
     }
 
     /// Lets its tasks write and verify checkpoints with `guard`.
@@ -106,13 +105,13 @@ impl ClusterChangelogs {
         self.config.as_ref()
     }
 
-    fn is_waited_for(&self) {
-        self.readiness.waits(Need::State, "restoring state from the changelogs");
+    fn report_waiting(&self) {
+        self.readiness.set_waiting(Need::State, "restoring state from the changelogs");
     }
 }
 
 /// Configures a consumer to read existing records as fast as possible.
-pub(crate) fn reading_whole(mut config: ClientConfig) -> ClientConfig {
+pub(crate) fn for_bulk_reads(mut config: ClientConfig) -> ClientConfig {
     config
         .set("enable.auto.commit", "false")
         .set("enable.partition.eof", "true")
@@ -134,7 +133,7 @@ impl RestoreInProgress {
     pub(crate) fn begin(changelogs: &Changelogs) -> Option<Self> {
         let Changelogs::Cluster(cluster) = changelogs else { return None };
         cluster.waiting.fetch_add(1, Ordering::AcqRel);
-        cluster.is_waited_for();
+        cluster.report_waiting();
         Some(Self(Arc::clone(cluster)))
     }
 }
@@ -142,10 +141,10 @@ impl RestoreInProgress {
 impl Drop for RestoreInProgress {
     fn drop(&mut self) {
         if self.0.waiting.fetch_sub(1, Ordering::AcqRel) == 1 {
-            self.0.readiness.met(Need::State);
+            self.0.readiness.mark_met(Need::State);
             // Another restore may have started in between.
             if self.0.waiting.load(Ordering::Acquire) > 0 {
-                self.0.is_waited_for();
+                self.0.report_waiting();
             }
         }
     }
@@ -181,15 +180,16 @@ pub(crate) async fn restore(
     }
     let (mut backoff, mut origin) = (Backoff::startup(), Origin::default());
     if let Some(replica) = replica {
-        origin.has_replica = !replica.marks.is_empty();
-        (*state, origin.positions) = (replica.state, replica.marks);
+        origin.has_replica = !replica.positions.is_empty();
+        (*state, origin.positions) = (replica.state, replica.positions);
     }
     while !partition_state.is_halted() {
-        let outcome = match Reading::begin(cluster, (&topics, partition_state.partition()), state, &mut origin).await {
-            Ok(Ok(reading)) => Ok(reading.finish(&*cluster.source, state, (partition_state, task_context)).await?),
-            Ok(Err(error)) => Ok(Err(error)),
-            Err(error) => Err(error),
-        };
+        let outcome =
+            match PartitionRestore::begin(cluster, (&topics, partition_state.partition()), state, &mut origin).await {
+                Ok(Ok(reading)) => Ok(reading.finish(&*cluster.source, state, (partition_state, task_context)).await?),
+                Ok(Err(error)) => Ok(Err(error)),
+                Err(error) => Err(error),
+            };
         if let Ok(Err(error)) = &outcome
             && let Some(Misread(changelog)) = error.get_ref().and_then(|cause| cause.downcast_ref())
         {
@@ -215,7 +215,7 @@ pub(crate) async fn restore(
             Err(error) => {
                 let reason =
                     format!("waiting to restore the state of partition {}: {error}", partition_state.partition());
-                if task_context.readiness.waits(Need::State, &reason) {
+                if task_context.readiness.set_waiting(Need::State, &reason) {
                     tracing::warn!("{reason}");
                 }
             }
@@ -231,13 +231,13 @@ struct Origin {
     /// The changelog positions of a standby replica, or of checkpoints on disk.
     positions: RestorePositions,
     has_replica: bool,
-    /// Whether local state has turned out to be unusable, so that none is used.
+    /// Set once local state has proved unusable. No local state is used after that.
     is_discarded: bool,
 }
 
-/// The error that makes a restore start again, with what it has learned.
+/// Makes a restore start again, with the schemas and the identity that it has found.
 #[derive(Debug, thiserror::Error)]
-#[error("restoring the state again, because later records of `{0}` say how to read its earlier values")]
+#[error("restoring the state again, because later records of `{0}` change how its earlier values must be read")]
 struct Misread(&'static str);
 
 /// The error that makes a restore discard the local state.
@@ -245,7 +245,7 @@ fn unusable(reason: impl ToString) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, reason.to_string())
 }
 
-/// Lets `put` change the store of a changelog.
+/// Calls `put` with the store of a changelog.
 pub(crate) fn of_store(
     state: &mut Checkpointed,
     changelog: &str,
@@ -281,23 +281,22 @@ impl ConsumerContext for QuietContext {}
 pub(crate) type StandaloneConsumer = Authenticated<BaseConsumer<QuietContext>>;
 
 impl QuietContext {
-    /// Creates a consumer with this context.
     pub(crate) fn consumer(config: &ClientConfig) -> Result<StandaloneConsumer, KafkaError> {
         config.create_with_context(Self)
     }
 }
 
 /// A restore of the changelogs of one partition.
-struct Reading {
+struct PartitionRestore {
     logs: Vec<ChangelogRead>,
     /// The result once all changelogs are read.
     restored: Restored,
-    /// What the state starts from, unless that is nothing or snapshots.
+    /// The kind of local state that the restore starts from, for the log; `None` for snapshots or an empty state.
     origin: Option<&'static str>,
 }
 
-impl Reading {
-    /// The inner error is that of the local state.
+impl PartitionRestore {
+    /// The inner error means that the local state is unusable.
     async fn begin(
         cluster: &ClusterChangelogs,
         (topics, partition): (&[&'static str], i32),
@@ -314,7 +313,7 @@ impl Reading {
         let (mut logs, mut restored) = (Vec::new(), Restored::default());
         for (LogExtent { topic, id, first, end }, disk) in extents.into_iter().zip(&state.disks) {
             restored.logs.push(LogIdentity { topic: id, start: first });
-            restored.marks.extend(id.map(|id| (topic, ChangelogPosition { topic: id, next: end })));
+            restored.positions.extend(id.map(|id| (topic, ChangelogPosition { topic: id, next: end })));
             let copied = position_of(&origin.positions, topic);
             if copied
                 .is_some_and(|copied| copied.topic != id.unwrap_or_default() || !(first..=end).contains(&copied.next))
@@ -360,7 +359,7 @@ impl Reading {
         state: &mut Checkpointed,
         (partition_state, task_context): (&PartitionState, &TaskContext),
     ) -> Result<io::Result<Restored>, ServiceError> {
-        let (began, mut found, mut read) = (Instant::now(), 0, 0);
+        let (started_at, mut found, mut read) = (Instant::now(), 0, 0);
         for log in &mut self.logs {
             if let Some(snapshot) = log.snapshot.take() {
                 match load(snapshot, log.topic, state, partition_state).await? {
@@ -383,13 +382,13 @@ impl Reading {
         if partition_state.is_halted() {
             return Ok(Ok(Restored::default()));
         }
-        // Local state would hide the loss of changelog records, until an instance without one gets the
+        // Local state would hide the loss of changelog records until an instance without local state is assigned the
         // partition.
         if (found > 0 || self.origin.is_some()) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
             return Ok(Err(unusable("changelog records were deleted after it was saved")));
         }
         if found + read > 0 || self.origin.is_some() {
-            let (partition, took) = (partition_state.partition(), began.elapsed());
+            let (partition, took) = (partition_state.partition(), started_at.elapsed());
             let mut before = self.origin.map(|origin| format!("{origin} and ")).unwrap_or_default();
             before.extend((found > 0).then(|| format!("snapshots ({found} keys) and ")));
             tracing::info!(partition, "restored state from {before}{read} changelog records in {took:?}");

@@ -22,8 +22,8 @@ impl From<&[u8]> for SmallKey {
     fn from(key: &[u8]) -> Self {
         let mut bytes = [0; MAX_INLINE];
         match (bytes.get_mut(..key.len()), u8::try_from(key.len())) {
-            (Some(place), Ok(length)) => {
-                place.copy_from_slice(key);
+            (Some(inline), Ok(length)) => {
+                inline.copy_from_slice(key);
                 Self::Short { length, bytes }
             }
             _ => Self::Long(key.into()),
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn is_what_it_was_made_of() {
+    fn bytes_round_trip() {
         assert_eq!(size_of::<SmallKey>(), 24);
         for length in [0, 1, MAX_INLINE, MAX_INLINE + 1, 300] {
             let key: Vec<u8> = (0..=255).cycle().take(length).collect();

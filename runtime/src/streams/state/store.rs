@@ -28,7 +28,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     /// Emits the values that the record in flight has set, as [`changes`](Self::changes) would, without changing the
     /// store.
     #[doc(hidden)]
-    fn uncommitted(&mut self, _tell: ChangeSink<'_>) {}
+    fn uncommitted(&mut self, _sink: ChangeSink<'_>) {}
 
     /// Emits every key that has a value, as [`changes`](Self::changes) does, and a tombstone if one is needed to carry
     /// the stream time. A store on disk omits what is on disk. No record may be in flight.
@@ -71,13 +71,13 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
-    /// Puts an empty store on a disk, and adopts what a checkpoint has left there.
+    /// Attaches an empty store to a disk, and adopts the content of the checkpoint there.
     #[doc(hidden)]
     fn attach(&mut self, _disk: Disk) -> Result<(), IncompatibleState> {
         Ok(())
     }
 
-    /// Writes to its disk what [`attach`](Self::attach) needs beside the entries. It must have emitted all its changes.
+    /// Writes the metadata that [`attach`](Self::attach) needs to disk. The store must have emitted all changes.
     #[doc(hidden)]
     fn checkpoint(&mut self) {}
 
@@ -93,7 +93,7 @@ pub trait Store: Send + Sync + fmt::Debug {
         false
     }
 
-    /// If the record in flight has advanced such a clock beyond `limit`, lets it advance only to `time` instead.
+    /// If the record in flight has advanced the store's own clock beyond `limit`, advances it only to `time`.
     #[doc(hidden)]
     fn hold_clock(&mut self, _limit: i64, _time: i64) {}
 
@@ -111,13 +111,13 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn reset_clock(&mut self, _watermark: i64) {}
 
-    /// A watermark before which it emits nothing. Emitting what is due there moves this forward.
+    /// A lower bound for the watermark at which the store next emits. Emitting due entries moves it forward.
     #[doc(hidden)]
     fn due(&self) -> Option<i64> {
         None
     }
 
-    /// As [`due`](Self::due), and as late as a short search can prove.
+    /// As [`due`](Self::due), but tightened by a bounded search.
     #[doc(hidden)]
     fn pending(&self) -> Option<i64> {
         self.due()
@@ -140,7 +140,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn len(&self) -> usize;
 
-    /// How many keys of its changelog have a value. A changelog that has lost records, but none of those, is complete.
+    /// How many changelog keys have a value. A changelog that has lost records is still complete if it has all these.
     #[doc(hidden)]
     fn logged_len(&self) -> usize {
         self.len()
@@ -156,7 +156,7 @@ pub trait Store: Send + Sync + fmt::Debug {
 /// The initial [limit](Store::limit) of a store.
 pub(crate) const UNLIMITED: usize = usize::MAX;
 
-/// The start of the changelog keys that are no keys of records: checkpoints, schemas, command ids and the elements of collections.
+/// The prefix of changelog keys that are not record keys: checkpoints, schemas, command ids and collection elements.
 pub(crate) const RESERVED_PREFIX: &[u8] = b"\xff\xfftopology-";
 
 /// A store that supports interactive queries. Only the stores of this crate implement it.
@@ -165,7 +165,7 @@ pub trait Readable: Store {
     type Key: Key;
     /// The type of its stored values.
     type Kept;
-    /// What distinguishes the values of one key: a window, or nothing.
+    /// The type that distinguishes the values of one key: a window, or `()`.
     type Span: Span;
 
     /// Visits the bytes of each key, once for each of its values.
@@ -174,12 +174,12 @@ pub trait Readable: Store {
 
     /// Visits the values of a key in order, each with its timestamp. A stored tombstone is `None`.
     #[doc(hidden)]
-    fn values(&self, key: &[u8], visit: See<'_, Self::Span, Self::Kept>);
+    fn values(&self, key: &[u8], visit: Visitor<'_, Self::Span, Self::Kept>);
 }
 
 /// Receives a span, its value (or `None` for a tombstone) and its timestamp.
 #[doc(hidden)]
-pub type See<'a, Span, Kept> = &'a mut dyn FnMut(Span, Option<&Kept>, i64);
+pub type Visitor<'a, Span, Kept> = &'a mut dyn FnMut(Span, Option<&Kept>, i64);
 
 /// The time range that a stored value covers, if any.
 pub trait Span: Copy {

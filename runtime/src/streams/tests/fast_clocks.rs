@@ -18,13 +18,13 @@ impl State for Prices {
         Self(VersionedTable::new(1, HISTORY))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("prices-changelog", &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit("prices-changelog", &mut self.0);
     }
 }
 
-/// Stores a positive price. For 0, writes the price that is valid, or -1. A negative price takes a time that is ahead, as the result of an
-/// aggregation does from an earlier record.
+/// Stores a positive price. For 0, writes the valid price, or -1 if there is none. A negative price is stored with a
+/// future timestamp, like an aggregation result that inherits the timestamp of an earlier record.
 fn price(key: &str, price: &i64, Prices(rows): &mut Prices, output: &mut Output) -> Result<(), HandlerError> {
     if *price == 0 {
         let valid = rows.get(key, output.time()).copied();
@@ -87,10 +87,10 @@ impl State for Stores {
         }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         let Self { windows, sessions, sliding, seen, pairs, held, timers } = self;
         let stores: [&mut dyn Store; 7] = [windows, sessions, sliding, seen, pairs, held, timers];
-        CHANGELOGS.into_iter().zip(stores).for_each(|(changelog, store)| see(changelog, store));
+        CHANGELOGS.into_iter().zip(stores).for_each(|(changelog, store)| visit(changelog, store));
     }
 }
 

@@ -4,16 +4,16 @@ use super::*;
 use crate::engine::policy::{OnError, Then};
 
 /// Counts a sale in its minute, unless it is a refund.
-fn add(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
-    for window in kept.minutes.of(output.time()).filter(|_| *value > 0) {
-        kept.minutes.update(key, window, output.time(), |revenue| revenue.total.add(*value));
+fn add(key: &str, value: &i64, state: &mut SalesState, output: &mut Output) -> Result<(), HandlerError> {
+    for window in state.minutes.of(output.time()).filter(|_| *value > 0) {
+        state.minutes.update(key, window, output.time(), |revenue| revenue.total.add(*value));
     }
     Ok(())
 }
 
 /// Emits final minutes, and fails for a total of 13.
-fn close(_: i64, kept: &mut Kept, output: &mut Output) -> Result<bool, HandlerError> {
-    while let Some(closed) = kept.minutes.next_final() {
+fn close(_: i64, state: &mut SalesState, output: &mut Output) -> Result<bool, HandlerError> {
+    while let Some(closed) = state.minutes.next_final() {
         let total = Some(closed.value.total.value()).filter(|total| *total != 13);
         output.send(&MINUTES, &closed.key, &total.ok_or_else(|| HandlerError::reject("unlucky"))?)?;
     }
@@ -22,7 +22,7 @@ fn close(_: i64, kept: &mut Kept, output: &mut Output) -> Result<bool, HandlerEr
 
 /// Minutes whose watermark trails the input by `delay`.
 fn minutes(delay: i64) -> Harness {
-    let (changelog, fire) = (Some("minutes-changelog"), Some(close as Tick<Kept>));
+    let (changelog, fire) = (Some("minutes-changelog"), Some(close as Tick<SalesState>));
     let watermark =
         Watermark { stage: "minutes", changelog, inputs: &["sales"], delay, after: &[], drops_late: true, fire };
     let processor = Processor::new(INFO, "revenue").part(SubTopology::new().input(SALES, add).watermark(watermark));
@@ -46,7 +46,7 @@ fn a_restored_watermark_is_not_advanced_by_the_records_in_its_store() {
 }
 
 #[test]
-fn a_result_that_fails_when_it_is_due_stops_the_service_and_costs_no_record() {
+fn a_failing_due_result_stops_the_service_and_loses_no_record() {
     let mut harness = minutes(0);
     harness.send_at(10, &SALES, "eu", &13);
     let Outcome::Stopped(reason) = harness.send_at(100, &SALES, "us", &1) else { panic!("the record was skipped") };

@@ -1,7 +1,11 @@
-//! Finds how far event time has advanced in the other partitions of a source topic, by reading the last committed records of each.
+//! Finds how far event time has advanced in the other partitions of a source topic, by reading the last committed
+//! records of each.
 //!
-//! An idle task that still has results to emit holds back all downstream tasks. It follows this time, so that it emits them although
-//! its own partition gets no record. The other partitions can belong to any instance, so only the topic itself has the answer.
+//! An idle task that still has results to emit holds back all downstream tasks. It follows the event time of its peers,
+//! so that it emits
+//! those results although its own partition gets no records. The other partitions can belong to any instance, so their
+//! time has to be
+//! read from the topic.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -21,9 +25,10 @@ use crate::streams::state::restore::StandaloneConsumer;
 
 /// How many offsets are read at the end of each partition. Some of them can be transaction markers.
 const TAIL: i64 = 16;
-/// By which factor that grows after a round without a record, because all offsets were aborted or in an open transaction.
+/// The factor by which the tail grows after a round without a record, which happens if all its offsets were aborted or
+/// in an open transaction.
 const TAIL_GROWTH: i64 = 8;
-/// The shortest time between two rounds, and the longest that one takes.
+/// The minimum time between two rounds, and the maximum duration of a round.
 const ROUND: Duration = Duration::from_secs(2);
 
 /// The topics whose event time a task needs, each as an input of that task.
@@ -39,11 +44,11 @@ pub(super) struct PeerReader {
     read: HashMap<(&'static str, i32), i64>,
     /// How many offsets are read of each partition for which [`TAIL`] was too few.
     tails: HashMap<(&'static str, i32), i64>,
-    /// The event time of a record that was ahead of the wall clock, unless its topic has had another kind since. It counts once it has
-    /// passed, as it does for the task that processes it.
+    /// By topic, the event time of a record that was ahead of the wall clock, unless a normal record has followed. It
+    /// counts once the wall clock has passed it, as it does for the task that processes the record.
     ahead: HashMap<&'static str, i64>,
     round: Option<Round>,
-    began: Option<Instant>,
+    started_at: Option<Instant>,
     fetch_schema: FetchSchema,
     /// The schemas that were requested, each with its topic.
     requested: HashSet<(&'static str, u32)>,
@@ -53,14 +58,14 @@ struct Round {
     sources: Sources,
     /// The settled end of each partition that is still being read.
     ends: HashMap<(&'static str, i32), i64>,
-    /// Later event times are from a wrong clock.
+    /// Event times after this limit come from a wrong clock.
     limit: i64,
 }
 
 impl PeerReader {
     pub(super) fn new(fetch_schema: FetchSchema) -> Self {
         let (times, read, tails, ahead, requested) = Default::default();
-        Self { times, read, tails, ahead, round: None, began: None, fetch_schema, requested }
+        Self { times, read, tails, ahead, round: None, started_at: None, fetch_schema, requested }
     }
 
     pub(super) fn is_reading(&self) -> bool {
@@ -71,7 +76,7 @@ impl PeerReader {
     pub(super) fn begin(&mut self, client: &StandaloneConsumer, ends: &Ends, snapshot: &Snapshot) -> KafkaResult<()> {
         let limits = ends.declared.limits;
         let interval = ROUND.max(Duration::from_millis(limits.producer_delay.unsigned_abs()));
-        let is_due = self.round.is_none() && self.began.is_none_or(|began| began.elapsed() >= interval);
+        let is_due = self.round.is_none() && self.started_at.is_none_or(|started_at| started_at.elapsed() >= interval);
         let Some(written_by) = snapshot.written_by.filter(|_| is_due) else { return Ok(()) };
         for (topic, time) in self.ahead.extract_if(|_, time| *time <= written_by) {
             advance(&mut self.times, topic, time);
@@ -90,12 +95,12 @@ impl PeerReader {
         if !moved.is_empty() {
             client.assign(&assignment)?;
             let round = Round { sources, ends: moved, limit: written_by.saturating_add(limits.clock_skew) };
-            (self.round, self.began) = (Some(round), Some(Instant::now()));
+            (self.round, self.started_at) = (Some(round), Some(Instant::now()));
         }
         Ok(())
     }
 
-    /// Serves the client, and takes the records that have arrived.
+    /// Polls the client, and takes the records that have arrived.
     pub(super) fn poll(&mut self, client: &StandaloneConsumer) -> KafkaResult<()> {
         while let Some(polled) = client.poll(Duration::ZERO) {
             if let Ok(message) = polled
@@ -111,8 +116,8 @@ impl PeerReader {
         }
         let is_over = self.is_over();
         let Some(round) = self.round.take_if(|_| is_over) else { return Ok(()) };
-        for (place, end) in round.ends.into_iter().filter(|(place, end)| self.read.get(place) != Some(end)) {
-            let tail = self.tails.entry(place).or_insert(TAIL);
+        for (tp, end) in round.ends.into_iter().filter(|(tp, end)| self.read.get(tp) != Some(end)) {
+            let tail = self.tails.entry(tp).or_insert(TAIL);
             *tail = tail.saturating_mul(TAIL_GROWTH).min(end.max(TAIL));
         }
         client.unassign()
@@ -120,27 +125,27 @@ impl PeerReader {
 
     fn is_over(&self) -> bool {
         self.round.as_ref().is_none_or(|round| round.ends.is_empty())
-            || self.began.is_some_and(|began| began.elapsed() >= ROUND)
+            || self.started_at.is_some_and(|started_at| started_at.elapsed() >= ROUND)
     }
 
     /// Returns whether the record is the last one to read in its partition.
     fn receive(&mut self, message: &BorrowedMessage<'_>) -> bool {
         let Some(round) = &mut self.round else { return false };
         let Some((topic, (plan, input))) = round.sources.get_key_value(message.topic()) else { return false };
-        let place = (*topic, message.partition());
-        let Some(end) = round.ends.get(&place).copied() else { return false };
-        let time = match plan.inputs[*input].event_time(&RawRecord::given(&owned(message))) {
+        let tp = (*topic, message.partition());
+        let Some(end) = round.ends.get(&tp).copied() else { return false };
+        let time = match plan.inputs[*input].event_time(&RawRecord::from_owned(&owned(message))) {
             // The partition is read again in the next round.
             Err(Failure::UnknownSchema { schemas, id }) => {
                 if self.requested.insert((topic, id)) {
                     (self.fetch_schema)(schemas, id);
                 }
-                self.read.remove(&place);
-                return round.ends.remove(&place).is_some();
+                self.read.remove(&tp);
+                return round.ends.remove(&tp).is_some();
             }
             time => time.ok().flatten().filter(|_| message.offset() < end),
         };
-        self.read.insert(place, end);
+        self.read.insert(tp, end);
         if let Some(time) = time.filter(|time| *time > round.limit) {
             self.ahead.entry(topic).or_insert(time);
         } else if let Some(time) = time {
@@ -148,9 +153,9 @@ impl PeerReader {
             advance(&mut self.times, topic, time);
         }
         if message.offset() + 1 == end {
-            self.tails.remove(&place);
+            self.tails.remove(&tp);
         }
-        message.offset() + 1 >= end && round.ends.remove(&place).is_some()
+        message.offset() + 1 >= end && round.ends.remove(&tp).is_some()
     }
 }
 

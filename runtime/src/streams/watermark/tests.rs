@@ -22,7 +22,7 @@ use crate::streams::resources::StreamResources;
 use crate::streams::state::changelog::{Changelogs, MemoryChangelogs};
 
 const PARTITIONS: i32 = 2;
-/// The time between two snapshots, and `max_producer_delay` as a number of those.
+/// The time between two snapshots, and `max_producer_delay` in rounds.
 const ROUND: i64 = 100;
 const DELAY: i64 = 5;
 
@@ -121,7 +121,7 @@ impl Flow {
             let (sequencer, tracker) = &mut self.tasks[task];
             let (batch, mut state) = (sequencer.take(usize::MAX), AnyState::stateless());
             for (raw, item) in (0..batch.len()).filter_map(|index| batch.get(index)?.ok()).zip(&batch.items) {
-                tracker.aim(&raw, UNKNOWN);
+                tracker.set_item_targets(&raw, UNKNOWN);
                 tracker.stamp(0, &mut Output::new(None)).expect("there is no output");
                 tracker.commit(&mut state);
                 tracker.consume(&raw);

@@ -1,4 +1,4 @@
-//! Reports what no callback of the client does: an empty assignment, stuck handlers, and the lag of suspended partitions.
+//! Reports what no client callback covers: an empty assignment, stuck handlers, and the lag of suspended partitions.
 
 use rdkafka::consumer::Consumer as _;
 use rdkafka::topic_partition_list::Offset;
@@ -15,9 +15,9 @@ impl Member {
             return;
         }
         if GroupMetadata::of(client).is_some_and(|metadata| metadata.has_joined()) {
-            self.readiness.met(Need::Group);
+            self.readiness.mark_met(Need::Group);
         } else {
-            self.readiness.waits(Need::Group, format!("joining group `{}`", self.group));
+            self.readiness.set_waiting(Need::Group, format!("joining group `{}`", self.group));
         }
     }
 

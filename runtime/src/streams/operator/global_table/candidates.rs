@@ -20,7 +20,6 @@ pub(super) struct Candidate<R> {
 pub(super) struct Candidates<R>(Box<[Candidate<R>]>);
 
 impl<R> Candidates<R> {
-    /// The row of the key.
     pub(super) fn row(&self) -> Option<&R> {
         self.0.first()?.row.as_ref()
     }
@@ -37,8 +36,8 @@ impl<R> Candidates<R> {
         Some((hidden.partition, hidden.timestamp))
     }
 
-    /// Replaces the candidate of a partition. Returns whether the new one is the latest. Of equal timestamps, that in the partition to
-    /// which the key belongs now wins, and then that in the partition that was added last.
+    /// Replaces the candidate of a partition. Returns whether the new candidate is the latest. On equal timestamps, the
+    /// key's current partition wins, and then the partition that was added last.
     pub(super) fn put(&mut self, new: Candidate<R>, own_partition: impl Fn() -> Option<i32>) -> bool {
         let partition = new.partition;
         if let [only] = &mut *self.0

@@ -53,8 +53,8 @@ impl Parameters {
         Ok(parameters)
     }
 
-    /// Refuses a request from an instance with another prefix. Addresses are cached and stored, and the same service of another
-    /// environment can have taken one over.
+    /// Rejects a request from an instance with another prefix. Addresses are cached and stored, so by now an address
+    /// can belong to the same service in another environment.
     fn check_sender(&self, own: &str) -> Result<(), HttpError> {
         if self.get(HERE).is_none() || self.get(SENDER_PREFIX).unwrap_or_default() == own {
             return Ok(());
@@ -79,7 +79,7 @@ impl Parameters {
                     let error = format!("cannot parse `{key}` as a key of stage `{stage}`");
                     HttpError::bad_request(error, format!("the key must be {expected}"))
                 };
-                if rows.key.has_place() {
+                if rows.key.is_partitionable() {
                     Keys::One(rows.key.parse(key).map_err(bad_request)?)
                 } else {
                     let like = "JSON, because it has a schema; query without `key` to see examples";

@@ -1,4 +1,4 @@
-//! A transactional producer for the simulated cluster, which loses and repeats requests as a real one does.
+//! A transactional producer for the simulated cluster. Like a real producer, it loses and repeats requests.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
 
-use super::broker::{Fenced, LateRequest, Place};
+use super::broker::{Fenced, LateRequest, TopicPartition};
 use super::instance::lock;
 use super::scheduler::Scheduler;
 use super::world::{Fault, World};
@@ -38,13 +38,13 @@ pub(super) struct Process {
     /// Whether its commit thread waits for a request, and has no open transaction.
     pub(super) is_idle: AtomicBool,
     pub(super) transactional_id: String,
-    /// The topics that it writes, by their numbers, and those that it reads.
+    /// The topics that it writes, by index, and the topics that it reads.
     pub(super) topics: Vec<&'static str>,
     pub(super) is_killed: AtomicBool,
     /// The topics of records that were accepted and then failed.
     pub(super) lost: Mutex<Vec<&'static str>>,
     /// The offsets after the last records that were written.
-    pub(super) ends: Mutex<BTreeMap<Place, i64>>,
+    pub(super) ends: Mutex<BTreeMap<TopicPartition, i64>>,
 }
 
 fn failure(reason: &str, is_fatal: bool, is_retryable: bool) -> TransactionError {
@@ -72,7 +72,7 @@ impl Client {
 
     /// Yields to other threads before a request, which may be lost.
     fn request(&self) -> Result<(), TransactionError> {
-        self.process.scheduler.pass();
+        self.process.scheduler.yield_to_driver();
         if self.process.is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(failure("fenced", true, false));
         }
@@ -86,7 +86,7 @@ impl Client {
         }
     }
 
-    /// Now and then, the first copy of a request stays in transit while the client sends another.
+    /// Occasionally holds the first copy of a request in transit while the client retries.
     fn maybe_repeat(&self, request: impl FnOnce() -> LateRequest) {
         let world = &self.process.world;
         if world.fails(Fault::Delay, 12) {
@@ -95,7 +95,7 @@ impl Client {
         }
     }
 
-    /// Now and then, a request in transit arrives.
+    /// Occasionally delivers a delayed request.
     fn maybe_deliver_late(&self) {
         let world = &self.process.world;
         let has_late = world.broker().has_late(&self.id);
@@ -157,7 +157,7 @@ impl Transactor for Client {
     fn write(&self, record: &Outgoing<'_>) -> Result<(), RDKafkaErrorCode> {
         let Process { world, scheduler, topics, is_killed, lost, ends, .. } = &*self.process;
         if world.below(4) == 0 {
-            scheduler.pass();
+            scheduler.yield_to_driver();
         }
         if is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(RDKafkaErrorCode::Fatal);
@@ -180,9 +180,9 @@ impl Transactor for Client {
         };
         let (id, epoch) = self.own();
         // The client still accepts the record, and reports the failure when the transaction ends.
-        let place = (topic, record.partition);
+        let tp = (topic, record.partition);
         match world.broker().write(id, epoch, topic, record) {
-            Ok(end) => drop(lock(ends).insert(place, end)),
+            Ok(end) => drop(lock(ends).insert(tp, end)),
             Err(Fenced) => drop(self.fenced()),
         }
         self.maybe_deliver_late();
@@ -190,7 +190,7 @@ impl Transactor for Client {
     }
 
     fn flush(&self, _: Duration) -> usize {
-        self.process.scheduler.pass();
+        self.process.scheduler.yield_to_driver();
         usize::from(self.process.world.fails(Fault::Congestion, 10))
     }
 
@@ -203,10 +203,10 @@ impl Transactor for Client {
     ) -> Result<(), TransactionError> {
         self.request()?;
         let topics = &self.process.topics;
-        let place = |(topic, partition, end): &(&str, i32, i64)| -> Option<(Place, i64)> {
+        let tp = |(topic, partition, end): &(&str, i32, i64)| -> Option<(TopicPartition, i64)> {
             Some(((topics.iter().copied().find(|known| known == topic)?, *partition), *end))
         };
-        let positions: Vec<_> = offsets.iter().filter_map(place).collect();
+        let positions: Vec<_> = offsets.iter().filter_map(tp).collect();
         let world = &self.process.world;
         let added = world.broker().add_positions(self.own(), &group.member(), &positions);
         added.map_err(|Fenced| self.fenced())?.map_err(|_| failure("another generation of the group", false, false))?;
@@ -237,7 +237,7 @@ impl Transactor for Client {
 
     fn wait(&self, time: Duration) -> Duration {
         self.process.is_idle.store(time > Duration::from_mins(1), Ordering::Relaxed);
-        self.process.scheduler.pass();
+        self.process.scheduler.yield_to_driver();
         self.process.is_idle.store(false, Ordering::Relaxed);
         Duration::ZERO
     }

@@ -1,10 +1,10 @@
 //! Totals and windows equal those of a sequential run, both with all faults at once and with a few at a time.
 
-use super::driver::CALM;
+use super::driver::MAX_RECOVERY_STEPS;
 use super::sales::{input, of_sales, read, totals};
 use super::*;
 
-/// How many runs there are with the same few faults.
+/// The number of seeds for each test with selected faults.
 const FEW_SEEDS: u64 = 3;
 
 fn sales() -> Processor {
@@ -36,13 +36,13 @@ fn check_with(faults: &'static [Fault], service: fn() -> Processor) {
     with_seeds(FEW_SEEDS, |seed| {
         let world = Arc::new(World::new(seed).with_only(faults));
         check(Arc::clone(&world), service);
-        let met = instance::lock(&world.met);
-        assert!(faults.iter().all(|fault| met.contains(fault)), "only {met:?} went wrong");
+        let injected = instance::lock(&world.injected);
+        assert!(faults.iter().all(|fault| injected.contains(fault)), "only {injected:?} went wrong");
     });
 }
 
 #[test]
-fn totals_and_windows_are_those_of_a_sequential_reading() {
+fn totals_and_windows_equal_a_sequential_run() {
     with_seeds(SEEDS, |seed| check(Arc::new(World::new(seed)), sales));
 }
 
@@ -53,7 +53,7 @@ fn restored_state_has_only_committed_changes() {
 
 #[test]
 fn an_evicted_instance_commits_nothing() {
-    check_with(&[Fault::Expulsion], sales);
+    check_with(&[Fault::Eviction], sales);
 }
 
 #[test]
@@ -68,12 +68,12 @@ fn a_transaction_that_is_aborted_leaves_nothing_in_the_state() {
 
 #[test]
 fn a_late_request_does_not_act_on_a_later_transaction() {
-    // Lost records cause aborts, which are delayed too. They leave so few commits that some seeds delay nothing.
+    // Lost records cause aborts, which are delayed too. So few commits remain that some seeds delay no request.
     for faults in [&[Fault::Delay][..], &[Fault::Delay, Fault::LostRecord]] {
         with_seeds(FEW_SEEDS, |seed| {
             let world = Arc::new(World::new(seed).with_only(faults));
             check(Arc::clone(&world), sales);
-            assert!(seed > 0 || instance::lock(&world.met).contains(&Fault::Delay), "no request was delayed");
+            assert!(seed > 0 || instance::lock(&world.injected).contains(&Fault::Delay), "no request was delayed");
         });
     }
 }
@@ -83,7 +83,7 @@ fn a_torn_transaction_is_reported_and_not_written_again() {
     with_seeds(FEW_SEEDS, |seed| {
         let world = Arc::new(World::new(seed).with_only(&[Fault::Duplicate]));
         let mut simulation = Simulation::of(Arc::clone(&world), sales, &[SALES.name()]);
-        let error = (0..10 * CALM).find_map(|_| {
+        let error = (0..10 * MAX_RECOVERY_STEPS).find_map(|_| {
             if simulation.input.is_empty() {
                 simulation.input = of_sales(input());
             }
@@ -100,7 +100,7 @@ fn a_torn_transaction_is_reported_and_not_written_again() {
 }
 
 #[test]
-fn nothing_is_committed_of_which_a_record_was_lost() {
+fn a_transaction_with_a_lost_record_is_not_committed() {
     check_with(&[Fault::LostRecord], sales);
 }
 

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use rdkafka::error::KafkaError;
 use tokio::task::yield_now;
 
-use super::broker::Place;
+use super::broker::TopicPartition;
 use super::world::World;
 use crate::streams::state::changelog_reader::{BoxFuture, ChangelogSource, ChangelogStream, LogExtent};
 use crate::streams::state::store::ChangeSink;
 
-/// All changelogs of the model.
+/// The changelogs of the simulated cluster.
 pub(super) struct Logs(pub(super) Arc<World>);
 
 impl ChangelogSource for Logs {
@@ -30,7 +30,7 @@ impl ChangelogSource for Logs {
         partition: i32,
     ) -> BoxFuture<'_, Result<Vec<Box<dyn ChangelogStream>>, KafkaError>> {
         let log = |(topic, next)| -> Box<dyn ChangelogStream> {
-            Box::new(Log { world: Arc::clone(&self.0), place: (topic, partition), next })
+            Box::new(Log { world: Arc::clone(&self.0), tp: (topic, partition), next })
         };
         Box::pin(ready(Ok(from.into_iter().map(log).collect())))
     }
@@ -38,19 +38,19 @@ impl ChangelogSource for Logs {
 
 struct Log {
     world: Arc<World>,
-    place: Place,
+    tp: TopicPartition,
     next: i64,
 }
 
 impl ChangelogStream for Log {
-    fn take(&mut self, see: ChangeSink<'_>) -> Option<i64> {
+    fn take(&mut self, visit: ChangeSink<'_>) -> Option<i64> {
         let broker = self.world.broker();
-        let end = broker.stable_end_of(self.place);
+        let end = broker.stable_end_of(self.tp);
         if end <= self.next {
             return None;
         }
-        for record in broker.committed(self.place, self.next, end) {
-            see(
+        for record in broker.committed(self.tp, self.next, end) {
+            visit(
                 record.key.as_deref().unwrap_or_default(),
                 record.value.as_deref(),
                 record.timestamp.unwrap_or_default(),

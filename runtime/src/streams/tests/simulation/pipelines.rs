@@ -1,11 +1,13 @@
-//! Watermarks under adversarial schedules: random flows with several repartitions, in one processor or in a chain of two.
+//! Watermarks under adversarial schedules: random flows with several repartitions, in one processor or in a chain of
+//! two.
 //!
-//! If the producers keep to their limits, every stage has to equal the [`batch`](super::batch) reference, and no record is dropped. If
-//! they do not, the dropped records have to explain every difference, and the metrics have to count them.
+//! If the producers stay within their limits, every stage must equal the [`batch`](super::batch) reference, and no
+//! record is dropped.
+//! Otherwise the dropped records must explain every difference, and the metrics must count them.
 //!
 //! * `graph`, `input`: the flow and the records of a seed.
 //! * `engine`: builds the flow as generated code would.
-//! * `losses`: what a dropped record explains.
+//! * `losses`: which differences a dropped record explains.
 
 mod engine;
 mod graph;
@@ -27,7 +29,6 @@ use graph::{Limits, NAMES, Pipeline, Side, rekeyed};
 use input::{Input, closing_record};
 use losses::{StageOutput, unexplained};
 
-/// How many flows are simulated.
 const FLOWS: u64 = 40;
 
 /// A finished simulation.
@@ -35,30 +36,30 @@ struct Outcome {
     pipeline: Pipeline,
     input: Input,
     world: Arc<World>,
-    /// By the names of the stages.
+    /// The output of each stage, by name.
     stages: BTreeMap<String, StageOutput>,
 }
 
-/// Runs the pipeline of a seed, after `edit` has seen it.
+/// Generates the pipeline of a seed, applies `edit` to it, and runs it.
 fn simulate(seed: u64, limits: Limits, edit: fn(&mut Pipeline)) -> Outcome {
-    let dice = World::new(seed);
-    let mut pipeline = Pipeline::draw(&dice, limits);
+    let rng = World::new(seed);
+    let mut pipeline = Pipeline::draw(&rng, limits);
     edit(&mut pipeline);
-    let mut world = match dice.below(3) {
+    let mut world = match rng.below(3) {
         0 => World::new(seed).with_only(&[Fault::Stall, Fault::Kill]),
         1 if limits == Limits::Exceeded => World::new(seed).with_only(&[Fault::Stall]),
         _ => World::new(seed),
     };
     // A small buffer makes tasks drop the records of fast channels, and read them again.
-    (world.partitions, world.buffer) = (dice.within(2..5) as i32, [0, 2000, usize::MAX][dice.below(3)]);
-    let (input, world) = (Input::draw(&dice, &world, &pipeline), Arc::new(world));
-    let retries = if limits == Limits::Kept { Retries::InTime } else { Retries::Overdue };
+    (world.partitions, world.buffer) = (rng.within(2..5) as i32, [0, 2000, usize::MAX][rng.below(3)]);
+    let (input, world) = (Input::draw(&rng, &world, &pipeline), Arc::new(world));
+    let retries = if limits == Limits::Respected { Retries::InTime } else { Retries::Overdue };
     engine::install(&pipeline);
     let mut last = start(&world, &pipeline, 0);
-    last.arrivals = Arrivals::draw(&dice, &world, input.records(), retries);
+    last.arrivals = Arrivals::draw(&rng, &world, input.records(), retries);
     if let Some(level) = pipeline.chain {
         // A processor that is killed or stalled exceeds the producer delay of its readers, unless they start after it.
-        let is_backlog = dice.below(3) == 0 || (limits == Limits::Kept && pipeline.chain_merges());
+        let is_backlog = rng.below(3) == 0 || (limits == Limits::Respected && pipeline.chain_merges());
         last = run_first_processor(last, (!is_backlog).then(|| start(&world, &pipeline, level)))
             .unwrap_or_else(|| start(&world, &pipeline, level));
         (0..world.partitions)
@@ -77,7 +78,7 @@ fn simulate(seed: u64, limits: Limits, edit: fn(&mut Pipeline)) -> Outcome {
     Outcome { pipeline, input, world, stages }
 }
 
-/// Starts the processor whose first level this is.
+/// Starts the processor that begins at `level`.
 fn start(world: &Arc<World>, pipeline: &Pipeline, level: usize) -> Simulation {
     let service = if level == 0 { engine::first_processor } else { engine::second_processor };
     let mut simulation = Simulation::without_input(world, service, &pipeline.topics(pipeline.processor_of(level)));
@@ -85,7 +86,7 @@ fn start(world: &Arc<World>, pipeline: &Pipeline, level: usize) -> Simulation {
     simulation
 }
 
-/// Runs the first processor of a chain to its end. Returns the second one, if that has run beside it.
+/// Runs the first processor of a chain to completion. Returns the second processor, if it ran concurrently.
 fn run_first_processor(first: Simulation, second: Option<Simulation>) -> Option<Simulation> {
     let mut all: Vec<Simulation> = [first].into_iter().chain(second).collect();
     // They share the clock.
@@ -93,7 +94,7 @@ fn run_first_processor(first: Simulation, second: Option<Simulation>) -> Option<
     all.iter_mut().for_each(|simulation| simulation.tick /= count);
     Simulation::finish(&mut all);
     all.remove(0).end();
-    all.pop().map(|second| Simulation { storm: 0, tick: second.tick * count, ..second })
+    all.pop().map(|second| Simulation { fault_steps: 0, tick: second.tick * count, ..second })
 }
 
 impl Outcome {
@@ -101,7 +102,7 @@ impl Outcome {
         self.stages.values().any(|stage| !stage.dropped.is_empty())
     }
 
-    /// Compares each stage with the reference over the input that the stage has had.
+    /// Compares each stage with the reference, computed over the actual input of that stage.
     fn assert_results(&self) {
         let (pipeline, mut events, none) = (&self.pipeline, self.input.events(MAIN.name()), StageOutput::default());
         let side: Vec<Event> = match pipeline.side {
@@ -125,7 +126,7 @@ impl Outcome {
     /// Compares the committed drops with the sum of `topology_records_dropped_total` over all processes. A record that is processed again
     /// after a fault is counted again.
     fn assert_counters(&self) {
-        let is_exact = lock(&self.world.met).iter().all(|fault| *fault == Fault::Stall);
+        let is_exact = lock(&self.world.injected).iter().all(|fault| *fault == Fault::Stall);
         for (stage, reason) in NAMES.into_iter().flatten().flat_map(|stage| REASONS.map(|reason| (stage, reason))) {
             let drops = self.stages.get(stage).into_iter().flat_map(|output| &output.dropped);
             let dropped = drops.filter(|(of, _)| *of == reason).count() as u64;
@@ -140,7 +141,7 @@ impl Outcome {
 #[test]
 fn any_pipeline_equals_its_batch_reference_under_any_schedule() {
     with_seeds(FLOWS, |seed| {
-        let outcome = simulate(seed, Limits::Kept, |_| {});
+        let outcome = simulate(seed, Limits::Respected, |_| {});
         for (stage, output) in &outcome.stages {
             assert_eq!(output.dropped, [], "stage {stage} of {:?} has dropped records", outcome.pipeline);
         }
@@ -167,23 +168,23 @@ fn any_pipeline_beyond_the_limits_counts_all_its_losses() {
 #[test]
 fn the_last_results_do_not_wait_for_a_repeated_marker() {
     for (seed, limits) in
-        [(3988, Limits::Kept), (4844, Limits::Kept), (2514, Limits::Exceeded), (3783, Limits::Exceeded)]
+        [(3988, Limits::Respected), (4844, Limits::Respected), (2514, Limits::Exceeded), (3783, Limits::Exceeded)]
     {
         simulate(seed, limits, |_| {}).assert_results();
     }
 }
 
-/// There are losses to count, also where every source partition is in order.
+/// Checks that the test above has losses to count, even if every source partition is in order.
 #[test]
 fn overdue_records_are_dropped() {
     let in_order = |pipeline: &mut Pipeline| (pipeline.disorder, pipeline.chain) = (0, None);
     assert!((0..40).any(|seed| simulate(seed, Limits::Exceeded, in_order).has_drops()));
 }
 
-/// The schedules are adversarial enough: the engine of `d97618be`, which has no watermarks, drops records in them.
+/// Checks that the schedules are adversarial: the engine of `d97618be`, without watermarks, drops records in them.
 #[test]
 fn without_watermarks_pipelines_drop_records_as_late() {
     let edit = |pipeline: &mut Pipeline| pipeline.has_watermarks = false;
     let is_late = |stage: &StageOutput| stage.dropped.iter().any(|(reason, _)| *reason == crate::DropReason::Late);
-    assert!((0..20).any(|seed| simulate(seed, Limits::Kept, edit).stages.values().any(is_late)));
+    assert!((0..20).any(|seed| simulate(seed, Limits::Respected, edit).stages.values().any(is_late)));
 }

@@ -9,13 +9,12 @@ use std::time::{Duration, Instant};
 use super::broker::Broker;
 use crate::service::metrics::Metrics;
 
-/// An injected fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
     /// A process is killed.
     Kill,
     /// The group evicts an instance, which learns of that later.
-    Expulsion,
+    Eviction,
     /// One partition of an instance is revoked.
     Revocation,
     /// A transaction times out.
@@ -24,7 +23,8 @@ pub(super) enum Fault {
     Silence,
     /// A request arrives after the client has sent it again.
     Delay,
-    /// A commit request arrives a second time, unknown to the client. A service can only detect that, so a run must ask for it.
+    /// A commit request arrives a second time, unknown to the client. A service can only detect this fault, not recover
+    /// from it, so a run must enable it explicitly.
     Duplicate,
     /// The queue of the producer is full.
     Congestion,
@@ -41,21 +41,20 @@ pub(super) enum Fault {
 }
 
 pub(super) struct World {
-    /// From here on nothing fails.
-    pub(super) is_calm: AtomicBool,
+    /// Once set, no more faults are injected.
+    pub(super) is_fault_free: AtomicBool,
     /// The only faults to inject, at a higher rate; `None` for all kinds.
     only: Option<&'static [Fault]>,
     /// How many partitions each topic has.
     pub(super) partitions: i32,
     /// How many bytes a task buffers for each partition of a shuffle.
     pub(super) buffer: usize,
-    /// The faults that have occurred.
-    pub(super) met: Mutex<Vec<Fault>>,
+    pub(super) injected: Mutex<Vec<Fault>>,
     /// The metrics of every process that has been started.
     pub(super) metrics: Mutex<Vec<Arc<Metrics>>>,
     broker: Mutex<Broker>,
     chance: Mutex<u64>,
-    began: Instant,
+    started_at: Instant,
     milliseconds: AtomicU64,
 }
 
@@ -63,25 +62,23 @@ impl World {
     /// The same seed gives the same faults.
     pub(super) fn new(seed: u64) -> Self {
         Self {
-            is_calm: AtomicBool::new(false),
+            is_fault_free: AtomicBool::new(false),
             only: None,
             partitions: super::client::PARTITIONS as i32,
             buffer: usize::MAX,
-            met: Mutex::default(),
+            injected: Mutex::default(),
             metrics: Mutex::default(),
             broker: Mutex::default(),
             chance: Mutex::new(seed),
-            began: Instant::now(),
+            started_at: Instant::now(),
             milliseconds: AtomicU64::new(0),
         }
     }
 
-    /// Restricts the simulation to these faults.
     pub(super) fn with_only(self, faults: &'static [Fault]) -> Self {
         Self { only: Some(faults), ..self }
     }
 
-    /// The partition of a key.
     pub(super) fn partition_of(&self, key: Option<&[u8]>) -> i32 {
         (BuildHasherDefault::<DefaultHasher>::new().hash_one(key) % self.partitions as u64) as i32
     }
@@ -91,18 +88,17 @@ impl World {
     }
 
     pub(super) fn now(&self) -> Instant {
-        self.began + Duration::from_millis(self.milliseconds.load(Ordering::Relaxed))
+        self.started_at + Duration::from_millis(self.milliseconds.load(Ordering::Relaxed))
     }
 
     pub(super) fn elapsed(&self) -> Duration {
-        self.now() - self.began
+        self.now() - self.started_at
     }
 
-    pub(super) fn pass_time(&self, milliseconds: u64) {
+    pub(super) fn advance_time(&self, milliseconds: u64) {
         self.milliseconds.fetch_add(milliseconds, Ordering::Relaxed);
     }
 
-    /// A number below `limit`.
     pub(super) fn below(&self, limit: usize) -> usize {
         // SplitMix64.
         let mut state = self.chance.lock().unwrap_or_else(PoisonError::into_inner);
@@ -112,12 +108,11 @@ impl World {
         usize::try_from((mixed ^ (mixed >> 31)) % limit.max(1) as u64).unwrap_or_default()
     }
 
-    /// A number in a range.
     pub(super) fn within(&self, range: Range<i64>) -> i64 {
         range.start + self.below((range.end - range.start) as usize) as i64
     }
 
-    /// Whether to inject a fault that occurs once in `times`.
+    /// Whether to inject a fault, with a probability of one in `times`.
     pub(super) fn fails(&self, fault: Fault, times: usize) -> bool {
         let times = match self.only {
             None if fault == Fault::Duplicate => return false,
@@ -125,8 +120,8 @@ impl World {
             Some(faults) if faults.contains(&fault) => times.div_ceil(5).max(10),
             Some(_) => return false,
         };
-        let fails = !self.is_calm.load(Ordering::Relaxed) && self.below(times) == 0;
-        self.met.lock().unwrap_or_else(PoisonError::into_inner).extend(fails.then_some(fault));
+        let fails = !self.is_fault_free.load(Ordering::Relaxed) && self.below(times) == 0;
+        self.injected.lock().unwrap_or_else(PoisonError::into_inner).extend(fails.then_some(fault));
         fails
     }
 }

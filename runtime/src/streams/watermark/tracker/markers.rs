@@ -17,13 +17,13 @@ const REPEAT_INTERVAL: i64 = 60_000;
 pub(super) struct Sent {
     pub(super) marker: Marker,
     pub(super) partitions: usize,
-    /// When it was written, on the clock of the snapshots; none if it was restored.
+    /// When it was written, on the clock of the snapshots; `None` if it was restored.
     pub(super) at: Option<i64>,
 }
 
 impl Tracker {
     /// Whether a marker has to be written although no item was processed.
-    pub(crate) fn owes_markers(&mut self) -> bool {
+    pub(crate) fn needs_markers(&mut self) -> bool {
         let Some(snapshot) = self.snapshots.borrow().clone() else { return false };
         self.outputs.iter_mut().zip(&self.plan.outputs).any(|(output, plan)| {
             let Some(sent) = &mut output.sent else { return !snapshot.is_fixed };
@@ -50,14 +50,14 @@ impl Tracker {
             let position = upstream.inputs.iter().fold(0_i64, |sum, input| sum.wrapping_add(self.position(*input)));
             let marker = Marker { stamp: output.stamp, hold, position, is_repeat: false };
             is_unchanged &= output.sent.is_some_and(|sent| sent.marker == marker);
-            let is_repeat = !upstream.inputs.iter().any(|input| self.has_news[*input])
+            let is_repeat = !upstream.inputs.iter().any(|input| self.has_source_progress[*input])
                 && output.sent.is_some_and(|sent| Marker { position, ..sent.marker } == marker);
             markers.push((marker, is_repeat));
         }
-        if is_unchanged && !self.owes_markers() {
+        if is_unchanged && !self.needs_markers() {
             return Vec::new();
         }
-        self.has_news.fill(false);
+        self.has_source_progress.fill(false);
         let mut broadcasts = Vec::new();
         let outputs = self.outputs.iter_mut().zip(&self.plan.outputs).zip(&self.report.complete);
         for (((output, plan), complete), (marker, is_repeat)) in outputs.zip(markers) {

@@ -41,7 +41,7 @@ pub(super) fn install(flows: [&Flow; 2], medium: Medium) {
     VERSIONS.set(flows.map(version).into());
 }
 
-/// Where the stores are.
+/// Where the stores keep their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Medium {
     Memory,
@@ -52,7 +52,7 @@ fn installed(number: usize) -> Arc<Version> {
     VERSIONS.with_borrow(|versions| Arc::clone(&versions[number]))
 }
 
-/// The identities of the table and of the aggregation. Both depend on all that a retraction computes again.
+/// The identities of the table and of the aggregation. Both depend on every stage that a retraction recomputes.
 fn identities(flow: &Flow) -> [Value; 2] {
     let mut by_name = flow.fields;
     by_name.sort_unstable();
@@ -118,8 +118,8 @@ impl<const V: usize> State for Rows<V> {
         Self(Table::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see(ROWS_CHANGELOG, &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(ROWS_CHANGELOG, &mut self.0);
     }
 
     fn is_on_disk() -> bool {
@@ -147,10 +147,10 @@ impl<const V: usize> State for Sums<V> {
         }
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         match self {
-            Self::Plain(store) => see(SUMS_CHANGELOG, &mut **store),
-            Self::Windowed(store) => see(SUMS_CHANGELOG, &mut **store),
+            Self::Plain(store) => visit(SUMS_CHANGELOG, &mut **store),
+            Self::Windowed(store) => visit(SUMS_CHANGELOG, &mut **store),
         }
     }
 
@@ -198,7 +198,6 @@ fn aggregate<const V: usize>(
     }
 }
 
-/// The processor of version `V`.
 pub(super) fn version<const V: usize>() -> Processor {
     let kind = installed(V).flow.kind;
     let mut processor = Processor::new(INFO, "edited").repartition(BY_GROUP).sink(RESULTS);

@@ -6,19 +6,19 @@ use crate::stream::{Join, JoinWindow, SessionWindows, SlidingWindows, SuppressCo
 use crate::streams::tests::simulation::event::{Event, mixed};
 use crate::streams::tests::simulation::world::World;
 
-/// How many stages a flow has at most.
-pub(super) const MOST: usize = 5;
+/// The maximum number of stages in a flow.
+pub(super) const MAX_STAGES: usize = 5;
 /// All durations are multiples of this. The remainder of a record's time is its number, so no two times are equal.
 pub(super) const UNIT: i64 = 64;
-/// How late a record can be.
+/// The maximum lateness of a record.
 pub(super) const LATEST: i64 = 60 * UNIT;
 
-/// What a stage does. Lengths are in milliseconds.
+/// The operation of a stage. Durations are in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Kind {
     /// Drops the multiples of this number.
     Filter(i64),
-    /// Emits two records for each.
+    /// Emits two records for each input record.
     Spread,
     /// Fails for the multiples of this number.
     Refuse(i64),
@@ -42,7 +42,7 @@ pub(super) enum Kind {
     Collections,
     /// Adds and retracts the rows of a group, and emits -1 when it deletes the group.
     Groups,
-    /// The same in each window.
+    /// As `Groups`, for each window.
     WindowedGroups(TimeWindows),
 }
 
@@ -59,21 +59,21 @@ pub(super) enum Emit {
     Final,
 }
 
-/// Where a table has its values.
+/// Where a table stores its values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Medium {
     Memory,
     Disk,
 }
 
-/// Stages, each with the numbers of those that it reads. The source is 0, and the first stage 1.
+/// The stages, each with the numbers of its input stages. The source is 0, and the first stage is 1.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Flow(pub(super) Vec<(Vec<usize>, Kind)>);
 
 /// A running stage.
 pub(super) trait Stage {
-    /// Processes an event, and returns its output. Sets `dropped` if it drops the event, or may lack what belongs to it.
-    fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError>;
+    /// Processes an event, and returns its output. Sets `dropped` if it drops the event or may give a partial result.
+    fn process(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError>;
 
     /// Commits the changes of the record in flight.
     fn keep(&mut self);
@@ -97,24 +97,24 @@ pub(super) fn label(stage: usize, event: &Event, dropped: Option<DropReason>) ->
 }
 
 impl Flow {
-    pub(super) fn draw(dice: &World) -> Self {
+    pub(super) fn draw(rng: &World) -> Self {
         let mut flow = Self::default();
-        for number in 0..=dice.below(MOST - 1) {
-            let (mut from, kind) = (from(dice, number), Kind::draw(dice));
+        for number in 0..=rng.below(MAX_STAGES - 1) {
+            let (mut from, kind) = (from(rng, number), Kind::draw(rng));
             if matches!(kind, Kind::Sliding(..)) {
                 from.retain(|number| flow.is_prompt(*number));
                 from.resize(from.len().max(1), 0);
             }
             flow.0.push((from, kind));
         }
-        if dice.below(2) == 0 {
-            // The last one that reads the source: all others have seen the record by then.
-            flow.0.push((vec![0], Kind::Refuse(7 + units(dice, 4) / UNIT)));
+        if rng.below(2) == 0 {
+            // This stage reads the source last, so all other stages have processed a record before it fails.
+            flow.0.push((vec![0], Kind::Refuse(7 + units(rng, 4) / UNIT)));
         }
         flow
     }
 
-    /// Whether a stage emits nothing later than the time of the source.
+    /// Whether a stage emits its output without delay, at the time of the source record.
     fn is_prompt(&self, number: usize) -> bool {
         let Some((from, kind)) = number.checked_sub(1).map(|stage| &self.0[stage]) else { return true };
         matches!(kind, Kind::Filter(_) | Kind::Spread | Kind::Sum(_) | Kind::Dedupe(_) | Kind::Lookup(_))
@@ -122,23 +122,23 @@ impl Flow {
     }
 
     /// Passes an event to all readers of a stage, and reports the output of each.
-    pub(super) fn pass(
+    pub(super) fn process(
         &self,
         stages: &mut [impl Stage],
         (from, event): (usize, &Event),
-        see: Observer<'_>,
+        observe: Observer<'_>,
     ) -> Result<(), HandlerError> {
         for number in (1..=self.0.len()).filter(|number| self.0[number - 1].0.contains(&from)) {
             let mut dropped = None;
-            let mut passed = stages[number - 1].pass(event, &mut dropped)?;
+            let mut passed = stages[number - 1].process(event, &mut dropped)?;
             if dropped.is_some() {
-                see(number, event, dropped)?;
+                observe(number, event, dropped)?;
             }
             // The order of keys that are emitted at once is unspecified.
             passed.sort();
             for event in passed {
-                see(number, &event, None)?;
-                self.pass(stages, (number, &event), see)?;
+                observe(number, &event, None)?;
+                self.process(stages, (number, &event), observe)?;
             }
         }
         Ok(())
@@ -146,41 +146,40 @@ impl Flow {
 }
 
 /// The inputs of a stage: one or two existing stages.
-fn from(dice: &World, number: usize) -> Vec<usize> {
-    let mut from = vec![dice.below(number + 1)];
-    if dice.below(5) == 0 {
-        from.push(dice.below(number + 1));
+fn from(rng: &World, number: usize) -> Vec<usize> {
+    let mut from = vec![rng.below(number + 1)];
+    if rng.below(5) == 0 {
+        from.push(rng.below(number + 1));
     }
     from
 }
 
 /// A random duration, at most this long.
-pub(super) fn units(dice: &World, most: usize) -> i64 {
-    i64::try_from(dice.below(most + 1)).unwrap_or_default() * UNIT
+pub(super) fn units(rng: &World, max_units: usize) -> i64 {
+    i64::try_from(rng.below(max_units + 1)).unwrap_or_default() * UNIT
 }
 
 impl Kind {
-    fn draw(dice: &World) -> Self {
-        let emit = if dice.below(2) == 0 { Emit::Eager } else { Emit::Final };
-        let medium = if dice.below(3) == 0 { Medium::Disk } else { Medium::Memory };
-        let (size, grace) = (UNIT + units(dice, 90), units(dice, 2) * units(dice, 20) / UNIT);
-        match dice.below(18) {
-            0 => Self::Filter(2 + units(dice, 3) / UNIT),
+    fn draw(rng: &World) -> Self {
+        let emit = if rng.below(2) == 0 { Emit::Eager } else { Emit::Final };
+        let medium = if rng.below(3) == 0 { Medium::Disk } else { Medium::Memory };
+        let (size, grace) = (UNIT + units(rng, 90), units(rng, 2) * units(rng, 20) / UNIT);
+        match rng.below(18) {
+            0 => Self::Filter(2 + units(rng, 3) / UNIT),
             1 => Self::Spread,
             2 => Self::Sum(medium),
             3 => Self::Dedupe(size),
-            4 => Self::Suppress(SuppressConfig { wait: size, most: if dice.below(3) == 0 { 2 } else { 1000 } }),
-            5 => Self::Windows(
-                TimeWindows { size, every: if dice.below(4) == 0 { 2 * size } else { size }, grace },
-                emit,
-            ),
+            4 => Self::Suppress(SuppressConfig { wait: size, most: if rng.below(3) == 0 { 2 } else { 1000 } }),
+            5 => {
+                Self::Windows(TimeWindows { size, every: if rng.below(4) == 0 { 2 * size } else { size }, grace }, emit)
+            }
             6 => Self::Windows(TimeWindows { size, every: (size / 3).max(1), grace }, emit),
             7 => Self::Sessions(SessionWindows { gap: size / 2, grace }, emit),
-            // With less, windows that begin with a record that comes later lack some late ones, here as in Kafka Streams.
+            // With less grace, windows that a later record starts would miss some late records, as in Kafka Streams.
             8 => Self::Sliding(SlidingWindows { reach: size, grace: LATEST }, emit),
             9 => {
-                let join = [Join::Inner, Join::Left, Join::Outer][dice.below(3)];
-                Self::Pairs(JoinWindow { before: units(dice, 30), after: size, grace }, join)
+                let join = [Join::Inner, Join::Left, Join::Outer][rng.below(3)];
+                Self::Pairs(JoinWindow { before: units(rng, 30), after: size, grace }, join)
             }
             10 => Self::Lookup(medium),
             11 => Self::History(size, Tombstones::Timed),
@@ -194,8 +193,7 @@ impl Kind {
     }
 }
 
-/// The output of a stateless stage for an event.
-pub(super) fn free(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError> {
+pub(super) fn stateless(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError> {
     let can_be_divided = |by| event.value.rem_euclid(by) == 0;
     match kind {
         Kind::Filter(by) if can_be_divided(by) => Ok(vec![]),
@@ -205,7 +203,7 @@ pub(super) fn free(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError
     }
 }
 
-/// The drop of a record that is too late for the stage, or else of one that it processes without all that belongs to it.
+/// The drop reason of a record: `Late` if it is too late for the stage, or else `reason` if its result is incomplete.
 pub(super) fn late_or(is_late: bool, is_incomplete: bool, reason: DropReason) -> Option<DropReason> {
     is_late.then_some(DropReason::Late).or(is_incomplete.then_some(reason))
 }

@@ -1,17 +1,18 @@
-//! The reference implementation of stages: each stores everything that it has seen, and scans all of it.
+//! The reference implementation of stages: each stores all its input, and scans all of it.
 //!
-//! The engine cannot know whether an expired entry would have mattered, so it counts every record for which one can. The reference
-//! retains those entries, and asserts that every real loss is among the counted records.
+//! The engine cannot know whether an expired entry would have affected a record, so it counts every record that one
+//! could have affected.
+//! The reference retains expired entries, and asserts that every real loss is among the counted records.
 
 use std::collections::BTreeMap;
 
-use super::graph::{Emit, Kind, Stage, Tombstones, free, late_or, row};
+use super::graph::{Emit, Kind, Stage, Tombstones, late_or, row, stateless};
 use super::*;
 use crate::DropReason;
 use crate::streams::tests::simulation::event::mixed;
 
 /// A stage that stores everything.
-pub(super) struct Plain {
+pub(super) struct ReferenceStage {
     kind: Kind,
     /// The latest time that it has seen.
     now: i64,
@@ -36,7 +37,7 @@ struct Seen {
     is_done: bool,
 }
 
-impl Plain {
+impl ReferenceStage {
     pub(super) fn new(kind: Kind) -> Self {
         Self {
             kind,
@@ -55,7 +56,7 @@ impl Plain {
         taken
     }
 
-    /// The same, for entries that expire.
+    /// As [`take`](Self::take), and records the entries as expired.
     fn expire(&mut self, is_chosen: impl Fn(&Seen) -> bool) -> Vec<Seen> {
         let taken = self.take(is_chosen);
         self.expired.extend(taken.clone());
@@ -68,7 +69,6 @@ impl Plain {
         assert!(lost.is_none() || self.dropped.is_some(), "{event:?} misses {lost:?} uncounted in {:?}", self.kind);
     }
 
-    /// The last entry of a key.
     fn last(&self, key: &str) -> Option<&Seen> {
         self.seen.iter().rfind(|seen| seen.key == key)
     }
@@ -80,7 +80,7 @@ impl Seen {
         Self { key, first: time, last: time, value, is_done: false }
     }
 
-    fn told(self, value: i64) -> Event {
+    fn into_event(self, value: i64) -> Event {
         Event { time: self.last, key: self.key, value }
     }
 }
@@ -90,20 +90,20 @@ fn emitted(emit: Emit, changed: Vec<Event>, over: Vec<Seen>) -> Vec<Event> {
     let is_final = emit == Emit::Final;
     let over = over.into_iter().map(|window| {
         let value = mixed(window.value, window.first);
-        window.told(value)
+        window.into_event(value)
     });
     if is_final { over.collect() } else { changed }
 }
 
-impl Stage for Plain {
-    fn pass(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError> {
+impl Stage for ReferenceStage {
+    fn process(&mut self, event: &Event, dropped: &mut Option<DropReason>) -> Result<Vec<Event>, HandlerError> {
         let Event { time, key, value } = event;
         let (time, value) = (*time, *value);
         let before = self.now;
         self.now = self.now.max(time);
         let now = self.now;
         let passed = match self.kind {
-            Kind::Filter(_) | Kind::Spread | Kind::Refuse(_) => free(self.kind, event)?,
+            Kind::Filter(_) | Kind::Spread | Kind::Refuse(_) => stateless(self.kind, event)?,
             Kind::Sum(_) => {
                 let mut sum = self.last(key).cloned().unwrap_or(Seen { value: 0, ..Seen::of(event) });
                 (sum.value, sum.last) = (mixed(sum.value, value), sum.last.max(time));
@@ -123,11 +123,11 @@ impl Stage for Plain {
             Kind::Suppress(hold) => {
                 let first = self.take(|seen| seen.key == *key).first().map_or(time, |seen| seen.first);
                 self.seen.push(Seen { first, ..Seen::of(event) });
-                let mut told = self.take(|seen| seen.first + hold.wait <= now);
+                let mut into_event = self.take(|seen| seen.first + hold.wait <= now);
                 self.seen.sort_by_key(|seen| seen.first);
                 let too_many = self.seen.len().saturating_sub(hold.most);
-                told.extend(self.seen.drain(..too_many));
-                told.into_iter().map(|seen| seen.clone().told(seen.value)).collect()
+                into_event.extend(self.seen.drain(..too_many));
+                into_event.into_iter().map(|seen| seen.clone().into_event(seen.value)).collect()
             }
             Kind::Alarms(wait) => {
                 let (fired, name) = (self.take(|timer| timer.first <= now), value.rem_euclid(3));
@@ -135,7 +135,7 @@ impl Stage for Plain {
                 self.seen.extend(
                     (value % 5 != 0).then(|| Seen::of(&Event { time: time + wait, key: key.clone(), value: name })),
                 );
-                fired.into_iter().map(|timer| timer.clone().told(timer.value)).collect()
+                fired.into_iter().map(|timer| timer.clone().into_event(timer.value)).collect()
             }
             Kind::Collections => {
                 self.seen.push(Seen::of(event));
@@ -149,7 +149,7 @@ impl Stage for Plain {
                 self.dropped = (start + size + grace <= now).then_some(DropReason::Late);
                 if self.dropped.is_some() { vec![] } else { vec![plain_group(self, event, start)] }
             }
-            Kind::Windows(pace, emit) => plain_windows(self, event, pace, emit),
+            Kind::Windows(config, emit) => plain_windows(self, event, config, emit),
             Kind::Sessions(gap, emit) => plain_sessions(self, event, gap, emit),
             Kind::Sliding(reach, emit) => plain_sliding(self, (event, before), reach, emit),
             Kind::Pairs(within, join) => plain_pairs(self, event, within, join),
@@ -162,7 +162,7 @@ impl Stage for Plain {
                 vec![Event { value: mixed(value, row), ..event.clone() }]
             }
             Kind::History(history, tombstones) => {
-                // Its time is that of the rows.
+                // The stream time of a versioned table is that of its rows.
                 self.now = before;
                 let horizon = before.saturating_sub(history);
                 if value % 3 == 0 {
@@ -199,8 +199,8 @@ impl Stage for Plain {
     }
 }
 
-/// The entries of a group are its records since it was last empty. `start` is that of its window.
-fn plain_group(plain: &mut Plain, event: &Event, start: i64) -> Event {
+/// The entries of a group are its records since it was last empty. `start` is the start of its window.
+fn plain_group(plain: &mut ReferenceStage, event: &Event, start: i64) -> Event {
     plain.seen.push(Seen { first: start, ..Seen::of(event) });
     let is_own = |seen: &Seen| seen.key == event.key && seen.first == start;
     let own = plain.seen.iter().filter(|seen| is_own(seen));
@@ -221,7 +221,7 @@ fn version<'s>(versions: impl IntoIterator<Item = &'s Seen>, key: &str, time: i6
 }
 
 /// Applies a row or a tombstone to a versioned table. Emits the change if it is the latest of its key.
-fn plain_version(plain: &mut Plain, event: &Event, horizon: i64, tombstones: Tombstones) -> Vec<Event> {
+fn plain_version(plain: &mut ReferenceStage, event: &Event, horizon: i64, tombstones: Tombstones) -> Vec<Event> {
     let ((mut time, new), key) = (row(event), &event.key);
     let latest = version(&plain.seen, key, i64::MAX).cloned();
     if let Some(latest) = latest.as_ref().filter(|_| tombstones == Tombstones::Untimed) {
@@ -248,7 +248,7 @@ fn plain_version(plain: &mut Plain, event: &Event, horizon: i64, tombstones: Tom
     vec![Event { value: mixed(old, new.unwrap_or(-1)), ..event.clone() }]
 }
 
-fn plain_lookup(plain: &mut Plain, event: &Event, horizon: i64) -> Vec<Event> {
+fn plain_lookup(plain: &mut ReferenceStage, event: &Event, horizon: i64) -> Vec<Event> {
     let found = version(&plain.seen, &event.key, event.time);
     if found.is_none() {
         plain.dropped = (event.time < horizon).then_some(DropReason::ExpiredPartner);
@@ -259,12 +259,12 @@ fn plain_lookup(plain: &mut Plain, event: &Event, horizon: i64) -> Vec<Event> {
     vec![Event { value: mixed(event.value, row), ..event.clone() }]
 }
 
-fn plain_windows(plain: &mut Plain, event: &Event, pace: TimeWindows, emit: Emit) -> Vec<Event> {
+fn plain_windows(plain: &mut ReferenceStage, event: &Event, config: TimeWindows, emit: Emit) -> Vec<Event> {
     let (now, time) = (plain.now, event.time);
-    let is_over = |start: i64| start + pace.size + pace.grace <= now;
+    let is_over = |start: i64| start + config.size + config.grace <= now;
     let over = plain.take(|window| is_over(window.first));
     let mut changed = Vec::new();
-    let starts = (0..=time).step_by(pace.every as usize).filter(|start| start + pace.size > time);
+    let starts = (0..=time).step_by(config.every as usize).filter(|start| start + config.size > time);
     plain.dropped = late_or(starts.clone().all(is_over), starts.clone().any(is_over), DropReason::PartlyLate);
     for start in starts.filter(|start| !is_over(*start)) {
         let mut window = plain.take(|window| window.first == start && window.key == event.key).pop().unwrap_or(Seen {
@@ -274,13 +274,13 @@ fn plain_windows(plain: &mut Plain, event: &Event, pace: TimeWindows, emit: Emit
         });
         (window.value, window.last) = (mixed(window.value, event.value), window.last.max(time));
         plain.seen.push(window.clone());
-        changed.push(window.clone().told(mixed(window.value, start)));
+        changed.push(window.clone().into_event(mixed(window.value, start)));
     }
     emitted(emit, changed, over)
 }
 
 fn plain_sessions(
-    plain: &mut Plain,
+    plain: &mut ReferenceStage,
     event: &Event,
     SessionWindows { gap, grace }: SessionWindows,
     emit: Emit,
@@ -301,14 +301,15 @@ fn plain_sessions(
         changed.push(Event { time: last, key: event.key.clone(), value: mixed(value, first) });
         changed.extend(near.into_iter().filter(|_| !is_same).map(|gone| {
             let value = -gone.first;
-            gone.told(value)
+            gone.into_event(value)
         }));
     }
     let over = plain.expire(|session| session.last < open);
     emitted(emit, changed, over)
 }
 
-/// The windows of these records that begin in a range: wherever one ends with a record, or begins after one and has another.
+/// The sliding windows over these records that start in a range. A window exists if it ends with a record, or if it
+/// starts right after a record and contains another.
 fn sliding(records: &[Seen], reach: i64, starts: std::ops::Range<i64>) -> BTreeMap<(String, i64), Seen> {
     let mut windows = BTreeMap::new();
     for record in records {
@@ -324,7 +325,12 @@ fn sliding(records: &[Seen], reach: i64, starts: std::ops::Range<i64>) -> BTreeM
     windows
 }
 
-fn plain_sliding(plain: &mut Plain, (event, before): (&Event, i64), reach: SlidingWindows, emit: Emit) -> Vec<Event> {
+fn plain_sliding(
+    plain: &mut ReferenceStage,
+    (event, before): (&Event, i64),
+    reach: SlidingWindows,
+    emit: Emit,
+) -> Vec<Event> {
     let SlidingWindows { reach, grace } = reach;
     let open = |now: i64| now.saturating_sub(grace).saturating_sub(reach);
     let over = sliding(&plain.seen, reach, open(before)..open(plain.now));
@@ -337,22 +343,22 @@ fn plain_sliding(plain: &mut Plain, (event, before): (&Event, i64), reach: Slidi
     let new = sliding(&plain.seen, reach, open(plain.now)..i64::MAX);
     let is_in = |start: i64| (start..=start + reach).contains(&event.time);
     let is_changed = |(key, start): &(String, i64)| *key == event.key && is_in(*start);
-    let changed = new.into_iter().filter(|(place, _)| is_changed(place) || !old.contains_key(place));
-    let changed = changed.map(|((_, start), window)| window.clone().told(mixed(window.value, start))).collect();
+    let changed = new.into_iter().filter(|(window_key, _)| is_changed(window_key) || !old.contains_key(window_key));
+    let changed = changed.map(|((_, start), window)| window.clone().into_event(mixed(window.value, start))).collect();
     emitted(emit, changed, over.into_values().collect())
 }
 
-fn plain_pairs(plain: &mut Plain, event: &Event, within: JoinWindow, join: Join) -> Vec<Event> {
+fn plain_pairs(plain: &mut ReferenceStage, event: &Event, within: JoinWindow, join: Join) -> Vec<Event> {
     let JoinWindow { before, after, grace } = within;
     let (now, time, is_left) = (plain.now, event.time, event.value % 2 == 0);
     let is_left_one = |seen: &Seen| seen.value % 2 == 0;
     let is_over = |seen: &Seen| seen.first < now - grace - if is_left_one(seen) { after } else { before };
-    let is_told = |seen: &Seen| !seen.is_done && (join == Join::Outer || join == Join::Left && is_left_one(seen));
+    let is_emitted = |seen: &Seen| !seen.is_done && (join == Join::Outer || join == Join::Left && is_left_one(seen));
     let alone = |seen: Seen| {
         let value = if is_left_one(&seen) { mixed(seen.value, -1) } else { mixed(-1, seen.value) };
-        seen.told(value)
+        seen.into_event(value)
     };
-    let mut passed: Vec<Event> = plain.expire(is_over).into_iter().filter(is_told).map(alone).collect();
+    let mut passed: Vec<Event> = plain.expire(is_over).into_iter().filter(is_emitted).map(alone).collect();
     let mut own = Seen::of(event);
     let (from, to) = if is_left { (time - before, time + after) } else { (time - after, time + before) };
     plain.dropped = late_or(is_over(&own), time < now - grace, DropReason::ExpiredPartner);
@@ -366,14 +372,14 @@ fn plain_pairs(plain: &mut Plain, event: &Event, within: JoinWindow, join: Join)
     }
     if !is_over(&own) {
         plain.seen.push(own);
-    } else if is_told(&own) {
+    } else if is_emitted(&own) {
         passed.push(alone(own));
     }
     passed
 }
 
 /// The entry of a key holds its sum, and the time at which to emit it.
-fn plain_reminders(plain: &mut Plain, event: &Event, wait: i64) -> Vec<Event> {
+fn plain_reminders(plain: &mut ReferenceStage, event: &Event, wait: i64) -> Vec<Event> {
     let mut passed = Vec::new();
     while let Some(next) = plain.seen.iter().filter(|seen| seen.first <= plain.now).map(|seen| seen.first).min() {
         let due = plain.take(|seen| seen.first == next);

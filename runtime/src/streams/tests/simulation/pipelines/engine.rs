@@ -14,7 +14,8 @@ pub(super) const MAIN: Topic<Utf8, Long> = Topic::new("main");
 pub(super) const SIDE: Topic<Utf8, Long> = Topic::new("side");
 /// The output of the first processor of a chain, and the source of the second.
 pub(super) const CHAINED: Topic<Utf8, Long> = Topic::new("chained");
-/// What every stage emits or drops. A key follows the name of the stage, and `emitted` or the label of one of the [`REASONS`].
+/// The records that each stage emits or drops. Each key is prefixed with the name of the stage, and with `emitted` or
+/// the label of one of the [`REASONS`].
 pub(super) const EMITTED: Topic<Utf8, Long> = Topic::new("emitted");
 pub(super) const REASONS: [DropReason; 3] = [DropReason::Late, DropReason::PartlyLate, DropReason::ExpiredPartner];
 /// The main input of each sub-topology, unless that is [`CHAINED`].
@@ -26,11 +27,10 @@ const CHANGELOGS: [[&str; 2]; 3] =
 thread_local! {
     /// The pipeline that is simulated on this thread.
     static PIPELINE: RefCell<Arc<Pipeline>> = RefCell::default();
-    /// Whether its stores are on disk.
     pub(super) static IS_ON_DISK: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 
-/// Makes a pipeline that of [`first_processor`] and [`second_processor`].
+/// Sets the pipeline that [`first_processor`] and [`second_processor`] run.
 pub(super) fn install(pipeline: &Pipeline) {
     PIPELINE.set(Arc::new(pipeline.clone()));
 }
@@ -85,21 +85,21 @@ impl<const L: usize> State for Level<L> {
         IS_ON_DISK.get()
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         for (changelog, stage) in CHANGELOGS[L].into_iter().zip(&mut self.1) {
             match stage {
                 Stage::Filter(_) => {}
-                Stage::Window(store) => see(changelog, store),
-                Stage::Session(store) => see(changelog, store),
-                Stage::Sliding(store) => see(changelog, store),
-                Stage::Dedupe(store) => see(changelog, store),
-                Stage::Timeout(store, _) => see(changelog, store),
-                Stage::Join(store) => see(changelog, &mut **store),
-                Stage::Lookup(store) => see(changelog, store),
+                Stage::Window(store) => visit(changelog, store),
+                Stage::Session(store) => visit(changelog, store),
+                Stage::Sliding(store) => visit(changelog, store),
+                Stage::Dedupe(store) => visit(changelog, store),
+                Stage::Timeout(store, _) => visit(changelog, store),
+                Stage::Join(store) => visit(changelog, &mut **store),
+                Stage::Lookup(store) => visit(changelog, store),
                 Stage::DelayedLookup(buffer, rows) => {
                     rows.retain_since(buffer.earliest_left());
-                    see(changelog, &mut **buffer);
-                    see("versions-changelog", rows);
+                    visit(changelog, &mut **buffer);
+                    visit("versions-changelog", rows);
                 }
             }
         }
@@ -127,7 +127,6 @@ fn matched(
 }
 
 impl Stage {
-    /// Processes an event of its main input.
     fn process(&mut self, event: &Event) -> Result<Processed, HandlerError> {
         let (time, key, add) = (event.time, event.key.as_str(), |sum: &mut i64| *sum = sum.wrapping_add(event.value));
         let (windows, has_closed) = match self {
@@ -171,7 +170,7 @@ impl Stage {
         Ok((self.due(time)?, dropped))
     }
 
-    /// What is due at a time.
+    /// The results that are due at a time.
     fn due(&mut self, time: i64) -> Result<Vec<Event>, HandlerError> {
         let finals: Vec<Final<String, i64>> = match self {
             Self::Window(store) => {
@@ -336,7 +335,7 @@ impl Pipeline {
         if matches!(self.side, Some((_, Side::Direct))) { SIDE } else { SIDE_REPARTITION }
     }
 
-    /// What the output of the first `count` stages of a sub-topology depends on.
+    /// The inputs and stages on which the output of the first `count` stages of a sub-topology depends.
     fn upstream(&self, level: usize, count: usize) -> Writer {
         let stages = &self.levels[level][..count];
         let side =
