@@ -54,7 +54,7 @@ pub(crate) fn tokens_come_from_files_and_commands() {
         ("file: expired", "the token expired at 1970-01-02"),
         ("file: torn", "the token is truncated"),
         ("command: [sh, -c, 'cat expired; echo log in first >&2; exit 4']", "(exit status: 4) log in first"),
-        ("command: [./absent]", "it does not start"),
+        ("command: [./absent]", "it cannot be started"),
     ] {
         project.declare(&proxy.address, &format!("{OAUTHBEARER}, token: {{ {source} }}"), "none");
         project.expect_output("plan", 3, expected);

@@ -13,10 +13,10 @@
 //! | 11 | a join includes both ends of its window, which are mirrored for the other side | `stream_join::window_bounds_are_inclusive_and_mirrored_for_the_other_side` |
 //! | 12 | records of the same key and time all count | `stream_join::records_of_the_same_key_and_time_all_count` |
 //! | 13 | a result has the latest time of its inputs | `stream_join::a_pair_has_the_later_time`, `totals_continue_after_every_restart` |
-//! | 14 | a row does not join records that came before it | `streams::tables::a_record_meets_the_row_that_is_there_when_it_comes` |
+//! | 14 | a row does not join records that came before it | `kafka_streams::tables::stream_table_joins_match_kafka_streams` |
 //! | 15 | records of co-partitioned topics are processed in event-time order | `engine::queue::merged::records_that_are_there_come_in_the_order_of_their_times` |
 //! | 16 | the last row to arrive wins; in a versioned table, the row with the latest time | `the_last_row_to_arrive_wins`, `versioned_table::the_times_of_rows_decide_which_one_is_valid` |
-//! | 17 | a null removes a row, and is an error where a value is needed | `live::tests`, the tests of `examples/warehouse` |
+//! | 17 | a null removes a row, and is an error where a value is needed | `end_to_end::manifest_tests`, the tests of `examples/warehouse` |
 //! | 18 | a row that never existed emits nothing | `change::a_join_emits_nothing_without_an_old_or_new_row` |
 //! | 19 | a row that no longer passes a filter is deleted | `change::a_filter_deletes_only_rows_that_passed_before` |
 //! | 20 | a row is retracted from its old group before it is added to the new one | `change::a_regrouped_row_is_retracted_before_it_is_added` |
@@ -29,17 +29,17 @@
 //! | 27 | stream time is restored with the state | `late_records_stay_late_after_a_restart`, `stream_time_is_restored_even_if_no_value_carries_it` |
 //! | 28, 29 | state is restored up to the end of its changelog, with exactly the committed changes | `faults::restored_state_has_only_committed_changes` |
 //! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `faults::a_transaction_that_is_aborted_leaves_nothing_in_the_state` |
-//! | 31, 33 | an instance that has lost a partition commits nothing of it | `faults::an_evicted_instance_commits_nothing`, `services::a_copier_that_was_frozen_while_another_took_over_doubles_nothing` |
+//! | 31, 33 | an instance that has lost a partition commits nothing of it | `faults::an_evicted_instance_commits_nothing`, `services::a_zombie_copier_writes_no_duplicates` |
 //! | 32 | an instance commits everything before it releases a partition | `faults::revoking_one_partition_commits_the_output_of_all` |
-//! | 34 | a reassigned partition resumes at its committed offset | `services::a_copier_that_has_lost_its_partitions_goes_on_at_once`, `faults::a_partition_resumes_from_its_replica_at_the_last_commit` |
+//! | 34 | a reassigned partition resumes at its committed offset | `services::a_copier_recovers_promptly_after_losing_its_partitions`, `faults::a_partition_resumes_from_its_replica_at_the_last_commit` |
 //! | 35 | a timer fires once; one that is set again catches up in order | `timers::timers_fire_once_in_order_before_the_record_that_reaches_them`, `timers::a_timer_that_is_set_again_catches_up_among_the_others` |
 //! | 36 | closed windows are deleted from the changelog | `closed_windows_are_deleted_from_the_changelog` |
-//! | 37 | an instance with a slow record stays in the group | `services::a_handler_that_hangs_is_named_until_it_comes_back` |
+//! | 37 | an instance with a slow record stays in the group | `services::a_hanging_handler_is_reported_until_it_returns` |
 //! | 38 | a duplicate is detected after a restart too | `dedupe::a_failed_record_is_not_recorded_as_seen` |
 //! | 39 | a dead letter is committed with the offset of its record | `sales::a_failed_record_is_dead_lettered_once` |
 //! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
-//! | 41 | a transaction with a lost record is never committed | `faults::a_transaction_with_a_lost_record_is_not_committed`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
-//! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_recommitted_offset_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
+//! | 41 | a transaction with a lost record is never committed | `faults::a_transaction_with_a_lost_record_is_not_committed`, `services::an_oversized_record_is_dead_lettered_in_a_transaction` |
+//! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_recommitted_offset_does_not_move_back`, `services::a_delayed_commit_does_not_rewind_revoked_partitions` |
 //! | 43 | a late request does not act on a later transaction | `faults::a_late_request_does_not_act_on_a_later_transaction`, `services::late_requests` |
 //!
 //! Bad input that `lint` and `plan` cannot find:
@@ -50,7 +50,7 @@
 //! | 100,000 open windows | `a_hundred_thousand_open_windows_are_restored` |
 //! | state of an older flow | `sales::state_of_another_flow_stops_the_service_and_is_preserved` |
 //! | a full disk | `disk::a_store_that_cannot_be_written_reports_that_and_retains_its_checkpoint`, [`simulation`] |
-//! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk`; of an aggregate: `services::accounts_do_not_begin_anew_when_their_changelog_is_lost` |
+//! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk`; of an aggregate: `services::accounts_are_not_reset_when_their_changelog_is_lost` |
 //!
 //! [`simulation`]: super::simulation
 
